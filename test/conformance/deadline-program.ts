@@ -1,7 +1,7 @@
 /** The tasks of deadline.slow.test.ts. Each effect prints its start and its end. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { durable, task } from "@baton/sdk";
+import { durable, Fatal, task } from "@baton/sdk";
 
 interface Effect {
   readonly id: string;
@@ -57,4 +57,15 @@ export const racer = durable({
       go: ctx.waitFor("go"),
       long: ctx.step("long", () => run({ id: "long", ms: 0 })),
     }),
+});
+
+const undo = (id: string) => () => run({ id, ms: 0 });
+export const saga = durable({
+  name: "saga",
+  async run(effect: Effect, ctx) {
+    await ctx.call("hour", "plain", effect, { compensate: undo("hour") });
+    await ctx.call("task", plain, effect, { compensate: undo("task") });
+    await ctx.call("call", usual, effect, { attemptTimeout: "20s", compensate: undo("call") });
+    throw new Fatal("declined");
+  },
 });

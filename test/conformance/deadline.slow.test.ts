@@ -194,6 +194,18 @@ for (const command of COMMANDS)
       );
     });
 
+    it("undo the calls whose timeouts fit, and list the others as a risk", async (t) => {
+      const { client, effects, workUntil } = await aCron(t, command);
+      const { id } = await client.runs.start("saga", { id: "do", ms: 0 });
+
+      await workUntil(async () =>
+        JSON.stringify(await client.explain("run", id)).includes("never fits"),
+      );
+
+      assert.deepEqual(effects.slice(6), once([{ id: "call" }, { id: "task" }]));
+      assert.match(JSON.stringify(await client.risks()), /hour.compensate.*never fits.*by a call/);
+    });
+
     it("take a short job that waits for a permit behind long ones", async (t) => {
       const { db, client, effects, workUntil } = await aCron(t, command);
       await client.enqueue("limited", { id: "first", ms: 0 });

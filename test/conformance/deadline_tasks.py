@@ -4,7 +4,7 @@ import asyncio
 import os
 from functools import partial
 
-from batonq import durable, task
+from batonq import Fatal, durable, task
 
 
 async def run(effect, /):
@@ -44,3 +44,18 @@ async def steps(ctx, rounds, /):
 async def racer(ctx):
     long = partial(run, {"id": "long", "ms": 0})
     await ctx.race("race", {"go": ctx.wait_for("go"), "long": ctx.step("long", long)})
+
+
+def undo(name):
+    async def code(_):
+        await run({"id": name, "ms": 0})
+
+    return code
+
+
+@durable(name="saga")
+async def saga(ctx, effect, /):
+    await ctx.call("hour", "plain", effect, compensate=undo("hour"))
+    await ctx.call("task", plain, effect, compensate=undo("task"))
+    await ctx.call("call", usual, effect, attempt_timeout="20s", compensate=undo("call"))
+    raise Fatal("declined")

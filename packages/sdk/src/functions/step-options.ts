@@ -91,9 +91,12 @@ export function callStep(
   const isAtMostOnce = isTask(target)
     ? idempotent === false || target.idempotent === false
     : idempotent === false && typeof target === "string";
+  // No option sets the timeout of its compensation, which would never fit before a deadline.
+  const attemptMs = rest.attemptTimeoutMs ?? (isTask(target) ? target.attemptTimeoutMs : undefined);
+  const neededMs = Math.min(attemptMs || Infinity, CODE_DEFAULTS.timeoutMs);
   return {
     ...callOf(target, input, isAtMostOnce ? { ...rest, idempotent: false } : rest),
-    undo: undoOf(compensate, CODE_DEFAULTS),
+    undo: undoOf(compensate, { ...CODE_DEFAULTS, neededMs }),
     isIdempotent: isAtMostOnce ? false : isIdempotent,
   };
 }

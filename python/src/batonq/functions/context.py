@@ -207,7 +207,7 @@ class WorkflowContext:
             idempotent=idempotent,
         )
         spec.result = specs.result_of_target(target) if returns is None else result_type(returns)
-        spec.undo = None if compensate is None else specs.undo_of(compensate)
+        spec.undo = None if compensate is None else specs.undo_of_call(compensate, target, options)
         return self._act(name, spec, specs.declared_for(target, idempotent))
 
     def sleep(self, name: str, until: Duration | datetime) -> StepFuture[None]:

@@ -119,9 +119,10 @@ class Execution:
         intent, work = self.program.intent_of(step), step.spec.work
         if intent != "start" or step.state != "ready" or not isinstance(work, Code):
             return intent
-        if work.is_instant or self.activation.fits(work.timeout_ms):
+        needed_ms = min(work.needed_ms or work.timeout_ms, work.timeout_ms)
+        if work.is_instant or self.activation.fits(needed_ms):
             return intent
-        self._unfit[step.name] = work.timeout_ms
+        self._unfit[step.name] = needed_ms
         return "hold"
 
     def _hand_over(self) -> End:

@@ -187,6 +187,19 @@ def undo_of(given: Compensation[Any], like: Code | None = None) -> UndoCode | Un
     return UndoCode(code, is_by_key=isinstance(given, UndoByKey))
 
 
+def undo_of_call(
+    given: Compensation[Any], target: object, options: Mapping[str, Any]
+) -> UndoCode | UndoCall:
+    """No option sets the timeout of its code, which would never fit before a deadline."""
+    of_task, bound = (target._settings, target.options) if isinstance(target, Task) else ({}, {})
+    timeout = {**bound, **options}.get("attempt_timeout")
+    read = {**of_task, **read_options(CallOptions, {"attempt_timeout": timeout})}
+    undo = undo_of(given)
+    if isinstance(undo, UndoCall):
+        return undo
+    return UndoCode(undo.code._replace(needed_ms=read.get("attemptTimeoutMs")), undo.is_by_key)
+
+
 def input_of(target: object, value: object) -> bytes:
     """The input of a call, with tags. It is checked if the code of its target is known."""
     if isinstance(value, Call | RunCall):

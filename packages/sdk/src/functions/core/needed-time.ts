@@ -14,6 +14,10 @@ export function brief<Code extends object>(run: Code): Code {
 }
 
 /** @returns 0 without a bound */
-export function neededMs(code: { readonly run: object; readonly timeoutMs: number }): number {
-  return NEEDED_MS.get(code.run) ?? code.timeoutMs;
+export function neededMs(code: {
+  readonly run: object;
+  readonly timeoutMs: number;
+  readonly neededMs?: number | undefined;
+}): number {
+  return NEEDED_MS.get(code.run) ?? code.neededMs ?? code.timeoutMs;
 }

@@ -83,6 +83,8 @@ export interface StepCode {
   readonly retry?: RetryPolicy | undefined;
   /** 0: none. */
   readonly timeoutMs: number;
+  /** Before a deadline, if users cannot set its timeout. */
+  readonly neededMs?: number | undefined;
   /** JSON, see `NewStepRecord`. */
   readonly limits?: string | undefined;
   readonly fatal?: FatalErrors | undefined;

@@ -90,6 +90,8 @@ class Code(NamedTuple):
     fatal: Sequence[Any] = ()
     #: It takes no time, so it fits before any deadline.
     is_instant: bool = False
+    #: Before a deadline, if users cannot set its timeout.
+    needed_ms: int | None = None
 
 
 class Request(NamedTuple):
