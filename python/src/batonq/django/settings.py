@@ -9,6 +9,7 @@ from django.db import DEFAULT_DB_ALIAS
 from django.utils.module_loading import import_string
 
 from ..client.settings import ClientOptions
+from ..endpoint import URL_SCHEMES
 
 _OF_WORKERS = ("address", "namespace", "api_key", "token", "tls", "codec", "proxy")
 _OF_HANDLERS = ("around", "around_step", "fatal")
@@ -70,5 +71,7 @@ def _read() -> dict[str, Any]:
         raise ImproperlyConfigured(f'BATON has the unknown key "{name}"; its keys are {known}')
     has_url = given.get("url") or os.environ.get("BATON_URL")
     if given.get("address") and not has_url and given.get("embed", False) is False:
+        if str(given["address"]).startswith(URL_SCHEMES):
+            return {**given, "url": given["address"]}
         raise ImproperlyConfigured('BATON has an "address" for workers, but no "url" for clients')
     return given
