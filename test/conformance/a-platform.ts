@@ -62,7 +62,7 @@ function forward(socket: Socket, port: string | undefined) {
   pipeline(socket.setNoDelay(), upstream, socket, () => upstream.destroy());
 }
 
-async function portOf(stage: Stage, server: Server) {
+export async function portOf(stage: Stage, server: Server) {
   await once(server.listen(0, "127.0.0.1"), "listening");
   stage.after(() => void server.close());
   return Number(Object(server.address()).port);

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
-import { request } from "node:http";
+import { readdirSync, writeFileSync } from "node:fs";
+import { createServer, request } from "node:http";
 import { createInterface } from "node:readline";
 import { describe, it } from "node:test";
 import { promisify } from "node:util";
@@ -19,7 +19,7 @@ import { until } from "../../packages/server/test/until.ts";
 import { lacksNginx } from "../a-nginx.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import { aStage, type Stage } from "../stage.ts";
-import { ACCESS, aPlatform, behindNginx } from "./a-platform.ts";
+import { ACCESS, aPlatform, behindNginx, portOf } from "./a-platform.ts";
 import { lacksRuntime, RUNTIME, runtimeCommand } from "./other-runtime.ts";
 import { aDirectory, aTasksWorker, WORKERS } from "./tasks-process.ts";
 
@@ -29,6 +29,15 @@ from batonq import Worker, task
 @task(name="length")
 def length(text: str) -> int: return len(text)
 with Worker([length]): print(length.enqueue("x" * 900_000).result())`;
+const DJANGO = `
+import sys, django, django.conf, batonq
+django.conf.settings.configure(INSTALLED_APPS=["batonq.django"], BATON={"address": sys.argv[1]})
+django.setup()
+batonq.task(name="zero")(lambda: 0).enqueue()`;
+const BRIEF_PYTHON = `
+from batonq import Worker, task
+Worker([task(name="one")(lambda: 1)]).run(idle="1s")`;
+const WORKER = `import { createWorker, task } from "@baton/sdk"; const worker = createWorker({ tasks: [task({ name: "one", run: () => 1 })] });`;
 /** It closes no client, which must not keep its process. */
 const SCRIPT = `import { createClient } from "@baton/sdk"; console.log((await createClient().servers()).length);`;
 
@@ -40,7 +49,15 @@ describe("one URL", { skip: lacksPython() || lacksNginx() }, () => {
     const env = { BATON_ADDRESS: address, BATON_API_KEY: ACCESS.BATON_ADMIN_KEY };
 
     assert.equal(await aJobBy(stage, { address }), 900_000);
-    assert.equal((await run(pythonEnvironment(), ["-c", PYTHON], { env })).stdout, "900000\n");
+    const TMPDIR = aDirectory(stage);
+    assert.equal(
+      (await run(pythonEnvironment(), ["-c", PYTHON], { env: { ...env, TMPDIR } })).stdout,
+      "900000\n",
+    );
+    assert.deepEqual(readdirSync(TMPDIR), []);
+    await run(pythonEnvironment(), ["-c", DJANGO, address], {
+      env: { BATON_API_KEY: env.BATON_API_KEY },
+    });
     assert.match((await runCli(t, ["list"], { env })).stdout, /succeeded +length/);
     assert.equal(
       (await run(process.execPath, ["--conditions=source", "-e", SCRIPT], { env })).stdout,
@@ -101,6 +118,45 @@ describe("one URL", { skip: lacksPython() || lacksNginx() }, () => {
       python.kill("SIGKILL");
       assert.match(line, message);
     }
+  });
+
+  it("logs a cause that has changed, and names it when a worker gives up", async (t) => {
+    const proxy = await aProxy(aStage(t));
+    const seen = new Set<unknown>();
+    proxy.http.on("request", ({ url }, response) => {
+      response.writeHead(seen.has(url) ? 404 : 502).end();
+      seen.add(url);
+    });
+    const fails = (path: string, program: string, ...words: string[]) =>
+      assert.rejects(run(program, words, { env: { BATON_ADDRESS: proxy.url + path } }), {
+        stderr: /HTTP 404[^]*before it was connected: .*HTTP 404/,
+      });
+
+    await Promise.all([
+      fails("/a", pythonEnvironment(), "-c", BRIEF_PYTHON),
+      fails(
+        "/b",
+        process.execPath,
+        "--conditions=source",
+        "-e",
+        `${WORKER} await worker.run({ idle: "1s" });`,
+      ),
+    ]);
+  });
+
+  // After faye/faye-websocket-node#32.
+  it("lets a process end whose worker has stopped during a handshake", async (t) => {
+    const proxy = await aProxy(aStage(t));
+    // This timer fires only if something else keeps the process, such as the longer one of the handshake.
+    const script = `${WORKER} await worker.run(); setTimeout(process.exit, 8_000, 1).unref();`;
+    const ended = run(process.execPath, ["--conditions=source", "-e", script], {
+      env: { BATON_ADDRESS: proxy.url },
+    });
+    await once(proxy.http, "request");
+
+    ended.child.kill();
+
+    await ended;
   });
 
   it("audits the address that the proxy gives, whatever a call says", async (t) => {
@@ -223,6 +279,11 @@ describe("one URL", { skip: lacksPython() || lacksNginx() }, () => {
     }
   });
 });
+
+async function aProxy(stage: Stage) {
+  const http = createServer();
+  return { http, url: `http://127.0.0.1:${await portOf(stage, http)}` };
+}
 
 function aClient(stage: Stage, options: ClientOptions) {
   const client = createClient({ connectTimeoutMs: 60_000, timeoutMs: 60_000, ...options });

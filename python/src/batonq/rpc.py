@@ -57,6 +57,12 @@ def _tunnel_to(url: str, tls: dict[str, str] | None, proxy: str | None) -> "Tunn
     return _tunnels[key]
 
 
+def remove_tunnels() -> None:
+    """Before `os._exit`, which would leave their folders behind."""
+    for tunnel in _tunnels.values():
+        tunnel.remove()
+
+
 def error_of_rpc(error: Any) -> BatonError:
     """Reads the trailer `baton-error` of a `grpc.RpcError`."""
     for name, value in error.trailing_metadata() or ():

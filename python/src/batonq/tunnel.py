@@ -46,6 +46,9 @@ class Tunnel:
         listening = asyncio.start_unix_server(self._accept, self.path)
         self._listener = asyncio.run_coroutine_threadsafe(listening, _loop(os.getpid())).result()
 
+    def remove(self) -> None:
+        self._folder.cleanup()
+
     def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         task = asyncio.create_task(self._serve(reader, writer))
         self._tasks.add(task)

@@ -52,11 +52,25 @@ export class TunnelCredentials extends ChannelCredentials {
   }
 
   _createSecureConnector(): experimental.SecureConnector {
+    // gRPC lets a handshake go on after its channel was closed. With a silent proxy, that would keep a worker past its deadline.
+    let opening: Socket | undefined;
+    let isDestroyed = false;
     return {
-      connect: async (socket) => ({ socket: await this.#open(socket), secure: false }),
+      connect: async (socket) => {
+        if (isDestroyed) throw new Error("the channel was closed");
+        opening = socket;
+        try {
+          return { socket: await this.#open(socket), secure: false };
+        } finally {
+          opening = undefined;
+        }
+      },
       waitForReady: () => Promise.resolve(),
       getCallCredentials: () => CallCredentials.createEmpty(),
-      destroy: () => undefined,
+      destroy: () => {
+        isDestroyed = true;
+        opening?.destroy();
+      },
     };
   }
 }

@@ -12,7 +12,7 @@ export function createWorker(options: WorkerOptions | FunctionWorkerOptions): Wo
   return createGuestWorker(options);
 }
 
-/** The same, with what `embedBaton` needs. */
+/** The same, with what `embedBaton` and `baton worker` need. */
 export function createGuestWorker(options: WorkerOptions | FunctionWorkerOptions): GuestWorker {
   return makeWorker(options, { clock: systemClock, random: Math.random });
 }

@@ -96,6 +96,8 @@ class StreamWorker implements GuestWorker {
   #lifetime: Lifetime;
   /** Why it drains, if that is a failure. */
   #refusal: BatonError | undefined;
+  /** Why its latest connection has failed. */
+  #outage: string | undefined;
   #session: Session | undefined;
   /** It has sent this worker away, so it is the last one to connect to. */
   #leftServer: string | undefined;
@@ -179,6 +181,10 @@ class StreamWorker implements GuestWorker {
 
   get closed(): Promise<void> {
     return this.#closed.promise;
+  }
+
+  get refusal(): BatonError | undefined {
+    return this.#refusal;
   }
 
   get isWorking(): boolean {
@@ -312,7 +318,10 @@ class StreamWorker implements GuestWorker {
         $case: "deadline",
         value: { remainingMs: this.#lifetime.leftMs },
       });
-    const message = "the server is too old for a worker with a deadline; upgrade it";
+    this.#leaveOldServer("the server is too old for a worker with a deadline; upgrade it");
+  }
+
+  #leaveOldServer(message: string): void {
     this.#settings.logger.error(message);
     this.#refusal = new BatonError("invalid_argument", message);
     // Jobs are on their way already, and would count as lost if the stream just ended.
@@ -399,11 +408,6 @@ class StreamWorker implements GuestWorker {
 
   #onWelcome(welcome: Welcome): void {
     this.#features = welcome.features?.split(" ") ?? [];
-    const message = unenforced(this.#settings, this.#features);
-    if (message !== undefined) {
-      this.#settings.logger.error(message);
-      return this.#refuse(new BatonError("invalid_argument", message));
-    }
     this.#isWelcomed = true;
     this.#wasEverWelcomed = true;
     this.#leaseMs ||= welcome.defaultLeaseMs ?? WORKER_LEASE_MS_DEFAULT;
@@ -427,7 +431,9 @@ class StreamWorker implements GuestWorker {
         "each batch has one item: the server is too old for batches; upgrade it",
       );
     this.#lifetime.touch();
-    if (this.#lifetime.hasDeadline) this.#tellDeadline();
+    const problem = unenforced(this.#settings, this.#features);
+    if (problem !== undefined) this.#leaveOldServer(problem);
+    else if (this.#lifetime.hasDeadline) this.#tellDeadline();
     if (this.#refusal === undefined) void this.#register(welcome.registration);
     if (this.#phase !== "running" || this.#isPaused) this.#session?.drain();
     this.#attempts.pump();
@@ -529,8 +535,11 @@ class StreamWorker implements GuestWorker {
     const message = told === undefined ? "the stream was closed" : told.message;
     const fields = { failures: this.#failures, delayMs: Math.round(delayMs) };
     const { logger, onError } = this.#settings;
+    // The first failure is often just a cut, and the next one has the cause.
+    const isNew = this.#failures <= OUTAGE_TOLD_EVERY && message !== this.#outage;
+    this.#outage = message;
     if (told === undefined) logger.info(`${message}; reconnecting`, fields);
-    else if (this.#failures % OUTAGE_TOLD_EVERY === 1)
+    else if (isNew || this.#failures % OUTAGE_TOLD_EVERY === 1)
       logger.warn(`${message}; reconnecting`, fields);
     else logger.debug(`${message}; reconnecting`, fields);
     if (told !== undefined && this.#failures === 1) onError(told, undefined);
@@ -633,7 +642,7 @@ class StreamWorker implements GuestWorker {
       const message = "stopped with outcomes that no server has acknowledged";
       this.#settings.logger.warn(message, { outcomeCount: this.#outgoing.outcomes.count });
     }
-    const message = "the worker was stopped before it was connected";
+    const message = `the worker was stopped before it was connected: ${this.#outage ?? `no answer from ${this.#settings.connection.address}`}`;
     if (this.#refusal) void this.closed.then(() => this.#started.reject(this.#refusal));
     else if (this.#wasEverWelcomed) this.#started.resolve();
     else this.#started.reject(new BatonError("connection_failed", message));

@@ -34,6 +34,10 @@ class Lifetime(NamedTuple):
         """For attempts."""
         return (self.ends_at - now()) * 1_000 - _DRAIN_MS
 
+    def bound(self, seconds: float) -> float:
+        """A wait that ends by the deadline."""
+        return max(0, min(seconds, self.ends_at - now()))
+
     def fits(self, timeout_ms: int, slack_ms: int = 0) -> bool:
         """A timeout of 0 is none."""
         return (timeout_ms or math.inf) <= self.left_ms + slack_ms

@@ -26,6 +26,8 @@ from .session import Session
 
 _TICK_S = 0.05
 _CALL_TIMEOUT_S = 30
+_CAUSES_MAX = 5
+"""Logged in one outage: the first is often just a cut. After these, only new error codes are."""
 _LEASE_MS_DEFAULT = 7_000
 """Of servers that name no default in their Welcome."""
 # Protobuf merges messages that follow each other.
@@ -52,6 +54,7 @@ class Link:
         self._paused_until = self._worked_at = now()
         self._outcomes_s_max = math.inf
         self._lifetime, self._active_at = ENDLESS, now()
+        self._outage = f"no answer from {','.join(endpoint.addresses)}"
 
     def limit(self, lifetime: Lifetime) -> None:
         """Call it before `run`."""
@@ -104,7 +107,7 @@ class Link:
         idle_at = self._active_at + lifetime.idle_s + (0 if is_open else OUTAGE_S)
         if attempts.is_taking and (now() >= idle_at or lifetime.left_ms <= 0):
             if self._welcomed_at is None:
-                message = "the worker was stopped before it was connected"
+                message = f"the worker was stopped before it was connected: {self._outage}"
                 self._pipe.send("refused", "connection_failed", message)
             self.on_shut_down(outcomes_s_max=OUTAGE_S)
         if now() >= lifetime.ends_at - STOP_S and self._stopped_at == math.inf:
@@ -165,7 +168,7 @@ class Link:
         return all(held.phase == "lost" for held in attempts.by_job.values())
 
     async def _stay_connected(self) -> None:
-        routes, failure_count, said = self._endpoint.routes(), 0, ""
+        routes, failure_count, said = self._endpoint.routes(), 0, set[str]()
         while True:
             while self._parent.cannot_run():
                 await asyncio.sleep(_TICK_S)
@@ -177,12 +180,14 @@ class Link:
                 routes.keep(route)
                 if error.message == _RENEWED:
                     continue
-                said = ""
+                said.clear()
                 failure_count *= now() - (self._welcomed_at or 0) < 1
             routes.leave(route)
             self._pipe.send("disconnected")
-            if said != error.code and not self._is_finished():
-                said = error.code
+            self._outage = error.message
+            cause = error.message if len(said) < _CAUSES_MAX else error.code
+            if cause not in said and not self._is_finished():
+                said.add(cause)
                 self._pipe.send("say", logging.WARNING, f"reconnecting to {route[0]}: {error}")
             # Sixty tries take about a minute.
             delay_max_s = min(2, 0.2 * 2**failure_count) if failure_count < 60 else 10

@@ -39,6 +39,7 @@ class _Program:
 
     def on_configure(self, pid: int, loop_fd: int, endpoint: dict[str, Any], hello: bytes) -> None:
         from ..gen.wire import Hello
+        from ..rpc import remove_tunnels
         from .link import Link
 
         async def run() -> None:
@@ -51,6 +52,7 @@ class _Program:
                 self._pipe.send("refused", code, error.message)
             finally:
                 self._pipe.close()
+                remove_tunnels()
 
         link = Link(
             self._pipe, pid, LoopState(loop_fd), Endpoint(**endpoint), Hello.FromString(hello)

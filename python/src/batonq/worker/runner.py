@@ -112,12 +112,12 @@ class Runner(ConnectedHost):
             self.pipe.close()
             self.fail_requests()
             if tasks:
-                await asyncio.wait(tasks, timeout=_CLEAN_UP_S)
+                await asyncio.wait(tasks, timeout=self.settings.lifetime.bound(_CLEAN_UP_S))
             await self._processes.close()
             # Without a thread: Python 3.12 starts none while it exits.
             while (code := self._link.poll()) is None:
                 await asyncio.sleep(0.005)
-            await self.threads.close(_CLEAN_UP_S)
+            await self.threads.close(self.settings.lifetime.bound(_CLEAN_UP_S))
         if self._refusal is not None:
             raise self._refusal
         return code

@@ -144,7 +144,9 @@ class Worker:
             _run_through_exits(loop, loop.create_task(self._serve(started)))
         finally:
             if left := [task for task in asyncio.all_tasks(loop) if task.cancel()]:
-                loop.run_until_complete(asyncio.wait(left, timeout=1))
+                loop.run_until_complete(
+                    asyncio.wait(left, timeout=self._settings.lifetime.bound(1))
+                )
             loop.close()
 
     def _add(self, tasks: Iterable[Task[..., Any]], queues: Iterable[str]) -> None:

@@ -1,14 +1,13 @@
 /** A worker in this process, from its start to its end. */
-import {
-  createWorker,
-  type Task,
-  type Worker,
-  type WorkerLogger,
-  type WorkerOptions,
-  type WorkerRunOptions,
-  type Workflow,
+import type {
+  Task,
+  Worker,
+  WorkerLogger,
+  WorkerOptions,
+  WorkerRunOptions,
+  Workflow,
 } from "@baton/sdk";
-import { entryFiles } from "@baton/sdk/internal";
+import { createGuestWorker, entryFiles } from "@baton/sdk/internal";
 import { serveMetrics, type MetricsServer } from "@baton/sdk/metrics";
 import type { Logger } from "pino";
 
@@ -87,7 +86,7 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
   const { address, namespace, tls } = options.worker;
   const apiKey = await apiKeyFor(address);
   const workflows = await workflowsOf(options.taskFiles);
-  const worker = createWorker({
+  const worker = createGuestWorker({
     ...options.worker,
     apiKey,
     tasks,
@@ -128,6 +127,7 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
   lifetime.release();
   ignoreStrayErrors();
   logger.info("stopped");
+  if (worker.refusal !== undefined) throw worker.refusal;
   return isBroken ? EXIT.failed : EXIT.ok;
 }
 
