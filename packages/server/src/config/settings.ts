@@ -74,6 +74,11 @@ const someText = z.string().min(1);
 const optionalText = someText.optional();
 const offByDefault = z.enum(["true", "false"]).default("false");
 const httpUrl = z.url({ protocol: /^https?$/, error: "must be an http or https URL" });
+const databaseUrl = z
+  .string()
+  .transform(readDatabaseUrl)
+  .refine((url) => url !== undefined, DATABASE_URL_RULE)
+  .optional();
 
 export const PROFILES = ["development", "staging", "production"] as const;
 export type Profile = (typeof PROFILES)[number];
@@ -115,16 +120,16 @@ const SETTINGS = {
   BATON_CONFIG_FILE: optionalText.describe(
     "YAML file with settings. Default: baton.PROFILE.yaml or baton.yaml in the current directory, if it exists.",
   ),
-  DATABASE_URL: z
-    .string()
-    .transform(readDatabaseUrl)
-    .refine((url) => url !== undefined, DATABASE_URL_RULE)
-    .optional()
-    .meta({
-      description:
-        "Connection string of your PostgreSQL (15 to 18). With several hosts, as in postgres://baton@a:5432,b:5432/baton, connections follow the primary. Without it, Baton uses the embedded one.",
-      isSecret: true,
-    }),
+  DATABASE_URL: databaseUrl.meta({
+    description:
+      "Connection string of your PostgreSQL (15 to 18). With several hosts, as in postgres://baton@a:5432,b:5432/baton, connections follow the primary. Without it, Baton uses the embedded one.",
+    isSecret: true,
+  }),
+  BATON_READ_DATABASE_URL: databaseUrl.meta({
+    description:
+      "Connection string of a streaming standby, for lists, search and charts. The primary answers while it is behind or down. See docs/postgresql.md.",
+    isSecret: true,
+  }),
   BATON_DATABASE_PASSWORD_COMMAND: optionalText.meta({
     description:
       "Shell command that prints the current password for new database connections, such as an IAM token.",
