@@ -61,11 +61,20 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     only: [...CORE, "settings", "config", "access"],
     why: "it stores the shared settings, and audits their changes",
   },
+  {
+    files: ["homes"],
+    only: [...CORE, "homes"],
+    why: "the entrance asks it, and no capability does",
+  },
   { files: ["manual"], only: ["manual"], why: "the build of the site uses it too" },
-  { files: ["config"], only: [...MODULES, "config"], why: "it only reads settings" },
+  {
+    files: ["config"],
+    only: [...MODULES, "homes/domain", "config"],
+    why: "it only reads settings",
+  },
   {
     files: ["app"],
-    only: [...MODULES, "app-events", "webhooks", "streams", "config", "app"],
+    only: [...MODULES, "app-events", "webhooks", "streams", "homes", "config", "app"],
     why: "it knows no API",
   },
   {

@@ -75,6 +75,14 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
+    name: "installations",
+    tests: [`${SERVER_TESTS}/homes/*.slow.test.ts`],
+    inputs: [
+      `${SERVER}/{homes,cli/proxy,cli/cluster,torture/installations}/**`,
+      `${SERVER}/app/entrance.ts`,
+    ],
+  },
+  {
     name: "risks",
     tests: [`${SERVER_TESTS}/risks/*.slow.test.ts`],
     inputs: [

@@ -50,6 +50,7 @@ import type { RunTokens } from "./workflows/run-tokens.ts";
 import type { Runs } from "./workflows/runs.ts";
 import type { Workflows } from "./workflows/workflows.ts";
 import type { Streams } from "./streams/streams.ts";
+import type { Homes } from "./access/homes.ts";
 
 export interface ClientOptions extends ConnectionOptions, Durations<"timeout" | "connectTimeout"> {
   /** Of one call, repetitions included. @default 30,000 */
@@ -205,6 +206,8 @@ export interface Client {
   readonly channels: Channels;
   /** The notifications, events and broker messages that the server gave up. */
   readonly undelivered: Undelivered;
+  /** Which of several installations serves each namespace. */
+  readonly homes: Homes;
   /** The chunks that handlers and steps write. */
   readonly streams: Streams;
   /** Writes an app event to the outbox. */

@@ -107,6 +107,7 @@ import { callUnary, type UnaryMethod, type UnaryOptions } from "./transport/unar
 import { makeRunTokens } from "./workflows/run-tokens.ts";
 import { makeRuns, makeWorkflows } from "./workflows/workflows.ts";
 import { makeStreams } from "./streams/streams.ts";
+import { makeHomes } from "./access/homes.ts";
 
 const OPTION_NAMES = optionNames<ClientOptions>({
   address: true,
@@ -185,6 +186,7 @@ export class BatonClient implements Client {
   readonly calendars: Client["calendars"];
   readonly channels: Client["channels"];
   readonly undelivered: Client["undelivered"];
+  readonly homes: Client["homes"];
   readonly streams: Client["streams"];
   readonly webhooks: Client["webhooks"];
   readonly emit: Client["emit"];
@@ -261,6 +263,7 @@ export class BatonClient implements Client {
     this.calendars = makeCalendars(calls);
     this.channels = makeChannels(calls);
     this.undelivered = makeUndelivered(calls);
+    this.homes = makeHomes(calls);
     this.streams = makeStreams(calls);
     this.webhooks = makeWebhooks(calls);
     this.emit = refusingTransactions({ emit: makeEmit(calls, this.#safe) }).emit;

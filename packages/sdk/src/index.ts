@@ -23,6 +23,7 @@ export type {
   Delivery,
   NotificationRule,
 } from "./notifications/channels.ts";
+export type { Home, Homes } from "./access/homes.ts";
 export type { Undelivered, UndeliveredItem } from "./notifications/undelivered.ts";
 export type { Webhook, WebhookDelivery, Webhooks, WebhookView } from "./webhooks/webhooks.ts";
 export type {

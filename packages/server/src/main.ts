@@ -15,6 +15,7 @@ import { startEventHandlers } from "./compat/start-events.ts";
 import type { Config } from "./config/config.ts";
 import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./engine/domain/new-job.ts";
 import { engineModule } from "./engine/module.ts";
+import { homeModule } from "./homes/module.ts";
 import { notificationModule } from "./notifications/module.ts";
 import { outboxModule } from "./outbox/module.ts";
 import { publishersOf } from "./plugins/event-queues.ts";
@@ -78,6 +79,7 @@ export interface SystemWork {
 export async function startModules(options: ModuleOptions): Promise<App> {
   const engine = await engineModule(options);
   const access = await accessModule(engine, options);
+  const home = await homeModule(options);
   const workflows = await workflowModule(engine, access, {
     ...options,
     translations: conductorTranslations(options.config, process.env),
@@ -89,6 +91,7 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   });
   const outbox = await outboxModule(engine, access, {
     ...options,
+    elsewhere: (namespace) => home.homes.elsewhere(namespace),
     recallProgram: (namespaceId, name) =>
       workflows.parts.workflowLookup.recallProgram(namespaceId, name),
     enterAs: (caller, namespace) => app.entrance.enterAs(caller, namespace),
@@ -101,8 +104,7 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   const values = await valueModule(engine, options);
   const others = [workflows, schedules, notifications, appModule(engine, workflows, schedules)];
   const app: App = startApp(
-    engine,
-    access,
+    [engine, access, home],
     [...others, appEventModule(engine, workflows), webhooks, streams, outbox, settings, values],
     () => options.settings.retention(),
   );

@@ -17,6 +17,7 @@ import type { KafkaSettings } from "../src/config/config.ts";
 import type { Database } from "../src/db/db.ts";
 import { sql } from "../src/db/sql.ts";
 import { incidentNote } from "../src/engine/store/risk.ts";
+import { joinInstallations } from "../src/homes/transactions/join.ts";
 import { topicGroup } from "../src/kafka/store/kafka.ts";
 import { pruneJobs } from "../src/engine/dispatch/loops/prune-jobs.ts";
 import { openConsumer } from "../src/kafka/connection.ts";
@@ -349,6 +350,39 @@ describe("Kafka", { skip: missing }, () => {
       const headers = new Map(refused.headerEntries.map(([name, value]) => [String(name), value]));
       assert.deepEqual(headers.get("trace"), Buffer.from([0xfe]));
       assert.match(String(headers.get("baton-error")), /^malformed_json: /);
+    });
+
+    it("refuses the messages of other homes, and goes on while the first installation is down", async (t) => {
+      const own = testCleanup(t);
+      const [first, db, jobsTopic] = [await aDatabase(own), await aDatabase(own), await aTopic()];
+      await aTopic({ name: `${jobsTopic}.refused` });
+      await joinInstallations(first, first, "east");
+      await joinInstallations(db, first, "west");
+      const firstDb = {
+        ...first,
+        query: () => Promise.reject(new Error("down")),
+        abandon: () => undefined,
+      };
+      const { entrance, counting } = await anEngine(db, own, { firstDb });
+      const west = await entrance.enter({ namespace: "west" });
+      await west.taskPut({ name: "pay" });
+      const messages = ["default", "new", "west"].map((namespace) => ({
+        ...{ topic: jobsTopic, partition: 0, value: Buffer.from(job(namespace)) },
+        headers: new Map([[Buffer.from("baton-namespace"), Buffer.from(namespace)]]),
+      }));
+      await producer.send({ messages });
+
+      const kafka = kafkaPlugin({ ...DEFAULTS, brokers: [broker.address], jobsTopic }, () => ({
+        db,
+      }));
+      const plugins = await startPlugins([kafka], [], pino({ level: "silent" }));
+      const stop = await startPluginLoops(plugins.all, { db, entrance, loops: counting.loops });
+      own.after(() => stop().then(plugins.close));
+
+      const refused = await readTopic(`${jobsTopic}.refused`, ({ length }) => length === 2);
+      const reasons = refused.map(({ headerEntries }) => headerEntries.join()).sort();
+      assert.match(reasons.join(), /wrong_home: .*installation "east".*home_unknown: /);
+      await until(async () => (await west.jobList({})).items.length === 1);
     });
 
     for (const [name, bytesMax, code] of [

@@ -31,7 +31,7 @@ def open_channel(flavour: ModuleType, endpoint: Endpoint, route: tuple[str, str 
     """`flavour` is `grpc` or `grpc.aio`. Certificates are read now, so renewed ones are used."""
     (address, proxy), tls, options = route, endpoint.tls, list(_OPTIONS.items())
     if address.startswith(URL_SCHEMES):
-        address, proxy, tls = f"unix:{_tunnel_to(address, tls, proxy).path}", None, None
+        address, proxy, tls = f"unix:{_tunnel_to(address, endpoint, proxy).path}", None, None
         options.append(("grpc.default_authority", "localhost"))
     options.append(("grpc.http_proxy", proxy) if proxy else ("grpc.enable_http_proxy", 0))
     if tls is None:
@@ -47,13 +47,13 @@ def open_channel(flavour: ModuleType, endpoint: Endpoint, route: tuple[str, str 
     return flavour.secure_channel(address, grpc.ssl_channel_credentials(*files), options)
 
 
-def _tunnel_to(url: str, tls: dict[str, str] | None, proxy: str | None) -> "Tunnel":
+def _tunnel_to(url: str, endpoint: Endpoint, proxy: str | None) -> "Tunnel":
     from .tunnel import Tunnel
 
-    key = repr([url, tls, proxy, os.getpid()])
+    key = repr([url, endpoint.namespace, endpoint.tls, proxy, os.getpid()])
     # Systems delete old temporary files.
     if key not in _tunnels or not Path(_tunnels[key].path).exists():
-        _tunnels[key] = Tunnel(url, tls, proxy)
+        _tunnels[key] = Tunnel(url, endpoint.namespace, endpoint.tls, proxy)
     return _tunnels[key]
 
 

@@ -34,11 +34,13 @@ def _loop(_pid: int) -> asyncio.AbstractEventLoop:
 class Tunnel:
     """Raises `invalid_argument`."""
 
-    def __init__(self, url: str, tls: dict[str, str] | None, proxy: str | None) -> None:
+    def __init__(
+        self, url: str, namespace: str, tls: dict[str, str] | None, proxy: str | None
+    ) -> None:
         self.failure: str | None = None
         """Of the latest connection. gRPC itself sees only that its socket was closed."""
         self._server = server_of(url, None if tls is None else Tls(tls))
-        self._proxy = proxy
+        self._namespace, self._proxy = namespace, proxy
         is_long = len(os.environ.get("TMPDIR", "")) > _FOLDER_CHARACTERS_MAX
         self._folder = TemporaryDirectory(prefix="baton-", dir="/tmp" if is_long else None)
         self.path = f"{self._folder.name}/grpc"
@@ -79,7 +81,7 @@ class Tunnel:
         )
         remote = _WebSocket(*streams)
         try:
-            await remote.upgrade(server.authority, f"{server.prefix}/api/v1/grpc")
+            await remote.upgrade(server.authority, f"{server.prefix}/api/v1/grpc", self._namespace)
         except BaseException:
             remote.writer.close()
             raise
@@ -92,8 +94,10 @@ class _WebSocket:
         self._protocol = WSConnection(ConnectionType.CLIENT)
         self._events = self._protocol.events()
 
-    async def upgrade(self, host: str, path: str) -> None:
-        self._send(events.Request(host, path, extra_headers=[(b"user-agent", USER_AGENT.encode())]))
+    async def upgrade(self, host: str, path: str, namespace: str) -> None:
+        # A proxy before several installations cannot see the namespace of the calls inside.
+        headers = [(b"user-agent", USER_AGENT.encode()), (b"baton-namespace", namespace.encode())]
+        self._send(events.Request(host, path, extra_headers=headers))
         if isinstance(answer := await self._next(), events.RejectConnection):
             raise ConnectionError(_refusal_of(answer))
 

@@ -9,6 +9,7 @@ import type {
   JobWithAttempts,
   Limit,
   LogLine,
+  Home,
   Namespace,
   Pause,
   PlannedTick,
@@ -87,6 +88,7 @@ export const tasks = queryOptions({
 });
 
 export const namespaces = list<Namespace>("namespaces");
+export const homes = list<Home>("homes");
 
 /** What the server keeps and accepts. It changes only when the server is started anew. */
 export const settings = queryOptions({

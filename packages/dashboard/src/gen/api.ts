@@ -528,6 +528,11 @@ export type Hold = {
   } | null;
 };
 
+export type Home = {
+  readonly namespace: string;
+  readonly installation: string;
+};
+
 /** The caller's identity. namespaces and tasks are null if unrestricted. */
 export type Identity = {
   readonly name: string;

@@ -51,6 +51,15 @@ export function Unread({ title, error }: UnreadProps) {
       </Page>
     );
   }
+  if (error instanceof Refusal && error.code === "wrong_home") {
+    return (
+      <Page title={title}>
+        <Empty title="Another installation serves this namespace">
+          <p>{error.message}</p>
+        </Empty>
+      </Page>
+    );
+  }
   return (
     <Page title={title}>
       {error === null ? (

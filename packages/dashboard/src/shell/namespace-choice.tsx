@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 
 import { NAMESPACE, PAGES } from "../api/client.ts";
 import { useIdentity, useLacks } from "../api/identity.ts";
-import { namespaces } from "../api/queries.ts";
+import { homes, namespaces } from "../api/queries.ts";
 import { Select } from "../parts/select.tsx";
 import styles from "./shell.module.css";
 
@@ -12,13 +12,22 @@ const DEFAULT = "default";
 export function NamespaceChoice() {
   const enabled = !useLacks("namespaces:read");
   const { data: all = [] } = useQuery({ ...namespaces, refetchInterval: false, enabled });
-  const known = useIdentity()?.namespaces ?? all.map(({ name }) => name);
+  const allowed = useIdentity()?.namespaces;
+  const { data: homed = [] } = useQuery({
+    ...homes,
+    refetchInterval: false,
+    enabled: enabled && allowed === null,
+  });
+  const known =
+    allowed ??
+    (homed.length > 0 ? homed.map(({ namespace }) => namespace) : all.map(({ name }) => name));
   const current = NAMESPACE ?? DEFAULT;
   if (known.length < 2 && current === DEFAULT) return null;
   const names = [...new Set([current, ...known])].sort();
   const choose = (name: string) => {
     const url = new URL(PAGES);
-    if (name !== DEFAULT) url.searchParams.set("namespace", name);
+    // The proxy of several installations leads to the home of a namespace that is named.
+    if (name !== DEFAULT || homed.length > 0) url.searchParams.set("namespace", name);
     window.location.assign(url);
   };
   return (

@@ -22,6 +22,8 @@ export type ServerErrorCode =
   | "unauthenticated"
   | "permission_denied"
   | "namespace_not_found"
+  | "wrong_home"
+  | "home_unknown"
   | "job_not_found"
   | "task_not_found"
   | "queue_not_found"

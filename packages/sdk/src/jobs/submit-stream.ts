@@ -47,6 +47,8 @@ const ENDING_CODES: ReadonlySet<string> = new Set([
   "connection_failed",
   "route_not_found",
   "unauthenticated",
+  "wrong_home",
+  "home_unknown",
 ]);
 
 /**

@@ -13,7 +13,7 @@ import { VALUES_HEADER } from "../values/opaque.ts";
 import { resolveTls, tlsCredentials, type TlsOptions } from "./client-tls.ts";
 import { loopbackTo } from "./loopback.ts";
 import { grpcTarget } from "./several-servers.ts";
-import { tunnelTo } from "./tunnel.ts";
+import { tunnelTo, type TunnelOptions } from "./tunnel.ts";
 
 export interface ConnectionOptions {
   /**
@@ -56,7 +56,10 @@ export interface Connection {
 /** @throws BatonError invalid_argument: an address that is neither a URL nor `host:port`, a namespace that is no name, a key or token that no header can carry */
 export function resolveConnection(options: ConnectionOptions): Connection {
   const address = options.address ?? process.env["BATON_ADDRESS"] ?? DEFAULT_ADDRESS;
-  const tunnel = tunnelOf(address, options);
+  const namespace =
+    options.namespace ?? (process.env["BATON_NAMESPACE"] || undefined) ?? DEFAULT_NAMESPACE;
+  checkNamespace(namespace);
+  const tunnel = tunnelOf(address, { ...options, namespace });
   if (tunnel === undefined && !ADDRESS.test(address) && !SOCKET.test(address)) {
     throw new BatonError(
       "invalid_argument",
@@ -65,9 +68,6 @@ export function resolveConnection(options: ConnectionOptions): Connection {
       { address },
     );
   }
-  const namespace =
-    options.namespace ?? (process.env["BATON_NAMESPACE"] || undefined) ?? DEFAULT_NAMESPACE;
-  checkNamespace(namespace);
   const { token } = options;
   const apiKey = options.apiKey ?? (process.env["BATON_API_KEY"] || undefined);
   checkToken("apiKey", apiKey);
@@ -107,7 +107,7 @@ export function resolveConnection(options: ConnectionOptions): Connection {
   };
 }
 
-function tunnelOf(address: string, options: ConnectionOptions): Partial<Connection> | undefined {
+function tunnelOf(address: string, options: TunnelOptions): Partial<Connection> | undefined {
   if (/^https?:\/\//i.test(address)) return tunnelTo(address, options);
   const file = portFileOf(address);
   return file === undefined ? undefined : loopbackTo(file, CHANNEL_OPTIONS);

@@ -11,10 +11,17 @@ import { carry, socketPair, TUNNEL_OPTIONS, TUNNEL_PATH } from "./web-socket.ts"
 
 const HANDSHAKE_MS_MAX = 10_000;
 
+export interface TunnelOptions {
+  /** For a proxy before several installations, which cannot see the calls inside. */
+  readonly namespace: string;
+  readonly tls?: TlsOptions | boolean | undefined;
+  readonly credentials?: unknown;
+}
+
 /** @throws BatonError invalid_argument */
 export function tunnelTo(
   address: string,
-  options: { readonly tls?: TlsOptions | boolean | undefined; readonly credentials?: unknown },
+  options: TunnelOptions,
 ): { readonly target: string; readonly credentials: ChannelCredentials } {
   // It is not quoted, because it may have a password.
   if (/[,@?#\s]/.test(address) || !URL.canParse(address))
@@ -31,7 +38,9 @@ export function tunnelTo(
     : undefined;
   return {
     target: `dns:${url.hostname}:${url.port || (isSecure ? 443 : 80)}`,
-    credentials: new TunnelCredentials((socket) => open(url, encrypt?.(socket) ?? socket)),
+    credentials: new TunnelCredentials((socket) =>
+      open(url, options.namespace, encrypt?.(socket) ?? socket),
+    ),
   };
 }
 
@@ -75,7 +84,7 @@ export class TunnelCredentials extends ChannelCredentials {
   }
 }
 
-async function open(url: URL, outer: Socket): Promise<Socket> {
+async function open(url: URL, namespace: string, outer: Socket): Promise<Socket> {
   outer.on("error", () => undefined).unref();
   const { WebSocket } = await import("ws");
   const [near, far] = await socketPair();
@@ -86,6 +95,7 @@ async function open(url: URL, outer: Socket): Promise<Socket> {
       timer = setTimeout(reject, HANDSHAKE_MS_MAX, new Error("the WebSocket handshake timed out"));
       const webSocket = new WebSocket(url.href.replace("http", "ws"), {
         ...TUNNEL_OPTIONS,
+        headers: { "baton-namespace": namespace },
         createConnection: () => outer,
       });
       webSocket.on("error", reject);

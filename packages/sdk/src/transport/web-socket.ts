@@ -32,9 +32,9 @@ export async function socketPair(): Promise<readonly [Socket, Socket]> {
   const signal = AbortSignal.timeout(PAIR_MS_MAX);
   // Without it, another process of this host could get this connection's identity.
   const secret = randomUUID();
-  const strangers = new Set<Socket>();
+  const unauthenticated = new Set<Socket>();
   const listener = createServer({ noDelay: true }, (socket) => {
-    strangers.add(socket.on("error", () => undefined));
+    unauthenticated.add(socket.on("error", () => undefined));
     socket.once("data", (data) => String(data) === secret && listener.emit("paired", socket));
   });
   // Over TCP, a job costs a tenth more CPU time.
@@ -46,10 +46,10 @@ export async function socketPair(): Promise<readonly [Socket, Socket]> {
     const near = connect(named || { host: "127.0.0.1", port, noDelay: true });
     near.on("error", () => undefined).write(secret);
     const [far]: readonly [Socket] = trusted(await once(listener, "paired", { signal }));
-    strangers.delete(far);
+    unauthenticated.delete(far);
     return [near, far.unref()];
   } finally {
-    for (const socket of strangers) socket.destroy();
+    for (const socket of unauthenticated) socket.destroy();
     listener.close();
   }
 }

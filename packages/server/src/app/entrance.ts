@@ -1,6 +1,7 @@
 /** The only way from the APIs to the operations. Binds them to a caller and a namespace. */
 import type { ConnectionFacts } from "../access/dispatch/identities.ts";
 import type { Access } from "../access/module.ts";
+import { AppError } from "../base/errors.ts";
 import { checkName } from "../base/names.ts";
 import { refuse } from "../base/pages.ts";
 import { DEFAULT_NAMESPACE, type Caller, type Scope } from "../base/scope.ts";
@@ -10,6 +11,7 @@ import { withRetry } from "../db/retry.ts";
 import type { Call, Module, Provided } from "../engine/server-module.ts";
 import { namespaceFind } from "../engine/store/namespace.ts";
 import { makeNamespace } from "../engine/transactions/make-namespace.ts";
+import type { Homes } from "../homes/dispatch/homes.ts";
 import type { Operations } from "./operations.ts";
 import { Pipeline, type AnyDeclaration, type Place } from "./pipeline.ts";
 
@@ -40,16 +42,24 @@ interface EntranceParts extends Pick<Access, "identify" | "audit"> {
   /** Of all modules. */
   readonly provided: readonly Provided[];
   readonly around?: Module["around"];
+  readonly homes?: Homes;
 }
 
 /** The id of no namespace. */
 const NO_NAMESPACE_ID = 0;
 
-export function createEntrance({ db, provided, identify, audit, around }: EntranceParts): Entrance {
+export function createEntrance({
+  db,
+  provided,
+  identify,
+  audit,
+  around,
+  homes,
+}: EntranceParts): Entrance {
   /** Namespaces are never deleted, and their number is bounded. */
-  const ids = new Map<string, number>([
-    [DEFAULT_NAMESPACE.namespace, DEFAULT_NAMESPACE.namespaceId],
-  ]);
+  const ids = new Map<string, number>();
+  if (!homes?.elsewhere(DEFAULT_NAMESPACE.namespace))
+    ids.set(DEFAULT_NAMESPACE.namespace, DEFAULT_NAMESPACE.namespaceId);
   const entered = new WeakMap<Caller, Map<string, Operations>>();
 
   const replicated = (): Promise<void> => withRetry(db, () => requireReplicated(db));
@@ -57,6 +67,7 @@ export function createEntrance({ db, provided, identify, audit, around }: Entran
     const places: { context: Scope; namespace: Place["namespace"] }[] = [];
     const pipelines = provided.flatMap(({ declarations, parts }) => {
       const create = async (): Promise<Scope> => {
+        await homes?.claim(scope.namespace);
         const namespaceId = await withRetry(db, () => makeNamespace(db, scope.namespace));
         // A worker's stream keeps these operations for its checkpoints and chunks.
         for (const one of places) {
@@ -72,26 +83,35 @@ export function createEntrance({ db, provided, identify, audit, around }: Entran
       return named.map(([name, declared]) => [name, new Pipeline(name, declared, place)] as const);
     });
     const current = (): Scope => places[0]?.context ?? scope;
-    return operationsOf(new Map(pipelines), scope, (name, pipeline) => {
+    const operations = operationsOf(new Map(pipelines), scope, (name, pipeline) => {
       const call: Call = (given) => pipeline.call(given);
       const isPermitted = (): boolean =>
         current().namespaceId !== NO_NAMESPACE_ID && pipeline.refusal === undefined;
       return around?.({ name, scope: current, isPermitted }, call) ?? call;
     });
+    return namespace instanceof AppError ? { ...operations, homeRefusal: namespace } : operations;
+  };
+  const keep = (scope: Scope, place: Place["namespace"]): Operations => {
+    const own = entered.get(scope.caller) ?? new Map<string, Operations>();
+    const operations = own.get(scope.namespace) ?? bind(scope, place);
+    entered.set(scope.caller, own.set(scope.namespace, operations));
+    return operations;
   };
   const open = (caller: Caller, namespace: string, namespaceId: number): Operations => {
-    const own = entered.get(caller) ?? new Map<string, Operations>();
-    const operations = own.get(namespace) ?? bind({ namespaceId, namespace, caller }, "existing");
-    entered.set(caller, own.set(namespace, operations));
     ids.set(namespace, namespaceId);
-    return operations;
+    return keep({ namespaceId, namespace, caller }, "existing");
   };
   const find = async (caller: Caller, namespace: string): Promise<Operations> => {
     refuse(checkName("namespace", namespace));
     const nowhere = { namespaceId: NO_NAMESPACE_ID, namespace, caller };
     if (caller.namespaces?.has(namespace) === false) return bind(nowhere, "foreign");
+    const elsewhere = homes?.elsewhere(namespace);
+    // Health checks and other calls without a namespace come this way. To keep all others would exceed the cache's bound.
+    if (elsewhere)
+      return (namespace === DEFAULT_NAMESPACE.namespace ? keep : bind)(nowhere, elsewhere);
     const id = await withRetry(db, () => namespaceFind(db, namespace));
-    return id === undefined ? bind(nowhere, "absent") : open(caller, namespace, id);
+    if (id !== undefined) return open(caller, namespace, id);
+    return bind(nowhere, (await homes?.refusalOf(namespace)) ?? "absent");
   };
 
   const enterAs: Entrance["enterAs"] = (caller, namespace = DEFAULT_NAMESPACE.namespace) => {
@@ -105,10 +125,25 @@ export function createEntrance({ db, provided, identify, audit, around }: Entran
     enter: ({ namespace, from = {}, as }) => {
       const caller = as === undefined ? identify(from) : { ...as, address: from.address };
       return caller instanceof Promise
-        ? caller.then((found) => enterAs(found, namespace))
+        ? caller.then(
+            (found) => enterAs(found, namespace),
+            (error: unknown) => {
+              throw namingHome(
+                error,
+                namespace === undefined ? undefined : homes?.elsewhere(namespace),
+              );
+            },
+          )
         : enterAs(caller, namespace);
     },
   };
+}
+
+/** Each installation has its own API keys, so a misrouted call usually fails at its key. */
+function namingHome(error: unknown, elsewhere: AppError | undefined): unknown {
+  if (!elsewhere || !(error instanceof AppError) || error.code !== "unauthenticated") return error;
+  const details = { ...error.details, ...elsewhere.details };
+  return new AppError(error.code, `${error.message} ${elsewhere.message}`, details);
 }
 
 function operationsOf(

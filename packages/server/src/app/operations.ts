@@ -4,6 +4,7 @@ import { APP_EVENT_OPERATIONS } from "../app-events/module.ts";
 import type { AppError } from "../base/errors.ts";
 import type { Bound } from "../base/operation.ts";
 import { ENGINE_OPERATIONS } from "../engine/module.ts";
+import { HOMES } from "../homes/operations/homes.ts";
 import { CHANNELS } from "../notifications/operations/channels.ts";
 import { SCHEDULE_OPERATIONS } from "../schedules/module.ts";
 import { STREAMS } from "../streams/operations/streams.ts";
@@ -22,6 +23,7 @@ export const DECLARATIONS = {
   ...APP_EVENT_OPERATIONS,
   ...STREAMS,
   ...ACCESS_OPERATIONS,
+  ...HOMES,
   ...APP_OPERATIONS,
 };
 
@@ -31,6 +33,8 @@ export type OperationName = keyof typeof DECLARATIONS;
 export interface Operations extends Bound<typeof DECLARATIONS> {
   readonly callerName: string;
   readonly namespace: string;
+  /** Why this is not the home of the namespace, for APIs that would answer without an operation. */
+  readonly homeRefusal?: AppError;
   /**
    * Why the caller may call none of these, whatever the arguments are. The audit log records the refusal.
    *

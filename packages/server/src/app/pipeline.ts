@@ -21,8 +21,8 @@ export type AnyDeclaration = Declaration<Scope, Given, unknown, unknown>;
 export interface Place {
   /** With the parts of the operation's module. */
   readonly context: Scope;
-  /** A namespace that the caller may not use is `foreign`, whether it exists or not. */
-  readonly namespace: "existing" | "absent" | "foreign";
+  /** A namespace that the caller may not use is `foreign`, whether it exists or not. An error says why this is not its home. */
+  readonly namespace: "existing" | "absent" | "foreign" | AppError;
   /** Creates the absent namespace. @returns the context in it */
   readonly create: () => Promise<Scope>;
   /** Waits until synchronous standbys have all commits so far. */
@@ -145,7 +145,9 @@ export class Pipeline {
     if (refusal !== undefined) throw refusal;
     const found = this.#place.namespace;
     if (found !== "existing" && namespace !== "none") {
-      if (found === "foreign" || namespace === "existing") throw notFound(this.#place.context);
+      if (found instanceof AppError) throw new AppError(found.code, found.message, found.details);
+      if (namespace === "existing" || (namespace === "created" && found === "foreign"))
+        throw notFound(this.#place.context);
     }
     const tasks = allowedTasks(caller);
     if (tasks === undefined || typeof rule === "string") return given;

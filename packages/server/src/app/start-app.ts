@@ -20,6 +20,7 @@ import { EVENT_TASK, SYSTEM_QUEUE } from "../engine/domain/new-job.ts";
 import type { Engine } from "../engine/module.ts";
 import { every, type Module } from "../engine/server-module.ts";
 import { namespaceNames } from "../engine/store/namespace.ts";
+import type { HomeModule } from "../homes/module.ts";
 import { createEntrance, type Entrance } from "./entrance.ts";
 import { DECLARATIONS } from "./operations.ts";
 import { activityRead } from "./store/activity.ts";
@@ -60,16 +61,15 @@ const LOOP_STAGGER_MS = 25;
 /** A look is slow while a long snapshot keeps the index entries of ended jobs. */
 const LOOK_REST_TIMES = 20;
 
-/** @param others they stop in reverse order, before these two */
+/** @param others they stop in reverse order, before these three */
 export function startApp(
-  engine: Engine,
-  access: Access,
+  [engine, access, home]: readonly [Engine, Access, HomeModule],
   others: readonly Module[],
   readRetention: () => Promise<Retention>,
 ): App {
   const { core, dispatch, retire, drain } = engine;
   const { db, logger, lease, stopping, idleness, loops: tally } = core;
-  const modules = [engine, access, ...others];
+  const modules = [engine, access, home, ...others];
   const provided = modules.map(({ operations }) => operations);
   assert.deepEqual(
     provided.flatMap(({ declarations }) => Object.keys(declarations)).sort(),
@@ -122,6 +122,7 @@ export function startApp(
       ...access,
       db,
       provided,
+      homes: home.homes,
       around: modules.find((one) => one.around)?.around,
     }),
     workerDoor: dispatch.workerDoor,

@@ -27,6 +27,8 @@ export const ERRORS = {
   signature_invalid: { http: 401, rpc: Rpc.UNAUTHENTICATED, isRetryable: false },
   permission_denied: { http: 403, rpc: Rpc.PERMISSION_DENIED, isRetryable: false },
   namespace_not_found: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },
+  wrong_home: { http: 421, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
+  home_unknown: { http: 503, rpc: Rpc.UNAVAILABLE, isRetryable: true },
   job_not_found: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },
   schedule_not_found: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },
   calendar_not_found: { http: 404, rpc: Rpc.NOT_FOUND, isRetryable: false },

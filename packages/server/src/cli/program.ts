@@ -86,6 +86,7 @@ const GROUPS: Readonly<Record<string, Commands>> = {
     tokens: () => import("./commands/access/tokens.ts"),
     roles: () => import("./commands/access/roles.ts"),
     namespaces: () => import("./commands/access/namespaces.ts"),
+    homes: () => import("./commands/access/homes.ts"),
     quota: () => import("./commands/access/quota.ts"),
     secrets: () => import("./commands/access/secrets.ts"),
     certs: () => import("./commands/access/certs.ts"),

@@ -13,6 +13,7 @@ import type { SchedulingPolicy } from "../engine/domain/scheduling-policy.ts";
 import type { PluginEntry } from "./plugin-entries.ts";
 import { settingDocs, Settings, type Profile, type Values } from "./settings.ts";
 import { sharedConfigOf, statedOf, type SharedConfig, type Stated } from "./shared-settings.ts";
+import type { InstallationSettings } from "../homes/domain/home.ts";
 
 /** Organization of the authority that `baton certs init` makes. */
 export const GENERATED_ORGANIZATION = "Baton generated certificates";
@@ -92,6 +93,8 @@ export interface Config extends SharedConfig {
   readonly compatibility: CompatibilityConfig;
   readonly profile: Profile;
   readonly databaseUrl: string | undefined;
+  /** Absent in a single installation. */
+  readonly installation?: InstallationSettings;
   /** Absent: that of the URL. */
   readonly databasePassword: CurrentPassword | undefined;
   readonly dataDirectory: string | undefined;
@@ -213,6 +216,7 @@ export function readConfig(
     profile: settings.BATON_PROFILE,
     databaseUrl: settings.DATABASE_URL,
     databasePassword: passwordByCommand(settings.BATON_DATABASE_PASSWORD_COMMAND),
+    ...installationOf(settings),
     dataDirectory: settings.BATON_DATA_DIRECTORY,
     host: settings.BATON_HOST,
     allowedHosts: [
@@ -385,6 +389,17 @@ export function nearestText(name: string, known: readonly string[]): string {
 /** Variables that begin like settings and are not for the server: of clients, of built-in tasks, of tests. */
 const OTHERS =
   /^BATON_(ADDRESS$|URL$|NAMESPACE$|API_KEY$|CODE_VERSION$|CODEC_KEYS$|SECRETS_IN_TEXT$|PYTHON_RESULTS$|TLS$|CA_FILE$|CERT_FILE$|KEY_FILE$|OUTBOX_DATABASE_URL$|WORKER_|TASKS_|TEST_|TORTURE_)/;
+
+/** A name alone is not taken to mean the first: a second one that lacks the URL would become another first, for good. */
+function installationOf(settings: Values): Pick<Config, "installation"> {
+  const { BATON_INSTALLATION: name, BATON_HOMES_DATABASE_URL: homesUrl } = settings;
+  if (name !== undefined && homesUrl !== undefined) return { installation: { name, homesUrl } };
+  if ((name ?? homesUrl) === undefined) return {};
+  throw new AppError(
+    "invalid_config",
+    "Set both BATON_INSTALLATION and BATON_HOMES_DATABASE_URL. In the first installation, that URL is its own DATABASE_URL.",
+  );
+}
 
 function isUnknown(name: string): boolean {
   return name.startsWith("BATON_") && !(name in Settings.shape) && !OTHERS.test(name);

@@ -29,6 +29,7 @@ import { SCHEDULING_POLICIES } from "../engine/domain/scheduling-policy.ts";
 import { readSecretKeys } from "../engine/domain/sealed-secret.ts";
 import { CHANNEL_ADDRESSES } from "../notifications/domain/channel-addresses.ts";
 import { PluginEntries } from "./plugin-entries.ts";
+import { INSTALLATION_NAME } from "../homes/domain/home.ts";
 
 declare module "zod" {
   interface GlobalMeta {
@@ -128,6 +129,21 @@ const SETTINGS = {
   BATON_READ_DATABASE_URL: databaseUrl.meta({
     description:
       "Connection string of a streaming standby, for lists, search and charts. The primary answers while it is behind or down. See docs/postgresql.md.",
+    isSecret: true,
+  }),
+  BATON_INSTALLATION: z
+    .string()
+    .regex(
+      INSTALLATION_NAME,
+      "must be up to 32 small letters, digits or hyphens, begin with a letter, and not be default",
+    )
+    .optional()
+    .describe(
+      "Permanent name of this installation, if there are several. See docs/installations.md.",
+    ),
+  BATON_HOMES_DATABASE_URL: databaseUrl.meta({
+    description:
+      "With several installations: connection string of the first one's database, which stores the home of each namespace.",
     isSecret: true,
   }),
   BATON_DATABASE_PASSWORD_COMMAND: optionalText.meta({

@@ -46,11 +46,13 @@ export class Strikes {
     return count + 1 >= STRIKES_MIN && lastMs - firstMs >= patienceMs;
   }
 
-  /** Whether a broker's message waits for another try. A limit that refuses jobs concerns one message, and would hold up all behind it. */
+  /** Whether a broker's message waits for another try. A full limit or an unknown home concerns one message, and would hold up all behind it. */
   async isMessageRetried(item: string, error: unknown, haveOthersPassed = false): Promise<boolean> {
     if (isAmbiguous(await lateFailure(error))) return !this.isOut(item, haveOthersPassed);
     if (!(error instanceof AppError)) return isOutage(error);
-    return ERRORS[error.code].isRetryable && error.code !== "job_limit_reached";
+    return (
+      ERRORS[error.code].isRetryable && !["job_limit_reached", "home_unknown"].includes(error.code)
+    );
   }
 
   /**

@@ -2,6 +2,7 @@
 import type { Access, AccessOptions } from "../access/module.ts";
 import { readOrder } from "../app/dispatch/read-order.ts";
 import type { Entrance } from "../app/entrance.ts";
+import type { AppError } from "../base/errors.ts";
 import type { Caller, Permission } from "../base/scope.ts";
 import { outboxProblem } from "../db/application/outbox-proof.ts";
 import { withRetry } from "../db/retry.ts";
@@ -12,6 +13,7 @@ import { every, provide, type Module } from "../engine/server-module.ts";
 import { Barrier } from "./dispatch/barrier.ts";
 import { behindEntries, type Place } from "./dispatch/direct-calls.ts";
 import { followEntries, type Entries } from "./dispatch/follow-entries.ts";
+import { foreignEntries } from "./dispatch/foreign-entries.ts";
 import { linesOf } from "./dispatch/lines.ts";
 import { routeOf } from "./dispatch/route.ts";
 import { POLL_MS_MAX, Taker } from "./dispatch/taker.ts";
@@ -33,12 +35,14 @@ const DEFAULT_CALLER: Caller = {
 interface OutboxOptions extends AccessOptions, Pick<Place, "recallProgram"> {
   readonly outbox?: { readonly isOn?: boolean | undefined };
   readonly enterAs: Entrance["enterAs"];
+  /** The refusal of a namespace that is known to have another home. */
+  readonly elsewhere: (namespace: string) => AppError | undefined;
 }
 
 export async function outboxModule(
   { core, dispatch: { lanes } }: Engine,
   access: Access,
-  { outbox = {}, access: control, enterAs, recallProgram }: OutboxOptions,
+  { outbox = {}, access: control, enterAs, elsewhere, recallProgram }: OutboxOptions,
 ): Promise<Module> {
   const {
     db,
@@ -58,6 +62,7 @@ export async function outboxModule(
   const lineOf = linesOf(parts);
   const taker = new Taker({
     look: (load) => outboxLook(db, taking, load),
+    leave: foreignEntries(db, elsewhere),
     lineOf,
     routeOf: (namespace, role, line) =>
       routeOf(

@@ -34,7 +34,10 @@ export function sourceCalls(
   };
   return {
     isRefusal: (error) =>
-      error instanceof AppError && !ERRORS[error.code].isRetryable && ERRORS[error.code].http < 500,
+      error instanceof AppError &&
+      // Otherwise one message for an unknown namespace would bring the first installation's outage to this one.
+      (error.code === "home_unknown" ||
+        (!ERRORS[error.code].isRetryable && ERRORS[error.code].http < 500)),
     enqueue: async (job, message) =>
       enter(
         message,

@@ -9,6 +9,7 @@ import { isWithheld } from "../db/errors.ts";
 import { atStart } from "../engine/core.ts";
 import type { SecretKeys } from "../engine/transactions/secrets.ts";
 import { SharedSettings } from "../settings/dispatch/shared-settings.ts";
+import { joinHomes } from "./join-homes.ts";
 import type { Startup } from "./startup.ts";
 
 export interface Installation {
@@ -16,14 +17,18 @@ export interface Installation {
   readonly config: Config;
   readonly settings: SharedSettings;
   readonly secretKeys: SecretKeys;
+  /** See {@link joinHomes}. */
+  readonly firstDb: Database | undefined;
 }
 
 /** @param dataDirectory of the embedded PostgreSQL @throws AppError invalid_config */
 export async function joinInstallation(
-  { config, logger, sockets }: Startup,
+  startup: Startup,
   db: Database,
   dataDirectory: string | undefined,
 ): Promise<Installation> {
+  const { config, logger, sockets } = startup;
+  const firstDb = await joinHomes(startup, db);
   const secretKeys = await openSecretKeys(config, dataDirectory, logger);
   const proposed = sockets === undefined ? {} : { BATON_OUTBOX: "on" };
   const settings = await atStart({ db }, () =>
@@ -46,6 +51,7 @@ export async function joinInstallation(
     config: { ...config, ...settings.config, channelAddresses, outbox },
     settings,
     secretKeys,
+    firstDb,
   };
 }
 

@@ -5,6 +5,7 @@ import type { Config } from "../config/config.ts";
 import { readPolicyFile } from "../config/policy-file.ts";
 import { shareSeat } from "../db/server-pools.ts";
 import type { EngineOptions } from "../engine/core.ts";
+import type { HomeOptions } from "../homes/dispatch/homes.ts";
 import { createHeartbeat } from "../notifications/channels/heartbeat.ts";
 import type { NotificationOptions } from "../notifications/module.ts";
 import { moduleOptionsOf } from "../plugins/module-options.ts";
@@ -24,6 +25,7 @@ export interface ModuleOptions
     NotificationOptions,
     ScheduleOptions,
     ValueOptions,
+    Pick<HomeOptions, "firstDb">,
     Pick<WorkflowOptions, "publicUrl"> {
   readonly settings: Pick<SharedSettings, "retention" | "refreshOnce">;
   /** For what Conductor's executions publish. @default nothing */
@@ -42,7 +44,7 @@ export async function readRoles(file: string | undefined): Promise<LiveSettings[
 
 export async function moduleOptions(
   { config, logger, tracing, sockets, seat }: Startup & Prepared,
-  { pools, budget, settings, secretKeys }: ServerDatabase,
+  { pools, budget, settings, secretKeys, firstDb }: ServerDatabase,
   plugins: Plugins,
   live: () => LiveSettings,
 ): Promise<ModuleOptions> {
@@ -61,6 +63,7 @@ export async function moduleOptions(
     },
     version: VERSION,
     ...pools,
+    firstDb,
     listening: seat && (await shareSeat(seat, pools.db, budget)),
     failsAtReset: sockets !== undefined,
     connectionCount: () => budget.count,

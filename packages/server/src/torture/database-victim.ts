@@ -89,7 +89,7 @@ export async function aDatabaseVictim(
       postgres = await startEmbeddedPostgres(optionsAfter(switchCount));
     },
     kill: async () => {
-      send([postgres.pid], "SIGKILL");
+      sendSignal([postgres.pid], "SIGKILL");
       await postgres.exited;
     },
     switchOver: async () => {
@@ -98,7 +98,7 @@ export async function aDatabaseVictim(
       const next = await standby;
       await makeSynchronous(postgres);
       // All at one instant, as when its machine fails.
-      send(await haltAll(postgres), "SIGKILL");
+      sendSignal(await haltAll(postgres), "SIGKILL");
       [postgres, standby, switchCount] = [next, undefined, switchCount + 1];
       for (const proxy of proxies) proxy.moveTo(socketOf(next));
       await rm(dataDirectory, { recursive: true });
@@ -106,13 +106,13 @@ export async function aDatabaseVictim(
     },
     halt: async () => {
       const pids = await haltAll(postgres);
-      return () => send(pids, "SIGCONT");
+      return () => sendSignal(pids, "SIGCONT");
     },
     signalBackend: async (index, signal) => {
       const pids = await backendsOf(postgres);
       const chosen = pids.slice(index % pids.length, (index % pids.length) + 1);
-      send(chosen, signal);
-      return () => send(chosen, "SIGCONT");
+      sendSignal(chosen, signal);
+      return () => sendSignal(chosen, "SIGCONT");
     },
     damage: (ids) => damageRows(postgres, ids),
     setClock: clock?.set,
@@ -127,9 +127,9 @@ function socketOf({ connection }: EmbeddedPostgres): string {
 
 /** @returns its processes */
 async function haltAll({ pid }: EmbeddedPostgres): Promise<readonly number[]> {
-  send([pid], "SIGSTOP");
+  sendSignal([pid], "SIGSTOP");
   const children = await childrenOf(pid);
-  send(children, "SIGSTOP");
+  sendSignal(children, "SIGSTOP");
   return [...children, pid];
 }
 
@@ -147,7 +147,7 @@ async function backendsOf({ pid, connection }: EmbeddedPostgres): Promise<readon
   throw new Error(`No server has connected to the database for ${CONNECT_MS_MAX / 1_000} s.`);
 }
 
-function send(pids: readonly number[], signal: NodeJS.Signals): void {
+export function sendSignal(pids: readonly number[], signal: NodeJS.Signals): void {
   for (const pid of pids) {
     try {
       process.kill(pid, signal);

@@ -34,13 +34,24 @@ export interface TortureSite {
 const SERVER_COUNT = 3;
 const WORKER_COUNT = 3;
 /** Jobs that sleep until they are cancelled hold many. */
-const SLOTS = 200;
+export const SLOTS = 200;
+export const TASK_FILE = path.join(
+  import.meta.dirname,
+  `torture-tasks${path.extname(import.meta.filename)}`,
+);
 const STOP_MS_MAX = 60_000;
 const START_FAILURES_MAX = 10;
 const START_AGAIN_MS = 1_000;
 
 /** @param address `host:port` of gRPC, several separated by commas. Absent: a cluster of its own */
-export async function openTortureSite(address: string | undefined): Promise<TortureSite> {
+export function openTortureSite(address: string | undefined): Promise<TortureSite> {
+  return inTemporaryPlace((place) => open(place, address));
+}
+
+/** Gives a site its directory, and cleans up after it. */
+export async function inTemporaryPlace<Site>(
+  openIn: (place: Place) => Promise<Site>,
+): Promise<Site & Pick<TortureSite, "stop" | "journals">> {
   const directory = await mkdtemp(path.join(tmpdir(), "baton-torture-"));
   // As root, PostgreSQL's account must be able to pass.
   await chmod(directory, 0o711);
@@ -53,26 +64,23 @@ export async function openTortureSite(address: string | undefined): Promise<Tort
     if (!keepsLogs) await rm(directory, { recursive: true, force: true });
   };
   try {
-    return { ...(await open({ address, directory, journals, stage })), journals, stop };
+    return { ...(await openIn({ directory, journals, stage })), journals, stop };
   } catch (error) {
     await stop(true);
     throw error;
   }
 }
 
-interface Place {
-  readonly address: string | undefined;
+export interface Place {
   readonly directory: string;
   readonly journals: string;
   readonly stage: { after(cleanUp: () => unknown): void };
 }
 
-async function open({
-  address,
-  directory,
-  journals,
-  stage,
-}: Place): Promise<Omit<TortureSite, "stop" | "journals">> {
+async function open(
+  { directory, journals, stage }: Place,
+  address: string | undefined,
+): Promise<Omit<TortureSite, "stop" | "journals">> {
   const isOwn = address === undefined;
   const plan = await onFreePorts(
     usualPlan({
@@ -93,9 +101,7 @@ async function open({
       directory,
       plan,
       databaseUrl: database?.urls[0] ?? "",
-      taskFiles: [
-        path.join(import.meta.dirname, `torture-tasks${path.extname(import.meta.filename)}`),
-      ],
+      taskFiles: [TASK_FILE],
       slots: SLOTS,
       address: proxied,
       environmentOf: (name) => {

@@ -25,12 +25,16 @@ import { runFaults } from "./run-faults.ts";
 import { tickFaults } from "./tick-faults.ts";
 import { TorturedRuns } from "./tortured-runs.ts";
 
-export interface TortureOptions {
+export interface TortureOptions extends TortureRun {
   readonly client: Client;
   readonly victims: Victims;
-  readonly journals: JournalReader;
   /** Grows while processes are halted. */
   readonly halts: readonly Halt[];
+}
+
+/** What a torture of one installation and one of several have in common. */
+export interface TortureRun {
+  readonly journals: JournalReader;
   readonly seed: number;
   readonly durationMs: number;
   /** It ends earlier after this number of faults. */
@@ -62,7 +66,7 @@ const QUIET_MS_MAX = 180_000;
 const POLL_MS = 500;
 const SAY_AGAIN_MS = 10_000;
 /** A worker's, which here is the SDK's default. */
-const LEASE_MS = 7_000;
+export const LEASE_MS = 7_000;
 const TICK_MS = 1_000;
 const SCHEDULES = 5;
 /** Among this number of jobs there is one that is cancelled, one that dies, one with a limit, and one whose queue is paused. */
@@ -79,10 +83,14 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
   const { client, journals, halts, seed, ratePerSecond, say } = options;
   const tag = `torture-${seed}-${Date.now()}`;
   const ofBadItems: (readonly string[])[] = [];
-  const faults = chooseFaults(options, async () => {
+  const plant = async (): Promise<void> => {
     const planting = { client, tag, database: options.victims.database, failures: runs.failures };
     ofBadItems.push(await plantBadItems(planting, `${tag}-planted-${ofBadItems.length}`));
-  });
+  };
+  const faults = chooseFaults(
+    new Map([...possibleFaults(options.victims), [BAD_ITEMS, plant]]),
+    options,
+  );
   const schedules = await startSchedules(client, tag);
   const inFlightMax = ratePerSecond * 5;
   const load = new Load({ client, seed, ratePerSecond, inFlightMax, tags: [tag] });
@@ -211,8 +219,7 @@ async function startSchedules(client: Client, tag: string): Promise<readonly str
   return names;
 }
 
-function chooseFaults({ victims, only = "" }: TortureOptions, plant: () => Promise<void>): Faults {
-  const possible: Faults = new Map([...possibleFaults(victims), [BAD_ITEMS, plant]]);
+export function chooseFaults(possible: Faults, { only = "" }: TortureRun): Faults {
   const chosen = new Map([...possible].filter(([kind]) => kind.includes(only)));
   if (chosen.size > 0) return chosen;
   throw usageError(
@@ -221,9 +228,9 @@ function chooseFaults({ victims, only = "" }: TortureOptions, plant: () => Promi
 }
 
 /** One fault after the other until the time is up. @returns how many there were */
-async function hurt(
+export async function hurt(
   faults: Faults,
-  { seed, durationMs, faultsMax, say }: TortureOptions,
+  { seed, durationMs, faultsMax, say }: TortureRun,
 ): Promise<number> {
   const startedAtMs = performance.now();
   let count = 0;
@@ -239,7 +246,7 @@ async function hurt(
 }
 
 /** @param finish does what is left to operators. @returns how many runs have not ended */
-async function untilQuiet(
+export async function untilQuiet(
   client: Client,
   tag: string,
   say: (text: string) => void,

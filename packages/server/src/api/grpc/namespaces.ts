@@ -6,6 +6,8 @@ import { serve } from "./serve.ts";
 export function namespaceMethods(context: MethodContext): readonly Method[] {
   return serve(context, NamespaceServiceDefinition, {
     list: async (_request, operations) => ({ namespaces: await operations.namespaceList() }),
+    listHomes: async (_request, operations) => ({ homes: await operations.homeList() }),
+    assignHome: (home, operations) => operations.homeAssign(home),
     putQuota: (quota, operations) => operations.quotaPut(quota),
     listUndelivered: (request, operations) => operations.undeliveredList(request),
     resendUndelivered: ({ ids }, operations) => operations.undeliveredResend(ids),

@@ -406,6 +406,8 @@ function fullOperations(): Operations {
         { loop: "l", item: "i", reason: "r", count: 1, firstAt: AT, lastAt: AT, isRetried: true },
       ],
     }),
+    homeList: async () => [{ namespace: "default", installation: "a" }],
+    homeAssign: async (home) => home,
     namespaceList: async () => [{ name: "default", createdAt: AT }],
     refusalList: async () => [
       { kind: "server", name: "s", code: "clock_wrong", message: "m", count: 1, lastAt: AT },

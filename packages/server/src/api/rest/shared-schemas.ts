@@ -75,6 +75,7 @@ import {
 } from "./schedules/schedule-json.ts";
 import { Settings } from "./settings.ts";
 import { TaskList } from "./tasks.ts";
+import { Home } from "../../homes/domain/home.ts";
 
 /**
  * Schemas that others refer to by `$id`. The app adds all of them before its first scope: a scope of
@@ -113,6 +114,7 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   LogPage,
   Loop,
   Namespace,
+  Home,
   Problem,
   CalendarBody,
   CalendarEntry,

@@ -7,13 +7,16 @@ import { freePorts } from "./free-ports.ts";
 
 const port = z.int().min(1).max(65_535);
 
-const ClusterServer = z.object({
+/** Names of the installations, if there are several. */
+export const INSTALLATIONS = ["first", "second", "third"] as const;
+
+const ClusterProxy = z.object({ name: z.string(), httpPort: port, grpcPort: port });
+const ClusterWorker = z.object({
   name: z.string(),
-  httpPort: port,
-  grpcPort: port,
+  installation: z.string().optional(),
   metricsPort: port,
 });
-const ClusterWorker = z.object({ name: z.string(), metricsPort: port });
+const ClusterServer = ClusterProxy.extend(ClusterWorker.shape);
 
 /** A PostgreSQL with its Patroni, and an etcd beside it. */
 const DatabaseNode = z.object({
@@ -31,21 +34,40 @@ export const ClusterPlan = z.object({
   databases: z.array(DatabaseNode),
   servers: z.array(ClusterServer),
   workers: z.array(ClusterWorker),
+  /** Absent: there is one installation. */
+  proxy: ClusterProxy.optional(),
 });
 export type ClusterPlan = z.infer<typeof ClusterPlan>;
 export type DatabaseNode = z.infer<typeof DatabaseNode>;
 export type ClusterServer = z.infer<typeof ClusterServer>;
+export type ClusterProxy = z.infer<typeof ClusterProxy>;
 export type ClusterWorker = z.infer<typeof ClusterWorker>;
 
 export interface ClusterSize {
+  /** Each has these numbers of servers and workers. @default 1 */
+  readonly installationCount?: number;
   readonly serverCount: number;
   readonly workerCount: number;
   readonly databaseCount: number;
 }
 
-/** The usual ports: the first server has those of `baton dev`. */
-export function usualPlan({ serverCount, workerCount, databaseCount }: ClusterSize): ClusterPlan {
+/** The usual ports: the proxy, or else the first server, has those of `baton dev`. */
+export function usualPlan({
+  installationCount = 1,
+  serverCount,
+  workerCount,
+  databaseCount,
+}: ClusterSize): ClusterPlan {
+  const proxyCount = installationCount > 1 ? 1 : 0;
+  const named = (kind: string, length: number): readonly Omit<ClusterWorker, "metricsPort">[] => {
+    const names = Array.from({ length }, (_, index) => `${kind}-${index + 1}`);
+    if (proxyCount === 0) return names.map((name) => ({ name }));
+    return INSTALLATIONS.slice(0, installationCount).flatMap((installation) =>
+      names.map((name) => ({ name: `${installation}-${name}`, installation })),
+    );
+  };
   return {
+    ...(proxyCount > 0 && { proxy: { name: "proxy", httpPort: 8_080, grpcPort: 9_000 } }),
     databases: Array.from({ length: databaseCount }, (_, index) => ({
       name: `postgres-${index + 1}`,
       port: 5_433 + index,
@@ -55,15 +77,15 @@ export function usualPlan({ serverCount, workerCount, databaseCount }: ClusterSi
       etcdPort: 2_479 + 2 * index,
       etcdPeerPort: 2_480 + 2 * index,
     })),
-    servers: Array.from({ length: serverCount }, (_, index) => ({
-      name: `server-${index + 1}`,
-      httpPort: 8_080 + index,
-      grpcPort: 9_000 + 2 * index,
+    servers: named("server", serverCount).map((server, index) => ({
+      ...server,
+      httpPort: 8_080 + proxyCount + index,
+      grpcPort: 9_000 + 2 * (proxyCount + index),
       // 9091 is a worker's own default.
       metricsPort: 9_090 + 2 * index,
     })),
-    workers: Array.from({ length: workerCount }, (_, index) => ({
-      name: `worker-${index + 1}`,
+    workers: named("worker", workerCount).map((worker, index) => ({
+      ...worker,
       metricsPort: 9_190 + index,
     })),
   };
@@ -74,8 +96,11 @@ export async function onFreePorts({
   databases,
   servers,
   workers,
+  proxy,
 }: ClusterPlan): Promise<ClusterPlan> {
-  const ports = await freePorts(databases.length * 4 + servers.length * 3 + workers.length);
+  const ports = await freePorts(
+    databases.length * 4 + servers.length * 3 + workers.length + (proxy ? 2 : 0),
+  );
   const next = (): number => ports.pop() ?? 0;
   return {
     databases: databases.map(({ name, etcdName }) => ({
@@ -86,13 +111,14 @@ export async function onFreePorts({
       etcdPort: next(),
       etcdPeerPort: next(),
     })),
-    servers: servers.map(({ name }) => ({
-      name,
+    servers: servers.map((server) => ({
+      ...server,
       httpPort: next(),
       grpcPort: next(),
       metricsPort: next(),
     })),
-    workers: workers.map(({ name }) => ({ name, metricsPort: next() })),
+    workers: workers.map((worker) => ({ ...worker, metricsPort: next() })),
+    ...(proxy && { proxy: { ...proxy, httpPort: next(), grpcPort: next() } }),
   };
 }
 
@@ -111,7 +137,12 @@ function namesOf({ databases, servers, workers }: ClusterPlan): string {
   return [...databases, ...servers, ...workers].map(({ name }) => name).join();
 }
 
-/** The addresses of all servers, as clients and workers take them. */
-export function addressOf({ servers }: ClusterPlan): string {
-  return servers.map(({ grpcPort }) => `127.0.0.1:${grpcPort}`).join(",");
+/** None if there is only one. */
+export function installationsOf({ servers }: ClusterPlan): readonly string[] {
+  return [...new Set(servers.flatMap(({ installation }) => installation ?? []))];
+}
+
+/** The address of the proxy, or those of all servers, as clients and workers take them. */
+export function addressOf({ servers, proxy }: Pick<ClusterPlan, "servers" | "proxy">): string {
+  return (proxy ? [proxy] : servers).map(({ grpcPort }) => `127.0.0.1:${grpcPort}`).join(",");
 }

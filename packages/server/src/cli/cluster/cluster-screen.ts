@@ -4,7 +4,7 @@ import path from "node:path";
 import { countText } from "../output/count-text.ts";
 import { commandName, paint } from "../output/terminal.ts";
 import { durationText } from "../output/time-text.ts";
-import { addressOf, type ClusterPlan } from "./cluster-plan.ts";
+import { addressOf, installationsOf, type ClusterPlan } from "./cluster-plan.ts";
 import type { ClusterProcess } from "./cluster-process.ts";
 
 export interface ClusterFacts {
@@ -43,10 +43,21 @@ export function clusterText({
     "",
     `  ${dim("logs".padEnd(width))}${path.join(directory, "logs")}`,
     "",
-    "  Clients take the addresses of all servers, and use one that answers:",
+    plan.proxy
+      ? "  The proxy sends each call to the home of its namespace:"
+      : "  Clients take the addresses of all servers, and use one that answers:",
     command(`export BATON_ADDRESS=${addressOf(plan)}`),
     command(`${baton} submit test_sleep '{"durationMs":20000}' --wait`),
-    ...(plan.servers.length > 1 && victim?.pid !== undefined
+    ...(plan.proxy
+      ? [
+          command(`${baton} submit echo '{}' --wait --namespace second`),
+          "",
+          "  Give a new namespace its home, and update the proxy:",
+          command(`${baton} homes assign shop second`),
+          command(`${startAgain(plan)}${directoryOption}`),
+        ]
+      : []),
+    ...(!plan.proxy && plan.servers.length > 1 && victim?.pid !== undefined
       ? [
           "",
           "  Meanwhile kill a server, watch the job continue, and bring the server back:",
@@ -69,7 +80,9 @@ export function clusterText({
   ].join("\n");
 }
 
-function startAgain({ servers, workers, databases }: ClusterPlan): string {
-  const full = databases.length > 0 ? " --full" : "";
-  return `${commandName()} cluster start --servers ${servers.length} --workers ${workers.length}${full}`;
+function startAgain(plan: ClusterPlan): string {
+  const { servers, workers, databases } = plan;
+  const count = installationsOf(plan).length || 1;
+  const kind = count > 1 ? ` --installations ${count}` : databases.length > 0 ? " --full" : "";
+  return `${commandName()} cluster start --servers ${servers.length / count} --workers ${workers.length / count}${kind}`;
 }

@@ -30,6 +30,8 @@ export interface DatabaseCluster {
   /** Names all servers; connections follow the primary. */
   readonly url: string;
   readonly processes: readonly ClusterProcess[];
+  /** With several installations: the variables of the processes of each. */
+  readonly environmentOf?: (installation: string) => NodeJS.ProcessEnv;
 }
 
 /** Of Debian and Ubuntu. */

@@ -4,25 +4,27 @@
  */
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import path from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 
-import { createClient } from "@baton/sdk";
+import { createClient, type Home } from "@baton/sdk";
 
-import { requireFreePorts } from "../../api/ports.ts";
 import { socketUrlOf } from "../../db/embedded/answering.ts";
 import { defaultDataDirectory } from "../../db/embedded/data-directory.ts";
 import { startEmbeddedPostgres } from "../../db/embedded/embedded.ts";
-import { CliError } from "../failure.ts";
 import { countText } from "../output/count-text.ts";
 import {
   logFileOf,
   pidInBackground,
   startInBackground,
   stopInBackground,
-  type BackgroundProcess,
   type BackgroundProgram,
 } from "./background-process.ts";
-import { addressOf, ClusterPlan, type ClusterServer, type ClusterWorker } from "./cluster-plan.ts";
+import {
+  addressOf,
+  ClusterPlan,
+  installationsOf,
+  type ClusterServer,
+  type ClusterWorker,
+} from "./cluster-plan.ts";
 import type { ClusterProcess } from "./cluster-process.ts";
 import {
   startDatabaseCluster,
@@ -30,6 +32,9 @@ import {
   stopPostgres,
   type DatabaseCluster,
 } from "./database-cluster.ts";
+import { startInstallationDatabases, stopInstallationDatabases } from "./local-installations.ts";
+import { startProxy } from "./local-proxy.ts";
+import { isServing, requirePortsOf, untilReady } from "./readiness.ts";
 
 export interface StartClusterOptions {
   readonly directory: string;
@@ -46,10 +51,6 @@ export interface StartClusterOptions {
   readonly onStep: (step: string) => void;
 }
 
-/** A process that ends is noticed at once; this is for slow machines. */
-const START_MS_MAX = 180_000;
-const READY_POLL_MS = 100;
-const ANSWER_MS_MAX = 5_000;
 /** Workers finish their jobs, for so long. */
 const DRAIN_MS_MAX = 15_000;
 /** Above all deadlines inside of a server. */
@@ -79,9 +80,12 @@ export async function startCluster(
   await mkdir(path.join(directory, "logs"), { recursive: true });
   await writeFile(planFileOf(directory), `${JSON.stringify(plan, undefined, 2)}\n`);
   const database = await startDatabase(options);
-  const environmentOf = ({ name }: { readonly name: string }): NodeJS.ProcessEnv => {
-    return { ...process.env, DATABASE_URL: database.url, ...options.environmentOf?.(name) };
-  };
+  const environmentOf = ({ name, installation }: ClusterWorker): NodeJS.ProcessEnv => ({
+    ...process.env,
+    DATABASE_URL: database.url,
+    ...(installation !== undefined && database.environmentOf?.(installation)),
+    ...options.environmentOf?.(name),
+  });
 
   onStep(`starting ${countText(plan.servers.length, "server")}`);
   const [first, ...others] = plan.servers;
@@ -92,11 +96,21 @@ export async function startCluster(
       others.map((server) => startServer(directory, server, environmentOf(server))),
     )),
   ];
+  const proxies = plan.proxy
+    ? [await startProxy(directory, plan.proxy, plan.servers, await homesOf(plan))]
+    : [];
   onStep(`starting ${countText(plan.workers.length, "worker")}`);
   const workers = await Promise.all(
     plan.workers.map((worker) => startWorker(worker, options, environmentOf(worker))),
   );
-  return [...database.processes, ...servers, ...workers];
+  return [...database.processes, ...servers, ...proxies, ...workers];
+}
+
+/** Without those of installations that only an earlier plan had. */
+async function homesOf(plan: ClusterPlan): Promise<readonly Home[]> {
+  const client = createClient({ address: addressOf({ servers: plan.servers.slice(0, 1) }) });
+  const homes = await client.homes.list().finally(() => client.close());
+  return homes.filter(({ installation }) => installationsOf(plan).includes(installation));
 }
 
 /** Stops workers, servers and PostgreSQL, in this order. @returns how many processes ran */
@@ -113,8 +127,12 @@ export async function stopCluster(
     ).filter(Boolean).length;
   const workerCount = await stopAll(plan.workers, DRAIN_MS_MAX);
   onStep("stopping the servers");
-  const serverCount = await stopAll(plan.servers, SERVER_STOP_MS_MAX);
+  const serverCount = await stopAll(
+    [...(plan.proxy ? [plan.proxy] : []), ...plan.servers],
+    SERVER_STOP_MS_MAX,
+  );
   onStep("stopping PostgreSQL");
+  if (plan.proxy) return workerCount + serverCount + (await stopInstallationDatabases(directory));
   const databaseCount =
     plan.databases.length > 0
       ? await stopDatabaseCluster(directory, plan.databases)
@@ -134,6 +152,7 @@ async function startDatabase({
     return startDatabaseCluster(directory, plan.databases);
   }
   onStep("starting PostgreSQL");
+  if (plan.proxy) return startInstallationDatabases(directory, plan);
   const postgres = await startEmbeddedPostgres({ dataDirectory: path.join(directory, "data") });
   const { connection, pid, logFile } = postgres;
   return {
@@ -161,14 +180,7 @@ async function startServer(
     await untilReady(running, name, () => isServing(`http://127.0.0.1:${httpPort}/`));
     return { name, pid: before, places, logFile, isOld: true };
   }
-  await requireFreePorts({ host: "127.0.0.1", httpPort, grpcPort }).catch((error: unknown) => {
-    throw new CliError(
-      "address_in_use",
-      `Another program uses port ${httpPort} or ${grpcPort}, which ${name} needs. Stop it, or start the cluster with --free-ports.`,
-      { httpPort, grpcPort },
-      { cause: error },
-    );
-  });
+  await requirePortsOf({ name, httpPort, grpcPort });
   const started = await startInBackground(directory, {
     name,
     ...batonProgram([
@@ -206,7 +218,7 @@ async function startWorker(
     ]),
     environment,
   });
-  const client = createClient({ address });
+  const client = createClient({ address, namespace: environment["BATON_NAMESPACE"] || undefined });
   try {
     await untilReady(started, name, async () =>
       (await client.workers()).some(
@@ -226,29 +238,6 @@ function batonProgram(words: readonly string[]): Pick<BackgroundProgram, "progra
   // Of this process's own options only those that say where modules are: a debugger's port is taken, for example.
   const options = process.execArgv.filter((option) => option.startsWith("--conditions"));
   return { program: process.execPath, arguments: [...options, file, ...words] };
-}
-
-async function isServing(url: string): Promise<boolean> {
-  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
-  const answer = await fetch(url, { signal }).catch(() => undefined);
-  return answer?.status === 200;
-}
-
-async function untilReady(
-  started: BackgroundProcess,
-  name: string,
-  isReady: () => Promise<boolean>,
-): Promise<void> {
-  const deadlineMs = performance.now() + START_MS_MAX;
-  while (!(await Promise.race([isReady(), started.ended]))) {
-    if (performance.now() > deadlineMs) {
-      throw new CliError(
-        "start_failed",
-        `${name} is not ready after ${START_MS_MAX / 1_000} s. Its log is ${started.logFile}.`,
-      );
-    }
-    await sleep(READY_POLL_MS);
-  }
 }
 
 function planFileOf(directory: string): string {

@@ -5,7 +5,7 @@ import { Command } from "commander";
 
 import { loopsText } from "../cluster/loops-text.ts";
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
-import { nextPlan, usualPlan } from "../cluster/cluster-plan.ts";
+import { INSTALLATIONS, nextPlan, usualPlan } from "../cluster/cluster-plan.ts";
 import { clusterProblems } from "../cluster/cluster-problems.ts";
 import { clusterText } from "../cluster/cluster-screen.ts";
 import {
@@ -28,6 +28,7 @@ interface DirectoryFlags {
 }
 
 interface StartFlags extends DirectoryFlags {
+  readonly installations: number;
   readonly servers: number;
   readonly workers: number;
   readonly tasks?: readonly string[];
@@ -156,6 +157,12 @@ function startCommand(): Command {
       parseOneMore,
     )
     .option("--full", "run three PostgreSQL nodes with Patroni and etcd, for automatic failover")
+    .option(
+      "--installations <n>",
+      "several installations of this size behind HAProxy or nginx, with a standby for the first",
+      parseInteger(1, INSTALLATIONS.length),
+      1,
+    )
     .option("--free-ports", "use free ports instead of the defaults");
   return withDirectory(command).action(async (flags: StartFlags) => {
     const databaseUrl = process.env["DATABASE_URL"] || undefined;
@@ -164,9 +171,14 @@ function startCommand(): Command {
         "--full starts databases of its own. Unset DATABASE_URL, or leave --full out.",
       );
     }
+    if (flags.installations > 1 && (flags.full === true || databaseUrl !== undefined))
+      throw usageError(
+        "--installations starts databases of its own, so it takes neither --full nor DATABASE_URL.",
+      );
     const startedAtMs = performance.now();
     const directory = await directoryOf(flags);
     const usual = usualPlan({
+      installationCount: flags.installations,
       serverCount: flags.servers,
       workerCount: flags.workers,
       databaseCount: flags.full === true ? 3 : 0,

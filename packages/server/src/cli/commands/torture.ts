@@ -1,15 +1,18 @@
 import { createClient } from "@baton/sdk";
 import { PLATFORM } from "@baton/sdk/internal";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 
+import { INSTALLATIONS } from "../cluster/cluster-plan.ts";
 import { EXIT } from "../exit-codes.ts";
 import { usageError } from "../failure.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
 import { countText } from "../output/count-text.ts";
 import { note, writeLine } from "../output/output.ts";
+import { openInstallations } from "../../torture/installations/site.ts";
+import { tortureInstallations } from "../../torture/installations/torture-installations.ts";
 import { JournalReader } from "../../torture/journal.ts";
-import { openTortureSite } from "../../torture/torture-site.ts";
-import { torture } from "../../torture/torture.ts";
+import { inTemporaryPlace, openTortureSite, type TortureSite } from "../../torture/torture-site.ts";
+import { torture, type TortureRun, type Verdict } from "../../torture/torture.ts";
 
 interface Flags {
   readonly duration: number;
@@ -17,6 +20,7 @@ interface Flags {
   readonly seed?: number;
   readonly address?: string;
   readonly only?: string;
+  readonly installations?: number;
 }
 
 const SEED_MAX = 2 ** 31 - 1;
@@ -37,78 +41,109 @@ export function createCommand(): Command {
       "--address <host:port>",
       "gRPC address of your own test cluster, or several separated by commas: faults affect only this command's connections and workers (default: a new local cluster)",
     )
-    .action(
-      async ({
-        duration,
-        rate,
-        seed = Math.floor(Math.random() * SEED_MAX),
-        address,
-        only,
-      }: Flags) => {
-        if (process.env["BATON_PROFILE"] === "production") {
-          throw usageError("Cannot inject faults: BATON_PROFILE is production.");
-        }
-        if (address === undefined && !PLATFORM.hasSignals) {
-          throw usageError(
-            "Cannot inject faults into a database on Windows. Use WSL, or give --address.",
-          );
-        }
-        note(`Seed ${seed}. Starting ${address === undefined ? "a cluster" : "workers"} …`);
-        const site = await openTortureSite(address);
-        for (const what of site.impossible) note(`skipped: ${what}`);
-        const client = createClient({ address: site.address, timeoutMs: 60_000 });
-        const journals = new JournalReader(site.journals);
-        let isGood = false;
-        for (const signal of ["SIGINT", "SIGTERM"] as const) {
-          process.once(signal, () => {
-            note("Stopping the cluster …");
-            void site.stop(false).finally(() => process.exit(EXIT.interrupted));
-          });
-        }
-        try {
-          const verdict = await torture({
-            client,
-            victims: site.victims,
-            journals,
-            halts: site.halts,
-            only,
-            seed,
-            durationMs: duration,
-            ratePerSecond: rate,
-            say: note,
-          });
-          isGood = verdict.violations.length === 0;
-          const failures = [...verdict.failures].map(([code, count]) => `${count} × ${code}`);
-          await writeLine(
-            `${countText(verdict.faultCount, "fault")}, ${countText(verdict.acceptedCount, "job")} accepted, ` +
-              `${countText(verdict.attemptCount, "attempt")}, ${countText(verdict.runCount, "workflow run")}, ${countText(verdict.tickCount, "tick")}. ` +
-              `Submits without an answer: ${failures.join(", ") || "none"}.`,
-          );
-          const checks = [...verdict.checkCounts]
-            .map(([law, count]) => `${law} (${count})`)
-            .sort((one, other) => one.localeCompare(other, "en", { numeric: true }));
-          note(`Laws checked (cases): ${checks.join(", ") || "none"}.`);
-          const others = [...verdict.otherFailures].map(([code, count]) => `${count} × ${code}`);
-          if (others.length > 0) note(`Other calls without an answer: ${others.join(", ")}.`);
-          for (const violation of verdict.violations.slice(0, VIOLATIONS_SHOWN_MAX)) {
-            await writeLine(`violation: ${violation}`);
-          }
-          await writeLine(
-            isGood
-              ? "Nothing was lost or duplicated, and no limit, pause or step order was violated."
-              : `${countText(verdict.violations.length, "violation")} with seed ${seed}. The logs are in ${site.logs}.`,
-          );
-          // They would keep servers of an earlier release from starting.
-          for (const { name, task, ordered } of address === undefined
-            ? []
-            : await client.limits.list())
-            if (ordered && task?.startsWith("torture-")) await client.limits.delete(name);
-        } finally {
-          client.close();
-          journals.close();
-          await site.stop(!isGood);
-        }
-        process.exitCode = isGood ? EXIT.ok : EXIT.failed;
-      },
+    .addOption(
+      new Option(
+        "--installations <n>",
+        "misroutes calls among several installations, and kills each; needs HAProxy or nginx",
+      )
+        .argParser(parseInteger(2, INSTALLATIONS.length))
+        .conflicts("address"),
+    )
+    .action(runTorture);
+}
+
+async function runTorture(flags: Flags): Promise<void> {
+  const { duration, rate, seed = Math.floor(Math.random() * SEED_MAX), address, only } = flags;
+  if (process.env["BATON_PROFILE"] === "production") {
+    throw usageError("Cannot inject faults: BATON_PROFILE is production.");
+  }
+  if (address === undefined && !PLATFORM.hasSignals) {
+    throw usageError(
+      "Cannot inject faults into a database on Windows. Use WSL, or give --address.",
     );
+  }
+  note(`Seed ${seed}. Starting ${address === undefined ? "a cluster" : "workers"} …`);
+  const { installations } = flags;
+  const site = await (installations === undefined
+    ? openTortureSite(address)
+    : inTemporaryPlace((place) => openInstallations(place, installations)));
+  const journals = new JournalReader(site.journals);
+  let isGood = false;
+  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+    process.once(signal, () => {
+      note("Stopping the cluster …");
+      void site.stop(false).finally(() => process.exit(EXIT.interrupted));
+    });
+  }
+  try {
+    const run = { journals, only, seed, durationMs: duration, ratePerSecond: rate, say: note };
+    const verdict = await ("victims" in site
+      ? tortureOne(site, run)
+      : tortureInstallations(site, run));
+    isGood = verdict.violations.length === 0;
+    const also =
+      "victims" in site
+        ? "no limit, pause or step order was violated"
+        : "each namespace has one home";
+    await report(verdict, {
+      seed,
+      logs: site.logs,
+      success: `Nothing was lost or duplicated, and ${also}.`,
+    });
+    if (address !== undefined) await deleteOrderedLimits(address);
+  } finally {
+    journals.close();
+    await site.stop(!isGood);
+  }
+  process.exitCode = isGood ? EXIT.ok : EXIT.failed;
+}
+
+function tortureOne(
+  { address, impossible, victims, halts }: TortureSite,
+  run: TortureRun,
+): Promise<Verdict> {
+  for (const what of impossible) note(`skipped: ${what}`);
+  const client = createClient({ address, timeoutMs: 60_000 });
+  return torture({ ...run, client, victims, halts }).finally(() => client.close());
+}
+
+/** They would keep servers of an earlier release from starting. */
+async function deleteOrderedLimits(address: string): Promise<void> {
+  const client = createClient({ address });
+  try {
+    for (const { name, task, ordered } of await client.limits.list())
+      if (ordered && task?.startsWith("torture-")) await client.limits.delete(name);
+  } finally {
+    client.close();
+  }
+}
+
+async function report(
+  verdict: Verdict,
+  {
+    seed,
+    logs,
+    success,
+  }: { readonly seed: number; readonly logs: string; readonly success: string },
+): Promise<void> {
+  const failures = [...verdict.failures].map(([code, count]) => `${count} × ${code}`);
+  await writeLine(
+    `${countText(verdict.faultCount, "fault")}, ${countText(verdict.acceptedCount, "job")} accepted, ` +
+      `${countText(verdict.attemptCount, "attempt")}, ${countText(verdict.runCount, "workflow run")}, ${countText(verdict.tickCount, "tick")}. ` +
+      `Submits without an answer: ${failures.join(", ") || "none"}.`,
+  );
+  const checks = [...verdict.checkCounts]
+    .map(([law, count]) => `${law} (${count})`)
+    .sort((one, other) => one.localeCompare(other, "en", { numeric: true }));
+  note(`Laws checked (cases): ${checks.join(", ") || "none"}.`);
+  const others = [...verdict.otherFailures].map(([code, count]) => `${count} × ${code}`);
+  if (others.length > 0) note(`Other calls without an answer: ${others.join(", ")}.`);
+  for (const violation of verdict.violations.slice(0, VIOLATIONS_SHOWN_MAX)) {
+    await writeLine(`violation: ${violation}`);
+  }
+  await writeLine(
+    verdict.violations.length === 0
+      ? success
+      : `${countText(verdict.violations.length, "violation")} with seed ${seed}. The logs are in ${logs}.`,
+  );
 }

@@ -9,6 +9,7 @@ import { fenceOf, type AttemptRef } from "../../engine/domain/job.ts";
 import type { ReportedOutcome } from "../../engine/domain/outcome.ts";
 import { parseTaskId } from "../conductor/domain/task-id.ts";
 import { PolledWorkers } from "../conductor/polled-workers.ts";
+import { AppError } from "../../base/errors.ts";
 
 export interface PullingWorker {
   /** @default "default" */
@@ -69,15 +70,21 @@ export class PulledJobs {
   /** Puts the jobs of a worker back that has restarted: its heartbeats would keep them until their timeout. */
   async restarted(operations: Operations, worker: PullingWorker): Promise<void> {
     const error = { code: "worker_lost", message: `The worker ${worker.worker} has restarted.` };
-    const held = [...(this.#held.get(keyOf(worker))?.values() ?? [])];
+    const held = [...this.#heldBy(operations, worker)];
     for (const ref of held.filter((one) => this.#workers.isHere(one))) {
       await this.finish(operations, ref, { kind: "lost", error });
     }
   }
 
+  /** @throws AppError wrong_home: a heartbeat must not succeed while the worker's leases run out at its home */
+  #heldBy({ homeRefusal }: Operations, worker: PullingWorker): Iterable<AttemptRef> {
+    if (homeRefusal instanceof AppError) throw homeRefusal;
+    return this.#held.get(keyOf(worker))?.values() ?? [];
+  }
+
   /** The worker is alive, and so are its jobs. */
   async heartbeat(operations: Operations, worker: PullingWorker): Promise<void> {
-    for (const ref of this.#held.get(keyOf(worker))?.values() ?? []) {
+    for (const ref of this.#heldBy(operations, worker)) {
       if (!this.#workers.isHere(ref)) this.#drop(ref);
       else
         (await this.#workers.connectionFor(operations, ref)).progress([

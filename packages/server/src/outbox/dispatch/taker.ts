@@ -25,6 +25,8 @@ const WOKEN_MAX = 1_000;
 
 interface TakerOptions {
   readonly look: (load: Load) => Promise<Look | undefined>;
+  /** Undefined if this installation takes the entries of the namespace. */
+  readonly leave: (namespace: string) => Promise<void> | undefined;
   readonly lineOf: (namespace: string) => Line;
   readonly routeOf: (namespace: string, role: string | null, line: Line) => OwnRoute;
   readonly signal: AbortSignal;
@@ -91,7 +93,9 @@ export class Taker {
     if (this.#look === undefined) return this.#revisits.clear();
     for (const name of namespaces) {
       if (this.#options.signal.aborted) return;
-      await this.#take(name, this.#look);
+      const leaving = this.#options.leave(name);
+      if (leaving) this.#revisits.delete(name);
+      await (leaving ?? this.#take(name, this.#look));
     }
   }
 

@@ -28,3 +28,20 @@ export function entriesStuck(db: Db, { namespaceId }: RiskQuery): Promise<readon
                 and namespace not in (select name from baton.namespace where id <> ${namespaceId ?? null}::integer)
               limit ${FOUND_MAX}) as entry`);
 }
+
+/** Says why on the first entries that no relay has taken for a second. They stay due. */
+export async function entriesNoteRefusal(
+  db: Db,
+  namespace: string,
+  { code, message }: { readonly code: string; readonly message: string },
+): Promise<void> {
+  await db.query(sql`
+    update baton_outbox.entry set error_code = ${code}, error = ${message}
+     where id = any(array(
+             select id from baton_outbox.entry
+              where error_code is null and attempts = 0
+                and id = any(array(select id from baton_outbox.entry
+                                    where namespace = ${namespace} and (attempts > 0) = false and due_at < now() - interval '1 second'
+                                    order by due_at limit ${FOUND_MAX}))
+                for update skip locked))`);
+}

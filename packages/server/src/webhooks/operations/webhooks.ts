@@ -2,7 +2,7 @@
 import { AppError } from "../../base/errors.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { checkName, show } from "../../base/names.ts";
-import { GLOBAL, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import { IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
 import type { Page } from "../../base/page.ts";
 import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../base/pages.ts";
 import { commandText } from "../../base/shell/command-line.ts";
@@ -99,7 +99,8 @@ export const WEBHOOKS = {
    * records the call that it makes, so that unauthenticated callers cannot fill the log. See {@link Receiver.receive}.
    */
   webhookReceive: operation({
-    ...GLOBAL,
+    namespace: "optional",
+    tasks: "refused",
     permission: "none",
     object: "none",
     payloads: "none",

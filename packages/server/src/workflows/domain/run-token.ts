@@ -88,8 +88,16 @@ export function grants(grant: Names, kind: GrantKind, name: string): boolean {
 
 /** @param key only the servers of one database know it */
 export function sealToken(key: string, grant: RunGrant): string {
-  const said = Buffer.from(JSON.stringify(grant)).toString("base64url");
+  const { namespace, ...rest } = grant;
+  const said = Buffer.from(JSON.stringify({ namespace, ...rest })).toString("base64url");
   return signed(key, said, grant.key !== undefined);
+}
+
+/** What follows the prefix in all tokens of a namespace, and in no others. A proxy routes by it. */
+export function tokenStartOf(namespace: string): string {
+  const start = `{"namespace":"${namespace}","`;
+  // Base64 encodes three bytes at a time.
+  return Buffer.from(start.slice(0, start.length - (start.length % 3))).toString("base64url");
 }
 
 /** @throws AppError unauthenticated */

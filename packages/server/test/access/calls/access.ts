@@ -68,6 +68,13 @@ export const ACCESS_CASES = {
   namespaceList: {
     same: [rest("GET /api/v1/namespaces"), rpc(NamespaceServiceService.list, nothing)],
   },
+  homeList: { same: [rest("GET /api/v1/homes"), rpc(NamespaceServiceService.listHomes, nothing)] },
+  homeAssign: {
+    same: [
+      rest("POST /api/v1/homes", { body: { namespace: "new", installation: "none" } }),
+      rpc(NamespaceServiceService.assignHome, () => ({ namespace: "new", installation: "none" })),
+    ].map(refused),
+  },
   quotaPut: {
     same: [
       rest("PUT /api/v1/quota", { body: {} }),

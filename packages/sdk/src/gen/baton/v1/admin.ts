@@ -254,6 +254,18 @@ export interface Namespace {
   createdAt: Date | undefined;
 }
 
+export interface ListHomesRequest {
+}
+
+export interface ListHomesResponse {
+  homes: Home[];
+}
+
+export interface Home {
+  namespace: string;
+  installation: string;
+}
+
 export interface Quota {
   /** Jobs that wait, scheduled ones included. */
   queuedMax?:
@@ -2738,6 +2750,171 @@ export const Namespace: MessageFns<Namespace> = {
   },
 };
 
+function createBaseListHomesRequest(): ListHomesRequest {
+  return {};
+}
+
+export const ListHomesRequest: MessageFns<ListHomesRequest> = {
+  encode(_: ListHomesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListHomesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListHomesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListHomesRequest>, I>>(base?: I): ListHomesRequest {
+    return ListHomesRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListHomesRequest>, I>>(_: I): ListHomesRequest {
+    const message = createBaseListHomesRequest();
+    return message;
+  },
+};
+
+function createBaseListHomesResponse(): ListHomesResponse {
+  return { homes: [] };
+}
+
+export const ListHomesResponse: MessageFns<ListHomesResponse> = {
+  encode(message: ListHomesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.homes ?? []) {
+      Home.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListHomesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListHomesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.homes.push(Home.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListHomesResponse>, I>>(base?: I): ListHomesResponse {
+    return ListHomesResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListHomesResponse>, I>>(object: I): ListHomesResponse {
+    const message = createBaseListHomesResponse();
+    message.homes = object.homes?.map((e) => Home.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseHome(): Home {
+  return { namespace: "", installation: "" };
+}
+
+export const Home: MessageFns<Home> = {
+  encode(message: Home, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.namespace !== "") {
+      writer.uint32(10).string(message.namespace);
+    }
+    if (message.installation !== "") {
+      writer.uint32(18).string(message.installation);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Home {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHome();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.namespace = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.installation = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Home>, I>>(base?: I): Home {
+    return Home.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Home>, I>>(object: I): Home {
+    const message = createBaseHome();
+    message.namespace = object.namespace ?? "";
+    message.installation = object.installation ?? "";
+    return message;
+  },
+};
+
 function createBaseQuota(): Quota {
   return { queuedMax: undefined, runningMax: undefined, submitsPerSecond: undefined, storedBytesMax: undefined };
 }
@@ -3438,6 +3615,24 @@ export const NamespaceServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** The home of each namespace among several installations. A single installation has none. */
+    listHomes: {
+      name: "ListHomes",
+      requestType: ListHomesRequest as typeof ListHomesRequest,
+      requestStream: false,
+      responseType: ListHomesResponse as typeof ListHomesResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Gives a new namespace its permanent home. Safe to repeat. */
+    assignHome: {
+      name: "AssignHome",
+      requestType: Home as typeof Home,
+      requestStream: false,
+      responseType: Home as typeof Home,
+      responseStream: false,
+      options: {},
+    },
   },
 } as const;
 
@@ -3489,6 +3684,26 @@ export const NamespaceServiceService = {
       Buffer.from(ResendUndeliveredResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ResendUndeliveredResponse => ResendUndeliveredResponse.decode(value),
   },
+  /** The home of each namespace among several installations. A single installation has none. */
+  listHomes: {
+    path: "/baton.v1.NamespaceService/ListHomes" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListHomesRequest): Buffer => Buffer.from(ListHomesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListHomesRequest => ListHomesRequest.decode(value),
+    responseSerialize: (value: ListHomesResponse): Buffer => Buffer.from(ListHomesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListHomesResponse => ListHomesResponse.decode(value),
+  },
+  /** Gives a new namespace its permanent home. Safe to repeat. */
+  assignHome: {
+    path: "/baton.v1.NamespaceService/AssignHome" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: Home): Buffer => Buffer.from(Home.encode(value).finish()),
+    requestDeserialize: (value: Buffer): Home => Home.decode(value),
+    responseSerialize: (value: Home): Buffer => Buffer.from(Home.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Home => Home.decode(value),
+  },
 } as const;
 
 export interface NamespaceServiceServer extends UntypedServiceImplementation {
@@ -3500,6 +3715,10 @@ export interface NamespaceServiceServer extends UntypedServiceImplementation {
   listUndelivered: handleUnaryCall<ListUndeliveredRequest, ListUndeliveredResponse>;
   /** Sends them again, in the background. Safe to repeat. */
   resendUndelivered: handleUnaryCall<ResendUndeliveredRequest, ResendUndeliveredResponse>;
+  /** The home of each namespace among several installations. A single installation has none. */
+  listHomes: handleUnaryCall<ListHomesRequest, ListHomesResponse>;
+  /** Gives a new namespace its permanent home. Safe to repeat. */
+  assignHome: handleUnaryCall<Home, Home>;
 }
 
 export interface NamespaceServiceClient extends Client {
@@ -3563,6 +3782,35 @@ export interface NamespaceServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ResendUndeliveredResponse) => void,
+  ): ClientUnaryCall;
+  /** The home of each namespace among several installations. A single installation has none. */
+  listHomes(
+    request: ListHomesRequest,
+    callback: (error: ServiceError | null, response: ListHomesResponse) => void,
+  ): ClientUnaryCall;
+  listHomes(
+    request: ListHomesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListHomesResponse) => void,
+  ): ClientUnaryCall;
+  listHomes(
+    request: ListHomesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListHomesResponse) => void,
+  ): ClientUnaryCall;
+  /** Gives a new namespace its permanent home. Safe to repeat. */
+  assignHome(request: Home, callback: (error: ServiceError | null, response: Home) => void): ClientUnaryCall;
+  assignHome(
+    request: Home,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: Home) => void,
+  ): ClientUnaryCall;
+  assignHome(
+    request: Home,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Home) => void,
   ): ClientUnaryCall;
 }
 

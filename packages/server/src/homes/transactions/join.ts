@@ -1,0 +1,83 @@
+/** Makes a database one of several installations, for good. */
+import assert from "node:assert/strict";
+
+import { reasonOf } from "../../base/error-reason.ts";
+import { AppError } from "../../base/errors.ts";
+import { DEFAULT_NAMESPACE } from "../../base/scope.ts";
+import type { Database, Db } from "../../db/db.ts";
+import { namespaceFind, namespaceList, namespaceLock } from "../../engine/store/namespace.ts";
+import { conflictText, type HomeView } from "../domain/home.ts";
+import { homeAdd } from "../store/home.ts";
+import * as store from "../store/membership.ts";
+import { reportHomes, requireFirst } from "./report-homes.ts";
+
+/** Before the server takes its lease. Only the start that joins needs the first installation. @throws AppError invalid_config */
+export async function joinInstallations(
+  db: Database,
+  first: Database,
+  name: string,
+): Promise<void> {
+  const joined = (await store.membershipGet(db)) ?? (await join(db, first, name));
+  if (joined.name !== name)
+    throw refusal(name, `this database is the installation "${joined.name}"`);
+}
+
+async function join(db: Database, first: Database, name: string): Promise<store.Membership> {
+  await store.membershipPrepare(db);
+  const id = await store.membershipId(db);
+  assert(id !== undefined, "it was just inserted");
+  const reachedId = await store.membershipId(first).catch((error: unknown) => {
+    const problem = `BATON_HOMES_DATABASE_URL must lead to the first installation, which must have started: ${reasonOf(error)}`;
+    throw refusal(name, problem.replace(/\.$/, ""));
+  });
+  const own = { id, name, firstId: reachedId === id ? id : (await requireFirst(first, null)).id };
+  return db.transaction(async (tx) => {
+    await namespaceLock(tx, DEFAULT_NAMESPACE.namespaceId);
+    const joined = await store.membershipGet(tx);
+    if (joined !== undefined) return joined;
+    await store.membershipPut(tx, own);
+    if (own.firstId === id) await reportHomes(tx, own, await ownHomes(tx, name));
+    else await joinFirst(tx, first, own);
+    return own;
+  });
+}
+
+async function joinFirst(tx: Db, first: Database, own: store.Membership): Promise<void> {
+  await giveUpDefault(tx, own.name);
+  const homes = await ownHomes(tx, own.name);
+  const all = await first.transaction(async (firstTx) => {
+    const stored = await reportHomes(firstTx, own, homes);
+    const conflicts = conflictText(homes, stored);
+    if (conflicts !== undefined)
+      throw refusal(own.name, `namespaces would have two homes: ${conflicts}`);
+    return stored;
+  });
+  await homeAdd(tx, all);
+}
+
+/** The first installation is the home of "default". The row stays under another name: its channels hear of this installation's risks. */
+async function giveUpDefault(tx: Db, name: string): Promise<void> {
+  await store.serversLock(tx);
+  const running = await store.serversRunning(tx);
+  if (running.length > 0)
+    throw refusal(
+      name,
+      `stop its running servers first, which would go on serving "default": ${running.join(", ")}`,
+    );
+  if (await store.defaultHasWork(tx))
+    throw refusal(
+      name,
+      'it has jobs, runs or schedules in "default", whose home is the first installation. Use a new database',
+    );
+  if ((await namespaceFind(tx, name)) !== undefined)
+    throw refusal(name, "it has a namespace of that name. Choose another BATON_INSTALLATION");
+  await store.defaultRename(tx, name);
+}
+
+async function ownHomes(tx: Db, installation: string): Promise<readonly HomeView[]> {
+  return (await namespaceList(tx)).map(({ name }) => ({ namespace: name, installation }));
+}
+
+function refusal(name: string, why: string): AppError {
+  return new AppError("invalid_config", `Cannot start as the installation "${name}": ${why}.`);
+}
