@@ -75,7 +75,7 @@ export async function peakMemoryMib(pid: number): Promise<number> {
 }
 
 /** CPU time of a process and its children, those that ended included: PostgreSQL's sessions come and go. */
-async function familyCpuSeconds(pid: number): Promise<number> {
+export async function familyCpuSeconds(pid: number): Promise<number> {
   const pids = (await readdir("/proc").catch(() => [])).filter((name) => /^\d+$/.test(name));
   const stats = await Promise.all(pids.map((name) => readStat(Number(name))));
   const family = stats.filter((stat) => stat?.pid === pid || stat?.parentPid === pid);

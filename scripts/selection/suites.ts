@@ -104,6 +104,14 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
+    name: "read replica",
+    tests: [`${SERVER_TESTS}/replica/*.slow.test.ts`],
+    inputs: [
+      `${SERVER}/{db/**,app/{display,pipeline}.ts,startup/start-database.ts}`,
+      `${SERVER}/{api,compat,*/operations}/**`,
+    ],
+  },
+  {
     name: "embedding",
     tests: ["test/embed/*.slow.test.ts"],
     inputs: [

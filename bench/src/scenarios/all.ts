@@ -26,6 +26,7 @@ import { OUTBOX } from "./outbox.ts";
 import { PAYLOAD } from "./payload.ts";
 import { PROFILE } from "./profile.ts";
 import { PYTHON } from "./python.ts";
+import { READ_REPLICA } from "./read-replica.ts";
 import { RETRY_STORM } from "./retry-storm.ts";
 import { RISKS } from "./risks.ts";
 import { SCHEDULES_SCENARIO } from "./schedules.ts";
@@ -84,6 +85,7 @@ export const SCENARIOS: readonly Scenario[] = [
   CHAT,
   DASHBOARD,
   SEARCH,
+  READ_REPLICA,
   RISKS,
   HISTORY,
   OPEN_TRANSACTION,

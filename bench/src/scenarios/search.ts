@@ -13,7 +13,7 @@ import { startCrew, submit } from "../throughput.ts";
 const FINISHED_TIMES = 10;
 const MODEL_JOBS = 1_000;
 const REPEATS = 5;
-const FIRST_ORDER = 50_000_000;
+export const FIRST_ORDER = 50_000_000;
 
 /** 220 bytes, with an order number, an address and a UUID that no other job has. */
 const ORDERS = {
@@ -38,13 +38,9 @@ export const SEARCH: Scenario = {
   roundsDefault: 1,
   async run(turn) {
     await using stage = await openStage(turn);
-    await startCrew(stage);
-    await submit(turn, stage, { jobs: MODEL_JOBS });
-    await stage.crew.finished(MODEL_JOBS);
     const jobs = turn.options.jobs * FINISHED_TIMES;
-    const say = (count: number): void => turn.say(`${count.toLocaleString("en")} are written`);
-    await writeHistory(stage, jobs, say, ORDERS);
-    await awaitIndex(turn, stage, jobs);
+    const bytes = await writeOrders(turn, stage, jobs);
+    turn.record({ name: "index", unit: "bytes a job", isLessBetter: true }, bytes / jobs);
     for (const [row, query] of Object.entries(QUERIES)) {
       for (let repeat = 0; repeat < REPEATS; repeat += 1) {
         const startMs = performance.now();
@@ -57,7 +53,17 @@ export const SEARCH: Scenario = {
   },
 };
 
-async function awaitIndex(turn: Turn, stage: Stage, jobs: number): Promise<void> {
+/** Fills the history, and waits until it is indexed. @returns the bytes of the index */
+export async function writeOrders(turn: Turn, stage: Stage, jobs: number): Promise<number> {
+  await startCrew(stage);
+  await submit(turn, stage, { jobs: MODEL_JOBS });
+  await stage.crew.finished(MODEL_JOBS);
+  const say = (count: number): void => turn.say(`${count.toLocaleString("en")} are written`);
+  await writeHistory(stage, jobs, say, ORDERS);
+  return awaitIndex(stage);
+}
+
+async function awaitIndex(stage: Stage): Promise<number> {
   const client = new pg.Client({ connectionString: stage.site.baton?.databaseUrl });
   await client.connect();
   try {
@@ -67,10 +73,7 @@ async function awaitIndex(turn: Turn, stage: Stage, jobs: number): Promise<void>
           where exists (select from baton.search_segment
                          where high >= (select id from baton.job_finished order by id desc offset 1000 limit 1))`,
       );
-      if (rows[0] !== undefined) {
-        const figure = { name: "index", unit: "bytes a job", isLessBetter: true };
-        return turn.record(figure, Number(rows[0].bytes) / jobs);
-      }
+      if (rows[0] !== undefined) return Number(rows[0].bytes);
       await sleep(1_000);
     }
   } finally {

@@ -78,13 +78,13 @@ export async function aDebianPostgres(
 /** Starts PgBouncer in front of a cluster. @returns its port */
 export async function aPgBouncer(
   cleanup: Cleanup,
-  postgres: DebianPostgres,
+  postgres: { readonly port: number; readonly login?: string },
   settings: Readonly<Record<string, string | number>>,
 ): Promise<number> {
   const place = await aPlace(cleanup);
   const lines = [
     "[databases]",
-    `* = host=127.0.0.1 port=${postgres.port} user=postgres`,
+    `* = host=127.0.0.1 port=${postgres.port} ${postgres.login ?? "user=postgres"}`,
     "[pgbouncer]",
     "listen_addr = 127.0.0.1",
     `listen_port = ${place.port}`,

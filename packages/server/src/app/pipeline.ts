@@ -2,6 +2,7 @@
  * Applies the policy of an operation's declaration to each call, in this order: credential, permission, namespaces, tasks,
  * permissions that depend on the arguments, handler, audit record, standbys, payloads. No API reaches a handler in another way.
  */
+import { displayContext, FOR_DISPLAY } from "./display.ts";
 import { textFault } from "./text-fault.ts";
 import type { AuditLog } from "../access/dispatch/audit-log.ts";
 import { cutText } from "../base/cut-text.ts";
@@ -49,6 +50,7 @@ export class Pipeline {
   call(given: Given): unknown {
     const declared = this.#declared;
     if (declared.isStream) return this.#openStream(given);
+    if (given.at(-1) === FOR_DISPLAY) return this.#answer(given.slice(0, -1), true);
     const isSafe = declared.confirmsOnlyReplicated === true || !isChange(declared);
     return isSafe ? this.#answer(given) : this.#answerReplicated(given);
   }
@@ -83,7 +85,7 @@ export class Pipeline {
     return answer;
   }
 
-  async #answer(asked: Given): Promise<unknown> {
+  async #answer(asked: Given, isForDisplay = false): Promise<unknown> {
     const { run, alsoNeeds, namespace } = this.#declared;
     const { context, audit, namespace: found } = this.#place;
     const isRecorded = audit !== undefined && isChange(this.#declared);
@@ -95,7 +97,8 @@ export class Pipeline {
         requireAll(this.#caller, await alsoNeeds(context, given[0]));
       }
       const isFirst = namespace === "created" && found === "absent";
-      const answer = await run(isFirst ? await this.#place.create() : context, ...given);
+      const own = isFirst ? await this.#place.create() : context;
+      const answer = await run(isForDisplay ? displayContext(own) : own, ...given);
       if (isRecorded) this.#recordSuccess(answer, asked);
       return this.#shown(answer);
     } catch (cause) {

@@ -95,6 +95,8 @@ export interface Config extends SharedConfig {
   readonly databaseUrl: string | undefined;
   /** Absent in a single installation. */
   readonly installation?: InstallationSettings;
+  /** Of standbys, for lists, search and charts. */
+  readonly readDatabaseUrl: string | undefined;
   /** Absent: that of the URL. */
   readonly databasePassword: CurrentPassword | undefined;
   readonly dataDirectory: string | undefined;
@@ -215,6 +217,7 @@ export function readConfig(
     compatibility: {},
     profile: settings.BATON_PROFILE,
     databaseUrl: settings.DATABASE_URL,
+    readDatabaseUrl: settings.BATON_READ_DATABASE_URL,
     databasePassword: passwordByCommand(settings.BATON_DATABASE_PASSWORD_COMMAND),
     ...installationOf(settings),
     dataDirectory: settings.BATON_DATA_DIRECTORY,

@@ -94,7 +94,8 @@ const JSON_OID = 114;
 types.setTypeParser(JSON_OID, readJson);
 
 /** The client's side notices a host that is gone, also while no statement is under way. */
-const CLIENT_SETTINGS = {
+export const CLIENT_SETTINGS = {
+  types,
   connectionTimeoutMillis: CONNECT_MS_MAX,
   keepAlive: true,
   keepAliveInitialDelayMillis: 10_000,
@@ -112,7 +113,6 @@ export function openDatabase(options: DatabaseOptions): Database {
     ...options.connection,
     connectionString: hosts[0]?.ways[0],
     ...CLIENT_SETTINGS,
-    types,
   };
   const { answerMsMax, connectionsMax } = options;
   const budget = typeof connectionsMax === "number" ? undefined : connectionsMax.budget;
@@ -172,7 +172,7 @@ export function openDatabase(options: DatabaseOptions): Database {
     // oxlint-disable-next-line typescript/no-misused-promises -- pg-pool awaits it before the first use of the connection
     onConnect: async (client) => {
       assert(client instanceof pg.Client, "the pool makes clients of the same module");
-      client.on("error", noteBreak);
+      noteBreaks(client);
       client.on("notice", (notice) => isCancelledWait(notice) && unreplicated.add(client));
       const session = await prepare(client, options.applicationName, options);
       sessions.set(client, session);
@@ -248,7 +248,7 @@ export function openDatabase(options: DatabaseOptions): Database {
   };
   const connectSingle = async (applicationName: string): Promise<pg.Client> => {
     const client = new LoginClient(config);
-    client.on("error", noteBreak);
+    noteBreaks(client);
     clients.add(client);
     client.once("end", () => clients.delete(client));
     try {
@@ -386,7 +386,7 @@ async function withClient<Result>(
 }
 
 /** The driver's errors for statements on a broken connection have no code. */
-function codedError(client: pg.Client, error: unknown): unknown {
+export function codedError(client: pg.Client, error: unknown): unknown {
   return client.connection.stream.destroyed ? asConnectionError(error) : error;
 }
 
@@ -428,7 +428,9 @@ function gatherWrites({ connection: { stream } }: pg.Client): void {
  * A connection that breaks emits its error, which without a listener ends the process. Statements under way fail with the same
  * error, and later ones find the stream destroyed.
  */
-function noteBreak(this: pg.Client, error: Error): void {
-  asConnectionError(error);
-  this.connection.stream.destroy();
+export function noteBreaks(client: pg.Client): void {
+  client.on("error", (error) => {
+    asConnectionError(error);
+    client.connection.stream.destroy();
+  });
 }

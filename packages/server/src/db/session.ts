@@ -50,7 +50,9 @@ const MEANINGS = `
   set array_nulls = on;
   set transform_null_equals = off;
   set row_security = off;
-  set client_min_messages = warning;
+  set client_min_messages = warning;`;
+
+const DURABILITY = `
   select set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), false);`;
 
 /**
@@ -109,7 +111,7 @@ export async function prepareSession(
       set statement_timeout = ${statementMsMax};
       set lock_timeout = ${lockMsMax};
       set jit = off;
-      ${TIMEOUTS} ${MEANINGS} ${COMPRESSION} ${planning === "fresh" ? "" : STEADY_PLANS}
+      ${TIMEOUTS} ${MEANINGS} ${DURABILITY} ${COMPRESSION} ${planning === "fresh" ? "" : STEADY_PLANS}
       ${role === undefined ? "" : `set role ${client.escapeIdentifier(role)};`}
       ${AS_LOGIN};
       select pid, backend_start::text as "startedAt", set_config('application_name', ${client.escapeLiteral(name)}, false) as name
@@ -119,6 +121,21 @@ export async function prepareSession(
   const session = [results].flat().at(-1)?.rows[0];
   assert(session !== undefined, "every session can see itself");
   return session;
+}
+
+/** The same for one transaction that only reads, in one snapshot. Nothing stays in the session. */
+export function settingsOfRead(
+  client: pg.Client,
+  { role, statementMsMax = 0, lockMsMax = 0 }: SessionOptions,
+): string {
+  return `
+    set transaction isolation level repeatable read, read only;
+    set local statement_timeout = ${statementMsMax};
+    set local lock_timeout = ${lockMsMax};
+    set local idle_in_transaction_session_timeout = '10s';
+    set local jit = off;
+    ${MEANINGS.replaceAll(" set ", " set local ")}
+    ${role === undefined ? "" : `set local role ${client.escapeIdentifier(role)};`}`;
 }
 
 /**

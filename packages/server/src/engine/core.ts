@@ -1,6 +1,7 @@
 /** What all parts of the engine need, and the dispatch that is wired from it. */
 import type { Logger } from "pino";
 
+import type { ReadReplica } from "../db/replica/read-replica.ts";
 import type { AroundSubmit } from "./domain/job-spec.ts";
 import { logFailure } from "./log-failure.ts";
 import { DueService } from "../base/due-service.ts";
@@ -41,6 +42,8 @@ export interface EngineOptions {
   readonly db: Database;
   /** For lists and other reads of users, and for new lanes, apart from the engine's own statements. */
   readonly reads: Database;
+  /** Takes the place of `reads` in some calls: see app/display.ts. */
+  readonly replica?: ReadReplica | undefined;
   /** For the leases of this server and its workers alone: a busy server must not be taken for dead. */
   readonly leases: Database;
   /** Gives the connection for LISTEN. @default db */

@@ -90,6 +90,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
   const parts: EngineParts = {
     ...{ db, reads, owners, secretKeys, spans, quotas },
     ...{ lanes, submissions, watchers, holds, workerDoor, announce },
+    replica: core.replica,
     manifests: dispatch.manifests,
     aroundSubmit: options.aroundSubmit,
     databaseConnections: core.databaseConnections,

@@ -44,7 +44,7 @@ export async function readRoles(file: string | undefined): Promise<LiveSettings[
 
 export async function moduleOptions(
   { config, logger, tracing, sockets, seat }: Startup & Prepared,
-  { pools, budget, settings, secretKeys, firstDb }: ServerDatabase,
+  { pools, replica, budget, settings, secretKeys, firstDb }: ServerDatabase,
   plugins: Plugins,
   live: () => LiveSettings,
 ): Promise<ModuleOptions> {
@@ -64,6 +64,7 @@ export async function moduleOptions(
     version: VERSION,
     ...pools,
     firstDb,
+    replica,
     listening: seat && (await shareSeat(seat, pools.db, budget)),
     failsAtReset: sockets !== undefined,
     connectionCount: () => budget.count,

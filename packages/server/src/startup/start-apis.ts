@@ -63,6 +63,7 @@ export async function startApis(
       schedulingPolicy: config.schedulingPolicy,
       calls,
       databases: database.measures,
+      replica: database.replica,
       certificate: tls,
       version: VERSION,
     },

@@ -15,6 +15,7 @@ import { superviseEmbeddedPostgres, type SupervisedPostgres } from "../db/embedd
 import { temporaryDataDirectory } from "../db/embedded/temporary-directory.ts";
 import { migrate } from "../db/migrate.ts";
 import { OutageLog } from "../db/outage-log.ts";
+import { ReadReplica } from "../db/replica/read-replica.ts";
 import { openServerPools } from "../db/server-pools.ts";
 import { noteRefusedServer, requireRightClock } from "../engine/transactions/refuse-server.ts";
 import { DatabaseMeasure } from "../telemetry/database-measure.ts";
@@ -23,6 +24,7 @@ import type { StartOptions, Startup } from "./startup.ts";
 
 export interface ServerDatabase extends Installation {
   readonly pools: ReturnType<typeof openServerPools>;
+  readonly replica: ReadReplica | undefined;
   /** With its password. */
   readonly url: string;
   readonly budget: ConnectionBudget;
@@ -66,8 +68,25 @@ export async function startDatabase(startup: Startup): Promise<ServerDatabase> {
   shutdown.add("the database connections", () => db.close());
   shutdown.add("the database connections for reading", () => reads.close());
   shutdown.add("the database connection for leases", () => leases.close());
+  const replica =
+    config.readDatabaseUrl === undefined
+      ? undefined
+      : await ReadReplica.open(config.readDatabaseUrl, db, {
+          applicationName: database.applicationName,
+          currentPassword: config.databasePassword,
+          logger,
+        });
+  if (replica !== undefined) shutdown.add("the read replica", async () => replica.close());
   const installation = await joinInstallation(startup, db, postgres?.dataDirectory);
-  return { ...installation, pools: { db, reads, leases }, url, budget, measures, postgres };
+  return {
+    ...installation,
+    pools: { db, reads, leases },
+    replica,
+    url,
+    budget,
+    measures,
+    postgres,
+  };
 }
 
 async function startPostgres(config: Config, logger: Logger): Promise<ServerDatabase["postgres"]> {

@@ -8,6 +8,7 @@ import type { CallTally } from "../api/call-tally.ts";
 import type { BatchMeasure } from "../base/batch-measure.ts";
 import { OTHER } from "../base/limits.ts";
 import type { LoopTally } from "../base/loop-tally.ts";
+import type { ReadReplica } from "../db/replica/read-replica.ts";
 import { endedCount, type JobTally } from "../engine/dispatch/job-tally.ts";
 import type { Leaser } from "../engine/dispatch/lease/leaser.ts";
 import type { Outcomes } from "../engine/dispatch/outcomes/outcomes.ts";
@@ -35,6 +36,7 @@ export interface MetricSources {
   readonly counts: { readonly lostWorkers: number; readonly vacuums: number };
   readonly loops: LoopTally;
   readonly databases: Readonly<Record<string, DatabaseMeasure>>;
+  readonly replica?: Pick<ReadReplica, "counts" | "standbys"> | undefined;
   readonly calls: CallTally;
   readonly process: ProcessMeasure;
   /** Absent: HTTP and gRPC are not encrypted. */
@@ -400,6 +402,19 @@ export const METRICS: readonly Metric[] = [
         const { open, idle, waiting } = measure.pool();
         return byLabel({ used: open - idle, idle, waiting }, name);
       }),
+  ),
+  gauge(
+    "read_replica_state",
+    ["host", "state"],
+    "1 for the last known state of each host of the read replica: in_use, or why it is not.",
+    ({ replica }) =>
+      replica?.standbys.map(({ name, state }) => ({ labels: [name, state], value: 1 })) ?? [],
+  ),
+  counter(
+    "read_replica_reads_total",
+    ["answered_by"],
+    "Reads that the read replica may answer, by who did: standby or primary.",
+    ({ replica }) => byLabel(replica?.counts ?? {}),
   ),
   cluster(
     "database_size_bytes",

@@ -1,5 +1,6 @@
 /** baton.v1.AccessService. */
 import { AccessServiceDefinition } from "@baton/sdk/contract";
+import { forDisplay } from "../../app/display.ts";
 import type { Method, MethodContext } from "./methods.ts";
 import { presentText } from "./present.ts";
 import { serve } from "./serve.ts";
@@ -28,7 +29,11 @@ export function accessMethods(context: MethodContext): readonly Method[] {
         after,
         before,
       };
-      const { items, nextCursor } = await operations.auditList({ filter, limit, cursor });
+      const { items, nextCursor } = await forDisplay(operations).auditList({
+        filter,
+        limit,
+        cursor,
+      });
       return {
         records: items.map(({ count = 1, ...record }) => ({ ...record, count })),
         nextCursor,

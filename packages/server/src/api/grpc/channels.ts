@@ -1,5 +1,6 @@
 /** baton.v1.ChannelService. */
 import { ChannelServiceDefinition, type Channels } from "@baton/sdk/contract";
+import { forDisplay } from "../../app/display.ts";
 import { checkJsonText } from "../../base/json/json-text.ts";
 import type { ChannelsView } from "../../notifications/operations/channels.ts";
 import type { Method, MethodContext } from "./methods.ts";
@@ -16,7 +17,11 @@ export function channelMethods(context: MethodContext): readonly Method[] {
     },
     test: ({ name }, operations) => operations.channelTest(name),
     listDeliveries: async ({ channel, limit, cursor }, operations) => {
-      const page = await operations.deliveryList({ channel: presentText(channel), limit, cursor });
+      const page = await forDisplay(operations).deliveryList({
+        channel: presentText(channel),
+        limit,
+        cursor,
+      });
       return { ...page, deliveries: page.items };
     },
   });

@@ -303,7 +303,11 @@ const SCALARS: ReadonlyMap<ScalarType, string> = new Map([
 ]);
 
 function operationsIn(sources: string): ReadonlySet<string> {
-  return new Set([...sources.matchAll(/\boperations\s*\.(\w+)\(/g)].map(([, name = ""]) => name));
+  return new Set(
+    [...sources.matchAll(/\b(?:operations|forDisplay\([\w.]+\))\s*\.(\w+)\(/g)].map(
+      ([, name = ""]) => name,
+    ),
+  );
 }
 
 /** The hand-written product code in the folder of a module, and below it. */

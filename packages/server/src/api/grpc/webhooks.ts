@@ -1,6 +1,7 @@
 /** baton.v1.WebhookService. */
 import { WebhookServiceDefinition } from "@baton/sdk/contract";
 
+import { forDisplay } from "../../app/display.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { memberOf } from "../../base/pages.ts";
 import {
@@ -27,7 +28,11 @@ export function webhookMethods(context: MethodContext): readonly Method[] {
     delete: ({ name }, operations) => operations.webhookDelete(name),
     listDeliveries: async ({ name, outcome: text, limit, cursor }, operations) => {
       const outcome = text === "" ? undefined : memberOf(DELIVERY_OUTCOMES, text, "outcome");
-      const page = await operations.webhookDeliveryList(name, { outcome, limit, cursor });
+      const page = await forDisplay(operations).webhookDeliveryList(name, {
+        outcome,
+        limit,
+        cursor,
+      });
       return { ...page, deliveries: page.items };
     },
   });

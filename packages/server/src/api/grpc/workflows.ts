@@ -14,6 +14,7 @@ import {
 } from "@baton/sdk/contract";
 import { RUN_OPTIONS } from "@baton/sdk/internal";
 
+import { forDisplay } from "../../app/display.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { readJson } from "../../base/json/exact-json.ts";
@@ -63,7 +64,7 @@ export function workflowMethods(context: MethodContext): readonly Method[] {
       workflowMessage(await operations.workflowGet(name, version)),
     delete: ({ name, version }, operations) => operations.workflowDelete(name, version),
     list: async (request, operations) => {
-      const { items, nextCursor } = await operations.workflowList(request);
+      const { items, nextCursor } = await forDisplay(operations).workflowList(request);
       return { workflows: items.map(workflowMessage), nextCursor };
     },
   });
@@ -132,10 +133,14 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         return { ...details, output: Buffer.from(output) };
       },
       count: ({ filter = {} }, operations) =>
-        operations.runCount(fromMessage(RunFilterSchema, filter, "filter.")),
+        forDisplay(operations).runCount(fromMessage(RunFilterSchema, filter, "filter.")),
       list: async ({ limit, cursor, ...conditions }, operations) => {
         const filter = fromMessage(RunFilterSchema, conditions);
-        const { items, nextCursor } = await operations.runList({ filter, limit, cursor });
+        const { items, nextCursor } = await forDisplay(operations).runList({
+          filter,
+          limit,
+          cursor,
+        });
         return { runs: items.map(runEntryMessage), nextCursor };
       },
       listLogs: async (request, operations) => {
@@ -189,7 +194,7 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
           filter: fromMessage(RunFilterSchema, filter, "filter."),
         }),
       listUnresolved: ({ filter = {}, reason, ...options }, operations) =>
-        operations.unresolvedStepList({
+        forDisplay(operations).unresolvedStepList({
           ...options,
           filter: fromMessage(RunFilterSchema, filter, "filter."),
           reason: reason === undefined ? undefined : memberOf(UNRESOLVED_REASONS, reason),

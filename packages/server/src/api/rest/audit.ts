@@ -2,6 +2,7 @@
 import { Type } from "@fastify/type-provider-typebox";
 
 import { AuditEntry } from "../../access/domain/access-view.ts";
+import { forDisplay } from "../../app/display.ts";
 import { instant, optional, resource } from "../../base/schema.ts";
 import type { HttpApp } from "../http/app.ts";
 import { pageOf, viewOf } from "../http/view-json.ts";
@@ -32,7 +33,7 @@ export function auditRoutes(app: HttpApp): void {
         after: parseOptionalInstant("after", after),
         before: parseOptionalInstant("before", before),
       };
-      return request.operations.auditList({ filter, ...rest });
+      return forDisplay(request.operations).auditList({ filter, ...rest });
     },
   });
 

@@ -1,6 +1,7 @@
 /** Channels, the rules that use them, and what became of their messages. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
 
+import { forDisplay } from "../../app/display.ts";
 import { contentTag } from "../../base/precondition.ts";
 import { instant, optional, refTo, resource } from "../../base/schema.ts";
 import { CHANNEL_KINDS } from "../../notifications/domain/channel.ts";
@@ -121,7 +122,7 @@ export function channelRoutes(app: HttpApp): void {
       200: pageOf(Delivery),
       ...refusals(400),
     },
-    handler: (request) => request.operations.deliveryList(request.query),
+    handler: (request) => forDisplay(request.operations).deliveryList(request.query),
   });
 }
 

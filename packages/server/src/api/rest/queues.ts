@@ -1,3 +1,4 @@
+import { forDisplay } from "../../app/display.ts";
 import { Queue } from "../../engine/domain/views/queue-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf } from "../http/view-json.ts";
@@ -12,7 +13,7 @@ export function queueRoutes(app: HttpApp): void {
     operationId: "listQueues",
     summary: "All queues",
     response: { 200: listOf(Queue) },
-    handler: async (request) => ({ items: await request.operations.queueList() }),
+    handler: async (request) => ({ items: await forDisplay(request.operations).queueList() }),
   });
 
   route("POST /queues/:name/pause", {

@@ -1,6 +1,7 @@
 /** Lists, counts and changes of the runs of a filter. */
 import { Type } from "@fastify/type-provider-typebox";
 
+import { forDisplay } from "../../app/display.ts";
 import { optional } from "../../base/schema.ts";
 import {
   Dismissals,
@@ -61,7 +62,7 @@ export function runListRoutes(app: HttpApp): void {
     query: { ...filterQuery, ...paging() },
     response: { 200: viewOf(RunPage), ...refusals(400) },
     handler: ({ query: { limit, cursor, state, ...filter }, operations }) =>
-      operations.runList({
+      forDisplay(operations).runList({
         filter: { ...filter, states: state, ...instantsOf(filter) },
         limit,
         cursor,
@@ -74,7 +75,7 @@ export function runListRoutes(app: HttpApp): void {
     query: filterQuery,
     response: { 200: viewOf(RunCounts), ...refusals(400) },
     handler: ({ query: { state, ...filter }, operations }) =>
-      operations.runCount({ ...filter, states: state, ...instantsOf(filter) }),
+      forDisplay(operations).runCount({ ...filter, states: state, ...instantsOf(filter) }),
   });
 
   route("POST /runs/changes", {
@@ -116,7 +117,7 @@ export function runListRoutes(app: HttpApp): void {
     },
     response: { 200: viewOf(UnresolvedPage), ...refusals(400) },
     handler: ({ query: { limit, cursor, state, step, reason: why, ...filter }, operations }) =>
-      operations.unresolvedStepList({
+      forDisplay(operations).unresolvedStepList({
         filter: { ...filter, states: state, ...instantsOf(filter) },
         ...{ step, reason: why, limit, cursor },
       }),

@@ -1,6 +1,7 @@
 /** The search over jobs, runs and app events. */
 import { Type } from "@fastify/type-provider-typebox";
 
+import { forDisplay } from "../../app/display.ts";
 import { SEARCH_KINDS, SearchPage } from "../../app/domain/search-view.ts";
 import { SEARCH_MS_MAX } from "../../base/limits.ts";
 import type { HttpApp } from "../http/app.ts";
@@ -35,6 +36,6 @@ export function searchRoutes(app: HttpApp): void {
     },
     response: { 200: viewOf(SearchPage), ...refusals(400) },
     handler: ({ query: { q, ...options }, operations }) =>
-      operations.search({ query: q, ...options }),
+      forDisplay(operations).search({ query: q, ...options }),
   });
 }

@@ -1,5 +1,6 @@
 import { Type } from "@fastify/type-provider-typebox";
 
+import { forDisplay } from "../../app/display.ts";
 import { UndeliveredItem } from "../../engine/domain/views/undelivered-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { pageOf } from "../http/view-json.ts";
@@ -15,7 +16,7 @@ export function undeliveredRoutes(app: HttpApp): void {
     summary: "Lists the notifications, events and broker messages that were given up",
     query: { loop: Type.Optional(Type.String()), ...paging() },
     response: { 200: pageOf(UndeliveredItem), ...refusals(400) },
-    handler: (request) => request.operations.undeliveredList(request.query),
+    handler: (request) => forDisplay(request.operations).undeliveredList(request.query),
   });
 
   route("POST /undelivered/resend", {

@@ -1,6 +1,7 @@
 /** Incoming webhooks, and what became of their deliveries. */
 import { Type } from "@fastify/type-provider-typebox";
 
+import { forDisplay } from "../../app/display.ts";
 import {
   DELIVERY_OUTCOMES,
   Webhook,
@@ -59,6 +60,7 @@ export function webhookRoutes(app: HttpApp): void {
       ...paging(),
     },
     response: { 200: pageOf(WebhookDelivery), ...refusals(400, 404) },
-    handler: ({ params, query, operations }) => operations.webhookDeliveryList(params.name, query),
+    handler: ({ params, query, operations }) =>
+      forDisplay(operations).webhookDeliveryList(params.name, query),
   });
 }

@@ -1,6 +1,7 @@
 /** Workflows under `/workflows`. */
 import { Type } from "@fastify/type-provider-typebox";
 
+import { forDisplay } from "../../app/display.ts";
 import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
 import type { SpecProblem } from "../../base/names.ts";
@@ -29,7 +30,7 @@ export function workflowRoutes(app: HttpApp): void {
     summary: "The latest version of each workflow, by name",
     query: paging(),
     response: { 200: viewOf(WorkflowPage), ...refusals(400) },
-    handler: (request) => request.operations.workflowList(request.query),
+    handler: (request) => forDisplay(request.operations).workflowList(request.query),
   });
 
   route("GET /workflows/:name", {

@@ -18,6 +18,7 @@ export const FINDING_PAGES: ReadonlyMap<string, string> = new Map([
   ["restore", "postgresql.md#after-a-restore"],
   ["values", "values.md#s3"],
   ["publication", "postgresql.md#logical-replication"],
+  ["read_replica", "postgresql.md#read-replica"],
   ["outbox", "server-reference.md#checks-at-start"],
   ["connection", "postgresql.md#your-own-postgresql"],
   ...["pooler", "pool_size", "max_connections"].map(

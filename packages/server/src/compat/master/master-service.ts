@@ -3,6 +3,7 @@
  * words are translated here; docs/compatibility.md says what differs.
  */
 import type { MethodContext, Methods } from "../../api/grpc/methods.ts";
+import { forDisplay } from "../../app/display.ts";
 import type { Operations } from "../../app/operations.ts";
 import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
@@ -52,7 +53,7 @@ export function masterMethods(options: MasterOptions): Methods<typeof MasterServ
   const method = unaryMethods(context);
   const submitJob = submitter(context, options.payloadBytesMax);
   const workers = new PushedWorkers(context, options.payloadBytesMax);
-  const jobTotalIn = perNamespace((operations) => createJobTotal(operations));
+  const jobTotalIn = perNamespace((operations) => createJobTotal(forDisplay(operations)));
   return {
     submitJob: method(service.submitJob, SubmitJobRequest, submitJob),
     getJobStatus: method(
@@ -62,7 +63,7 @@ export function masterMethods(options: MasterOptions): Methods<typeof MasterServ
     ),
     listJobs: method(service.listJobs, ListJobsRequest, async (request, operations) => {
       const states = statesOf(request.statusFilter);
-      const page = await jobsAtOffset(operations, states, request, JOBS_LIMIT_DEFAULT);
+      const page = await jobsAtOffset(forDisplay(operations), states, request, JOBS_LIMIT_DEFAULT);
       const total = await jobTotalIn(operations)(request.statusFilter, page);
       return { jobs: [...page.jobs], total };
     }),
@@ -70,7 +71,7 @@ export function masterMethods(options: MasterOptions): Methods<typeof MasterServ
       cancelJob(operations, request),
     ),
     listDlq: method(service.listDlq, ListDLQRequest, async (request, operations) => {
-      const page = await jobsAtOffset(operations, ["dead"], request, DLQ_LIMIT_DEFAULT);
+      const page = await jobsAtOffset(forDisplay(operations), ["dead"], request, DLQ_LIMIT_DEFAULT);
       const total = await jobTotalIn(operations)("failed", page);
       return { jobs: [...page.jobs], total };
     }),
@@ -161,7 +162,7 @@ async function clusterHealth(
   const [servers, workers, counts] = await Promise.all([
     operations.serverList(),
     operations.workerList().then(onePerWorker),
-    operations.jobCounts(),
+    forDisplay(operations).jobCounts(),
   ]);
   const leader = leaderOf(servers);
   const isLeader = leader?.id === serverId();

@@ -9,6 +9,7 @@ import type { Decoded } from "../../api/grpc/decode.ts";
 import { requestOf, traceParentOf, type IncomingCall } from "../../api/grpc/entrance-request.ts";
 import { errorStatus } from "../../api/grpc/error-status.ts";
 import { messageOf, type MethodContext, type Methods } from "../../api/grpc/methods.ts";
+import { forDisplay } from "../../app/display.ts";
 import type { Operations } from "../../app/operations.ts";
 import { PULL_QUEUE } from "../../app/domain/pull-queue.ts";
 import { AppError } from "../../base/errors.ts";
@@ -121,7 +122,10 @@ export function orchestratorMethods(
       },
     ),
     listJobs: method(service.listJobs, ListJobsRequest, async (_, operations) => {
-      const { items } = await operations.jobList({ includePayloads: true, limit: LIST_MAX });
+      const { items } = await forDisplay(operations).jobList({
+        includePayloads: true,
+        limit: LIST_MAX,
+      });
       return { jobs: items.map((job) => ({ jobId: job.id, ...statusMessage(job) })) };
     }),
     streamLogs: (server) => {

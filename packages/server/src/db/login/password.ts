@@ -12,14 +12,16 @@ const WAIT_MS_MAX = 10_000;
 /** The largest tokens have a few kilobytes. */
 const OUTPUT_BYTES_MAX = 64 * 1024;
 
+type Ask = (signal: AbortSignal, replicaHost?: string) => Promise<string>;
+
 export class CurrentPassword {
   readonly #source: string;
-  readonly #ask: (signal: AbortSignal) => Promise<string>;
+  readonly #ask: Ask;
   #answer: Promise<string> | undefined;
   #keptUntilMs = 0;
 
   /** @param source its name in messages */
-  constructor(source: string, ask: (signal: AbortSignal) => Promise<string>) {
+  constructor(source: string, ask: Ask) {
     this.#source = source;
     this.#ask = ask;
   }
@@ -31,6 +33,11 @@ export class CurrentPassword {
       this.#answer = this.#askOnce();
     }
     return this.#answer;
+  }
+
+  /** For a host of the read replica: a token of Amazon RDS is valid for one host. */
+  forReplica(host: string): CurrentPassword {
+    return new CurrentPassword(this.#source, (signal) => this.#ask(signal, host));
   }
 
   /** After a refused login. */
@@ -61,12 +68,20 @@ export class CurrentPassword {
 /** @param command for the shell; it prints the password on one line */
 export function passwordByCommand(command: string | undefined): CurrentPassword | undefined {
   if (!command) return undefined;
-  return new CurrentPassword("BATON_DATABASE_PASSWORD_COMMAND", (signal) => run(command, signal));
+  return new CurrentPassword("BATON_DATABASE_PASSWORD_COMMAND", (signal, host) =>
+    run(command, signal, host),
+  );
 }
 
-async function run(command: string, signal: AbortSignal): Promise<string> {
+async function run(command: string, signal: AbortSignal, host?: string): Promise<string> {
+  const env = { ...process.env, BATON_READ_HOST: host };
   // In a process group of its own, so that a timeout also ends the shell's children.
-  const child = spawn(command, { shell: true, ...AS_TREE, stdio: ["ignore", "pipe", "ignore"] });
+  const child = spawn(command, {
+    shell: true,
+    env,
+    ...AS_TREE,
+    stdio: ["ignore", "pipe", "ignore"],
+  });
   const kill = (): void => {
     child.stdout.destroy();
     signalTree(child, "SIGKILL");

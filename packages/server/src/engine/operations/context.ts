@@ -1,3 +1,4 @@
+import type { ReadReplica } from "../../db/replica/read-replica.ts";
 import type { LoopReports } from "../dispatch/loops/loop-reports.ts";
 import type { Page } from "../../base/page.ts";
 import type { Scope } from "../../base/scope.ts";
@@ -27,6 +28,8 @@ export interface EngineParts {
   readonly db: Database;
   /** For callers' queries, with a bound on how long a statement takes. */
   readonly reads: Database;
+  /** Takes the place of `reads` in some calls: see app/display.ts. */
+  readonly replica?: ReadReplica | undefined;
   readonly lanes: Lanes;
   readonly manifests: Manifests;
   readonly submissions: Submissions;

@@ -43,6 +43,7 @@ export const HEALTH = {
     needsAllNamespaces: true,
     run: ({
       reads,
+      replica,
       risks,
       databaseConnections,
       connectionCount,
@@ -54,6 +55,7 @@ export const HEALTH = {
             databaseConnections,
             connectionCount: connectionCount?.(),
           })),
+          ...((await replica?.examine()) ?? []),
           ...riskFindings(found),
         ];
         return {

@@ -17,6 +17,7 @@ import {
   type SubscriptionSpec,
   type SubscriptionView,
 } from "../../../app-events/domain/app-event.ts";
+import { forDisplay } from "../../../app/display.ts";
 import { parseJsonText } from "../../../base/json/json-text.ts";
 import { memberOf } from "../../../base/pages.ts";
 import { decodeMessage } from "../decode.ts";
@@ -38,7 +39,7 @@ export function appEventMethods(
         operations.appEventEmit(eventOf(request, payloadBytesMax), requestIdOf(call)),
       list: async ({ name, only: text, limit, cursor }, operations) => {
         const only = text === "" ? undefined : memberOf(EVENT_SELECTIONS, text, "only");
-        const page = await operations.appEventList({
+        const page = await forDisplay(operations).appEventList({
           name: presentText(name),
           only,
           limit,

@@ -1,5 +1,6 @@
 /** baton.v1.BulkChangeService. */
 import { BulkChangeServiceDefinition } from "@baton/sdk/contract";
+import { forDisplay } from "../../../app/display.ts";
 import { AppError } from "../../../base/errors.ts";
 import { memberOf } from "../../../base/pages.ts";
 import { BULK_CHANGE_KINDS } from "../../../engine/domain/bulk-change.ts";
@@ -20,7 +21,7 @@ export function bulkChangeMethods(context: MethodContext): readonly Method[] {
         ? operations.bulkCancel(...given)
         : operations.bulkRedrive(...given);
     },
-    list: async (_request, operations) => ({ changes: await operations.bulkList() }),
+    list: async (_request, operations) => ({ changes: await forDisplay(operations).bulkList() }),
     get: ({ id }, operations) => operations.bulkGet(id),
     stop: ({ id }, operations) => operations.bulkStop(id),
   });

@@ -15,6 +15,7 @@ import {
   type WatchResponse,
 } from "@baton/sdk/contract";
 
+import { forDisplay } from "../../../app/display.ts";
 import { SEARCH_KINDS } from "../../../app/domain/search-view.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
@@ -90,7 +91,7 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
           ...(await Promise.all([operations.jobGet(jobId), operations.attemptList(jobId)])),
         ),
       list: async ({ filter, cursor, ...options }, operations) => {
-        const page = await operations.jobList({
+        const page = await forDisplay(operations).jobList({
           ...options,
           filter: filter && jobFilterFromMessage(filter),
           cursor: presentText(cursor),
@@ -98,14 +99,16 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
         return { ...page, jobs: page.items.map((job) => jobMessage(job)) };
       },
       count: async ({ filter }, operations) => {
-        const { counts, isPartial } = await operations.jobCount(jobFilterFromMessage(filter));
+        const { counts, isPartial } = await forDisplay(operations).jobCount(
+          jobFilterFromMessage(filter),
+        );
         const states = Object.entries(counts).map(([state, count]) => ({ state, count }));
         return { counts: states.filter(({ count }) => count > 0), isPartial };
       },
       listErrors: ({ filter, limit }, operations) =>
-        operations.errorList(jobFilterFromMessage(filter), limit),
+        forDisplay(operations).errorList(jobFilterFromMessage(filter), limit),
       search: ({ kind, ...options }, operations) =>
-        operations.search({
+        forDisplay(operations).search({
           ...options,
           kind: kind === "" ? undefined : memberOf(SEARCH_KINDS, kind),
         }),

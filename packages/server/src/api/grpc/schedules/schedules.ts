@@ -1,5 +1,6 @@
 /** baton.v1.ScheduleService and baton.v1.CalendarService. */
 import { CalendarServiceDefinition, ScheduleServiceDefinition } from "@baton/sdk/contract";
+import { forDisplay } from "../../../app/display.ts";
 import { AppError } from "../../../base/errors.ts";
 import type { Method, MethodContext } from "../methods.ts";
 import { presentText } from "../present.ts";
@@ -25,7 +26,7 @@ export function scheduleMethods(
     },
     get: async ({ name }, operations) => scheduleMessage(await operations.scheduleGet(name)),
     list: async ({ namePrefix, source, ...options }, operations) => {
-      const page = await operations.scheduleList({
+      const page = await forDisplay(operations).scheduleList({
         namePrefix: presentText(namePrefix),
         source: presentText(source),
         ...options,
@@ -64,7 +65,7 @@ export function scheduleMethods(
       };
     },
     listTicks: async (request, operations) => {
-      const { items, nextCursor } = await operations.tickList(request);
+      const { items, nextCursor } = await forDisplay(operations).tickList(request);
       return { ticks: items, nextCursor };
     },
   });

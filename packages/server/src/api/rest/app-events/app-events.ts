@@ -8,6 +8,7 @@ import {
   EmittedAppEvent,
   EVENT_SELECTIONS,
 } from "../../../app-events/domain/app-event.ts";
+import { forDisplay } from "../../../app/display.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
 import { optional } from "../../../base/schema.ts";
 import type { HttpApp } from "../../http/app.ts";
@@ -58,7 +59,7 @@ export function appEventRoutes(app: HttpApp): void {
       ...paging(),
     },
     response: { 200: pageOf(AppEvent), ...refusals(400, 404) },
-    handler: ({ query, operations }) => operations.appEventList(query),
+    handler: ({ query, operations }) => forDisplay(operations).appEventList(query),
   });
 
   const response = { 200: viewOf(AppEvent), ...refusals(400, 404) };

@@ -1,6 +1,7 @@
 /** Changes of many jobs that the engine carries out by itself. */
 import { Type } from "@fastify/type-provider-typebox";
 
+import { forDisplay } from "../../../app/display.ts";
 import {
   BULK_CHANGE_KINDS,
   BulkChange,
@@ -44,7 +45,7 @@ export function bulkChangeRoutes(app: HttpApp): void {
     summary: "The latest 50 bulk changes",
     description: "Shows the first 10 ids of each filter.",
     response: { 200: listOf(BulkChange), ...refusals() },
-    handler: async (request) => ({ items: await request.operations.bulkList() }),
+    handler: async (request) => ({ items: await forDisplay(request.operations).bulkList() }),
   });
 
   route("GET /bulk-changes/:id", {

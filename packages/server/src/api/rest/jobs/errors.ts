@@ -1,6 +1,7 @@
 /** Dead jobs in groups. */
 import { Type } from "@fastify/type-provider-typebox";
 
+import { forDisplay } from "../../../app/display.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import { optional } from "../../../base/schema.ts";
 import { ErrorGroupsSchema } from "../../../engine/domain/views/job-statistics.ts";
@@ -33,7 +34,7 @@ export function errorRoutes(app: HttpApp): void {
       ...refusals(400),
     },
     handler: async (request) => {
-      const { groups, isPartial } = await request.operations.errorList(
+      const { groups, isPartial } = await forDisplay(request.operations).errorList(
         filterOfQuery(request.query),
         request.query.limit,
         sharedRead(request),

@@ -1,5 +1,6 @@
 /** Many jobs in few lines: how many are in which state, and how that changes over time. */
 import { Type } from "@fastify/type-provider-typebox";
+import { forDisplay } from "../../../app/display.ts";
 import { AppError } from "../../../base/errors.ts";
 import { JobCountsSchema, JobHistorySchema } from "../../../engine/domain/views/job-statistics.ts";
 import type { HttpApp } from "../../http/app.ts";
@@ -33,7 +34,7 @@ export function jobCountRoutes(app: HttpApp): void {
         throw new AppError("invalid_argument", "Give queue or task, not both.", { field: "task" });
       }
       const since = parseOptionalInstantOrAge("after", after) ?? new Date(0);
-      return request.operations.jobHistory(
+      return forDisplay(request.operations).jobHistory(
         since,
         task === undefined ? (queue === undefined ? undefined : { queue }) : { task },
       );
@@ -57,7 +58,7 @@ export function jobCountRoutes(app: HttpApp): void {
       ...refusals(400),
     },
     handler: async (request) =>
-      request.operations.jobCount(filterOfQuery(request.query), {
+      forDisplay(request.operations).jobCount(filterOfQuery(request.query), {
         isQuick: request.query.quick ?? false,
       }),
   });

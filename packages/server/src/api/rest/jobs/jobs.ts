@@ -1,5 +1,6 @@
 /** Looking at jobs: one, many, its result, its attempts, its log. */
 import { Type } from "@fastify/type-provider-typebox";
+import { forDisplay } from "../../../app/display.ts";
 import type { Operations } from "../../../app/operations.ts";
 import {
   LOG_LIST_LIMIT_DEFAULT,
@@ -52,7 +53,7 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
     handler: async (request, reply) => {
       const { limit, cursor, includePayloads, searchMs } = request.query;
       const filter = filterOfQuery(request.query);
-      const page = await request.operations.jobList({
+      const page = await forDisplay(request.operations).jobList({
         filter,
         limit,
         cursor,

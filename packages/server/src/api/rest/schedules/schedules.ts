@@ -1,6 +1,7 @@
 /** Schedules, their ticks, and calendars. */
 import { Type } from "@fastify/type-provider-typebox";
 
+import { forDisplay } from "../../../app/display.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
 import { PREVIEW_TICKS_DEFAULT } from "../../../base/limits.ts";
 import { contentTag } from "../../../base/precondition.ts";
@@ -54,7 +55,7 @@ export function scheduleRoutes(app: HttpApp): void {
     },
     response: { 200: viewOf(SchedulePage), ...refusals(400) },
     handler: async (request) => {
-      const page = await request.operations.scheduleList(request.query);
+      const page = await forDisplay(request.operations).scheduleList(request.query);
       return { ...page, items: page.items.map(shownSchedule) };
     },
   });
@@ -183,7 +184,7 @@ export function scheduleRoutes(app: HttpApp): void {
       ...refusals(400, 404),
     },
     handler: (request) =>
-      request.operations.tickList({
+      forDisplay(request.operations).tickList({
         schedule: request.params.name,
         ...request.query,
       }),

@@ -2,6 +2,7 @@
 import { z } from "zod";
 
 import type { HttpApp } from "../../../api/http/app.ts";
+import { forDisplay } from "../../../app/display.ts";
 import { Payload } from "../domain/json-schemas.ts";
 import type { PolledWorkers } from "../polled-workers.ts";
 import { read } from "./conductor-error.ts";
@@ -31,7 +32,10 @@ export function adminRoutes(app: HttpApp, workers: PolledWorkers): void {
   app.get("/admin/task/:type", async ({ operations, params, query }) => {
     const { start, count } = read(Page, query);
     const wanted = `taskDefName=${read(Type, params).type} AND status IN (SCHEDULED, IN_PROGRESS)`;
-    const found = await findTasks(operations, { query: wanted, sort: "scheduledTime:ASC" });
+    const found = await findTasks(forDisplay(operations), {
+      query: wanted,
+      sort: "scheduledTime:ASC",
+    });
     return readTasksOf(operations, found.slice(start, start + count));
   });
   for (const path of ["sweep/requeue", "consistency/verifyAndRepair"]) {

@@ -2,6 +2,7 @@
 import { z } from "zod";
 
 import type { HttpApp } from "../../../api/http/app.ts";
+import { forDisplay } from "../../../app/display.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { read } from "./conductor-error.ts";
 
@@ -31,7 +32,7 @@ export function queueRoutes(app: HttpApp): void {
     const found = await Promise.all(
       tasks.slice(0, TYPES_MAX).map(async ({ name: task }) => {
         const wanted = { task, states: ["queued", "running"] } as const;
-        const { counts } = await operations.jobCount(wanted, { isQuick: true });
+        const { counts } = await forDisplay(operations).jobCount(wanted, { isQuick: true });
         return [task, { a: { size: counts.queued, uacked: counts.running } }] as const;
       }),
     );
@@ -49,7 +50,10 @@ export function queueRoutes(app: HttpApp): void {
 
 /** Counts up to 10,000. */
 async function sizeOf(operations: Operations, task: string): Promise<number> {
-  const { counts } = await operations.jobCount({ task, states: ["queued"] }, { isQuick: true });
+  const { counts } = await forDisplay(operations).jobCount(
+    { task, states: ["queued"] },
+    { isQuick: true },
+  );
   return counts.queued;
 }
 

@@ -7,6 +7,7 @@ import type { FastifyRequest } from "fastify";
 import { z } from "zod";
 
 import type { HttpApp } from "../../../api/http/app.ts";
+import { forDisplay } from "../../../app/display.ts";
 import type { Entrance } from "../../../app/entrance.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
@@ -80,7 +81,7 @@ export function scheduledWorkflowRoutes(app: HttpApp, entrance: Entrance): void 
     throw new AppError("schedule_not_found", message, { name });
   });
   app.get(path, async ({ operations }) =>
-    (await workflowSchedules(operations)).filter(isDefinition).map(definitionJson),
+    (await workflowSchedules(forDisplay(operations))).filter(isDefinition).map(definitionJson),
   );
 
   app.get("/scheduler/managers", async ({ operations, query }) => {
@@ -99,7 +100,9 @@ export function scheduledWorkflowRoutes(app: HttpApp, entrance: Entrance): void 
     app.get(`/scheduler/scheduled/workflows${end}`, async ({ operations, query }) => {
       const wanted = read(ScheduledQuery, query);
       const manager = await managerOf(operations, wanted);
-      const found = manager ? (await workflowSchedules(operations)).filter(isWanted(wanted)) : [];
+      const found = manager
+        ? (await workflowSchedules(forDisplay(operations))).filter(isWanted(wanted))
+        : [];
       return pageOf(wanted, found, (schedule) => scheduledWorkflow(schedule, manager));
     });
     app.get(`/scheduler/scheduled/workflows/executions${end}`, async ({ operations, query }) => {
@@ -109,7 +112,9 @@ export function scheduledWorkflowRoutes(app: HttpApp, entrance: Entrance): void 
       const node = wanted.managerId === undefined ? wanted.nodeAddress : (manager?.name ?? "");
       const { name, schedulerId = name } = wanted;
       const isOneName = (name ?? schedulerId) === schedulerId;
-      const found = (await startsOf(operations, isOneName ? schedulerId : undefined)).filter(
+      const found = (
+        await startsOf(forDisplay(operations), isOneName ? schedulerId : undefined)
+      ).filter(
         ([{ serverName }, schedule]) =>
           (schedule === undefined || isWanted(wanted)(schedule)) &&
           (node === undefined || serverName === node),

@@ -4,6 +4,7 @@ import { z } from "zod";
 
 import type { HttpApp } from "../../../api/http/app.ts";
 import { memberOf } from "../../../api/http/json-body.ts";
+import { forDisplay } from "../../../app/display.ts";
 import type { Entrance } from "../../../app/entrance.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError, ignoring } from "../../../base/errors.ts";
@@ -50,14 +51,14 @@ export function schedulerRoutes(app: HttpApp, entrance: Entrance): void {
   app.post("/scheduler/schedules", async (request) => saveSchedule(entrance, request));
   app.get("/scheduler/schedules", async ({ operations, query }) => {
     const { workflowName } = read(ListQuery, query);
-    return (await workflowSchedules(operations, workflowName)).flatMap(
+    return (await workflowSchedules(forDisplay(operations), workflowName)).flatMap(
       (view) => scheduleJson(view) ?? [],
     );
   });
   app.get("/scheduler/schedules/search", async ({ operations, query }) => {
     const wanted = read(SearchQuery, query);
     const { start, size, workflowName, scheduleName = wanted.name, paused, freeText } = wanted;
-    const found = (await workflowSchedules(operations, workflowName))
+    const found = (await workflowSchedules(forDisplay(operations), workflowName))
       .filter(({ name }) => scheduleName === undefined || name.includes(scheduleName))
       .filter(({ name }) => freeText === "*" || name.includes(freeText))
       .filter(({ pause }) => paused !== (pause === undefined))
@@ -118,7 +119,7 @@ export function schedulerRoutes(app: HttpApp, entrance: Entrance): void {
   });
   app.get("/scheduler/schedules/:name/executions", async ({ operations, params, query }) => {
     const schedule = await operations.scheduleGet(read(Named, params).name);
-    const starts = await operations.tickStarts([schedule.name]);
+    const starts = await forDisplay(operations).tickStarts([schedule.name]);
     const page = { start: 0, size: read(HistoryQuery, query).limit };
     return (await pageOf(page, starts, (start) => pastExecution(operations, start, schedule)))
       .results;
@@ -126,7 +127,7 @@ export function schedulerRoutes(app: HttpApp, entrance: Entrance): void {
   app.get("/scheduler/search/executions", async ({ operations, query }) => {
     const { start, size, query: text, sort } = read(PageQuery, query);
     const [conditions, compare] = [conditionsOf(text), comparing(sort)];
-    const found = (await startsOf(operations))
+    const found = (await startsOf(forDisplay(operations)))
       .flatMap(([one, schedule]) =>
         schedule ? { one, schedule, shown: scheduledExecution(one, schedule) } : [],
       )

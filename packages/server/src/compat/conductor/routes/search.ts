@@ -2,6 +2,7 @@
 import { z } from "zod";
 
 import type { HttpApp } from "../../../api/http/app.ts";
+import { forDisplay } from "../../../app/display.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { isUuid } from "../../../base/job-id.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
@@ -76,15 +77,15 @@ export function searchRoutes(app: HttpApp): void {
   });
   app.get("/workflow/search", async ({ operations, query }) => {
     const { start, size, ...search } = read(PageQuery, query);
-    const found = await sorted(operations, search);
+    const found = await sorted(forDisplay(operations), search);
     return {
       totalHits: found.length,
-      results: await summaries(operations, found.slice(start, start + size)),
+      results: await summaries(forDisplay(operations), found.slice(start, start + size)),
     };
   });
   app.get("/workflow/search-v2", async ({ operations, query }) => {
     const { start, size, ...search } = read(PageQuery, query);
-    const found = await sorted(operations, search);
+    const found = await sorted(forDisplay(operations), search);
     const page = { start, size: Math.min(size, SHOWN_MAX) };
     return pageOf(page, found, (id) => readExecution(operations, id, false));
   });
@@ -95,7 +96,7 @@ export function searchRoutes(app: HttpApp): void {
   app.get("/workflow/running/:name", async ({ operations, params, query }) => {
     const { name: workflow } = read(Named, params);
     const { version, startTime, endTime } = read(RunningQuery, query);
-    const found = await list(operations, { workflow, states: ["running"] });
+    const found = await list(forDisplay(operations), { workflow, states: ["running"] });
     return found
       .filter((run) => startTime === undefined || (run.workflowVersion ?? 1) === version)
       .filter(({ startedAt }) => startTime === undefined || startedAt.getTime() >= startTime)
@@ -142,7 +143,7 @@ async function correlated(
 ): Promise<readonly object[]> {
   const { includeClosed, includeTasks } = read(CorrelatedQuery, query);
   const states = includeClosed === true ? undefined : (["running"] as const);
-  const found = (await list(operations, { ...filter, states })).slice(0, SHOWN_MAX);
+  const found = (await list(forDisplay(operations), { ...filter, states })).slice(0, SHOWN_MAX);
   return Promise.all(found.map(({ id }) => readExecution(operations, id, includeTasks === true)));
 }
 

@@ -1,5 +1,6 @@
 /** `/api/tasks/search` and `/api/workflow/search-by-tasks`: what workers run, found by its task, state or workflow. */
 import type { HttpApp } from "../../../api/http/app.ts";
+import { forDisplay } from "../../../app/display.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { isUuid } from "../../../base/job-id.ts";
 import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
@@ -24,11 +25,11 @@ export function taskSearchRoutes(app: HttpApp): void {
   for (const path of ["/tasks/search", "/tasks/search-v2"] as const) {
     app.get(path, async ({ operations, query }) => {
       const { start, size, ...search } = read(PageQuery, query);
-      const found = await findTasks(operations, search);
+      const found = await findTasks(forDisplay(operations), search);
       const page = found.slice(start, start + Math.min(size, SHOWN_MAX));
       const results =
         path === "/tasks/search"
-          ? await taskSummaries(operations, page)
+          ? await taskSummaries(forDisplay(operations), page)
           : await readTasksOf(operations, page);
       return { totalHits: found.length, results };
     });
@@ -36,12 +37,12 @@ export function taskSearchRoutes(app: HttpApp): void {
   for (const path of ["/workflow/search-by-tasks", "/workflow/search-by-tasks-v2"] as const) {
     app.get(path, async ({ operations, query }) => {
       const { start, size, ...search } = read(PageQuery, query);
-      const found = await findTasks(operations, search);
+      const found = await findTasks(forDisplay(operations), search);
       const ids = [...new Set(found.map(({ workflowId }) => workflowId))];
       const page = ids.slice(start, start + Math.min(size, SHOWN_MAX));
       const results = path.endsWith("v2")
         ? await Promise.all(page.map((id) => readExecution(operations, id, true)))
-        : await summaries(operations, page);
+        : await summaries(forDisplay(operations), page);
       return { totalHits: ids.length, results };
     });
   }
