@@ -12,6 +12,7 @@ import type { Effects } from "../../engine/transactions/effects.ts";
 import type { ScheduleRequest } from "../domain/schedule-spec.ts";
 import { deleteCalendar, putCalendar } from "../transactions/change-calendars.ts";
 import * as change from "../transactions/change-schedules.ts";
+import { applySchedules, checkSchedules } from "../transactions/declare-schedules.ts";
 import type { ScheduleScope } from "../transactions/check-requests.ts";
 import { rowOf, SCHEDULE_PAYLOADS, scheduleOf, type ScheduleContext } from "./schedule-views.ts";
 import { keyOf, targetOf } from "../../engine/domain/manifests/manifest.ts";
@@ -97,7 +98,7 @@ export const SCHEDULE_CHANGES = {
       const program = { name: source, version };
       // The manifest of a refused call could be elected, and replace the schedules in force.
       await withRetry(db, () =>
-        change.checkSchedules({ ...schedules, db, namespaceId }, program, requests),
+        checkSchedules({ ...schedules, db, namespaceId }, program, requests),
       );
       const governed = await manifests.noteCall(context, {
         ...{ part: "schedule", source, version },
@@ -112,7 +113,7 @@ export const SCHEDULE_CHANGES = {
       const inForce = new Set(governed?.values().flatMap(({ hashes }) => Object.keys(hashes)));
       const isElected = (name: string): boolean => inForce.has(keyOf({ kind: "schedule", name }));
       const { applied } = await apply(context, withRetry, (scope) =>
-        change.applySchedules(scope, program, requests, isPruning, isElected),
+        applySchedules(scope, program, requests, isPruning, isElected),
       );
       for (const [index, { name, result }] of applied.entries())
         if (result === "updated" || result === "removed")

@@ -17,13 +17,7 @@ import {
 } from "../../engine/domain/manifests/manifest.ts";
 import type { ScheduleRequest } from "../domain/schedule-spec.ts";
 import { scheduleListOwned } from "../store/owned-schedule.ts";
-import {
-  declareSchedule,
-  deleteSchedule,
-  pauseSchedule,
-  resumeSchedule,
-  type ChangedSchedule,
-} from "../transactions/change-schedules.ts";
+import { deleteSchedule, pauseSchedule, resumeSchedule } from "../transactions/change-schedules.ts";
 import { checkAll, type ScheduleScope } from "../transactions/check-requests.ts";
 import { needsOf } from "./schedule-changes.ts";
 import type { ScheduleContext } from "./schedule-views.ts";
@@ -31,6 +25,8 @@ import { scheduleBindVersion } from "../store/declared-input.ts";
 import { fillInput } from "../../base/expression/trigger.ts";
 import { STRICT } from "../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../base/json/exact-json.ts";
+import { declareSchedule } from "../transactions/declare-schedules.ts";
+import type { ChangedSchedule } from "../transactions/write-schedule.ts";
 
 /** The reason also tells this pause from an operator's. */
 const ROLLED_BACK = {

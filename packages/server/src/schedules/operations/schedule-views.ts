@@ -14,7 +14,7 @@ import type { Calendar } from "../domain/rule.ts";
 import type { ScheduleView } from "../domain/schedule-view.ts";
 import * as store from "../store/schedule.ts";
 import type { ScheduleParts } from "../transactions/advance-schedules.ts";
-import * as change from "../transactions/change-schedules.ts";
+import { scheduleNotFound } from "../transactions/write-schedule.ts";
 import { calendarsFor } from "../transactions/check-requests.ts";
 
 export type ScheduleContext = EngineContext & {
@@ -30,7 +30,7 @@ export const SCHEDULE_PAYLOADS = {
 /** @throws AppError schedule_not_found */
 export async function scheduleOf(context: ScheduleContext, name: string): Promise<ScheduleView> {
   const [view] = await viewsOf(context, [await rowOf(context, name)]);
-  if (view === undefined) throw change.scheduleNotFound(name);
+  if (view === undefined) throw scheduleNotFound(name);
   return view;
 }
 
@@ -39,13 +39,13 @@ export async function rowOf(
   { db, namespaceId }: ScheduleContext,
   name: string,
 ): Promise<store.ScheduleRow> {
-  if (checkName("schedule", name) !== undefined) throw change.scheduleNotFound(name);
+  if (checkName("schedule", name) !== undefined) throw scheduleNotFound(name);
   // Not from `reads`: what a call has just changed must show in its answer.
   const row = await withRetry(db, async () => {
     const [found] = await store.scheduleFind(db, namespaceId, [name]);
     return found && (await store.scheduleRead(db, [found.id]))[0];
   });
-  if (row === undefined) throw change.scheduleNotFound(name);
+  if (row === undefined) throw scheduleNotFound(name);
   return row;
 }
 

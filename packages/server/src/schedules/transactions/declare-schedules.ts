@@ -1,0 +1,237 @@
+/** The schedules that programs declare in their code. */
+import { compareVersions } from "../../base/compare-versions.ts";
+import type { Transaction } from "../../db/transaction.ts";
+import { incidentClear, incidentNote } from "../../engine/store/risk.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import type { ScheduleRequest, ScheduleSpec } from "../domain/schedule-spec.ts";
+import type { AppliedSchedule, ApplyResult } from "../domain/schedule-view.ts";
+import * as store from "../store/schedule.ts";
+import { lockSchedules } from "./advance-schedules.ts";
+import { checkAll, checkIn, type ScheduleScope } from "./check-requests.ts";
+import { hashText } from "../../base/hash-text.ts";
+import { UNNAMED } from "../../engine/domain/manifests/manifest.ts";
+import { scheduleTemplateSet } from "../store/declared-input.ts";
+import {
+  insert,
+  keepCalendars,
+  replace,
+  requireLocked,
+  type SpecToWrite,
+} from "./write-schedule.ts";
+
+export interface ScheduleProgram {
+  readonly name: string;
+  readonly version: string;
+}
+
+/** Only these are checked: a schedule that an earlier release stored may break a later rule. */
+async function changedAmong(
+  scope: ScheduleScope,
+  program: ScheduleProgram,
+  requests: readonly ScheduleRequest[],
+): Promise<
+  readonly { readonly request: ScheduleRequest; readonly source: store.ScheduleSource }[]
+> {
+  const sent = requests.map((request) => ({ request, source: sourceOf(program, request) }));
+  // Most programs say the same as the last time they started: that takes two statements, and no lock.
+  const found = await store.scheduleFind(
+    scope.db,
+    scope.namespaceId,
+    requests.map(({ name }) => name),
+  );
+  const rows = await store.scheduleRead(
+    scope.db,
+    found.map(({ id }) => id),
+  );
+  const present = new Map(rows.map((row) => [row.name, row]));
+  const isKnown = ({ request, source }: (typeof sent)[number]): boolean => {
+    const row = present.get(request.name);
+    return (
+      row?.source === source.name &&
+      row.source_hash === source.hash &&
+      row.source_version === source.version
+    );
+  };
+  return sent.filter((one) => !isKnown(one));
+}
+
+/** @throws AppError invalid_argument, if {@link applySchedules} would */
+export async function checkSchedules(
+  scope: ScheduleScope,
+  program: ScheduleProgram,
+  requests: readonly ScheduleRequest[],
+): Promise<void> {
+  const changed = await changedAmong(scope, program, requests);
+  await checkAll(
+    scope.db,
+    scope,
+    changed.map(({ request }) => request),
+  );
+}
+
+/**
+ * Brings the schedules of a program up to what it says. What it said before and a user has edited since stays edited,
+ * until the program says something new. Pauses stay. May be repeated.
+ *
+ * @param isPruning whether schedules of this program that are not among the given ones are deleted
+ * @param isElected whether a manifest in force has a schedule, so this call must leave it
+ * @throws AppError invalid_argument: then nothing was changed
+ */
+export async function applySchedules(
+  scope: ScheduleScope,
+  program: ScheduleProgram,
+  requests: readonly ScheduleRequest[],
+  isPruning: boolean,
+  isElected: (name: string) => boolean = () => false,
+): Promise<{ readonly applied: readonly AppliedSchedule[]; readonly effects: Effects }> {
+  const changed = await changedAmong(scope, program, requests);
+  const news = changed.filter((one) => !isElected(one.request.name));
+  const checked = await checkAll(
+    scope.db,
+    scope,
+    news.map(({ request }) => request),
+  );
+
+  const outvoted = changed.filter((one) => isElected(one.request.name));
+  const results = new Map<string, ApplyResult>(
+    outvoted.map(({ request }) => [request.name, "newer"]),
+  );
+  const effects: Effects[] = [];
+  // Each in a transaction of its own: none waits for a lock while it holds another one.
+  for (const [index, { request, source }] of news.entries()) {
+    const spec = checked[index];
+    if (spec === undefined) continue;
+    const one = await scope.db.transaction(async (tx) => {
+      const written = await applyOne(tx, scope, { ...spec, source });
+      await keepCalendars(tx, scope, request, spec);
+      return written;
+    });
+    results.set(request.name, one.result);
+    effects.push(one.effects);
+  }
+  const applied: AppliedSchedule[] = requests.map(({ name }) => ({
+    name,
+    result: results.get(name) ?? "unchanged",
+  }));
+  if (isPruning) applied.push(...(await prune(scope, program, requests, isElected)));
+  if (program.name !== UNNAMED) await noteUndeclared(scope, program, requests);
+  return { applied, effects: mergeEffects(effects) };
+}
+
+/** Writes a schedule of the manifest in force, whatever its version is. @throws AppError invalid_argument */
+export function declareSchedule(
+  scope: ScheduleScope,
+  program: ScheduleProgram,
+  request: ScheduleRequest,
+  {
+    isOwn,
+    isForced,
+  }: {
+    readonly isOwn: (source: string | undefined, task: string) => boolean;
+    readonly isForced: boolean;
+  },
+): Promise<{ readonly result: ApplyResult; readonly effects: Effects }> {
+  return scope.db.transaction(async (tx) => {
+    const checked = await checkIn(tx, scope, request);
+    const written = await applyOne(
+      tx,
+      scope,
+      { ...checked, source: sourceOf(program, request) },
+      (row, source) => {
+        if (isForced) return "updated";
+        return isOwn(row.source ?? undefined, row.target.job.task)
+          ? byHash(row, source)
+          : "foreign";
+      },
+    );
+    if (written.result !== "foreign") await scheduleTemplateSet(tx, scope.namespaceId, request);
+    await keepCalendars(tx, scope, request, checked);
+    return written;
+  });
+}
+
+function sourceOf(program: ScheduleProgram, request: ScheduleRequest): store.ScheduleSource {
+  return { ...program, hash: hashText(JSON.stringify(request)) };
+}
+
+function byVersion(row: store.ScheduleRow, source: store.ScheduleSource): ApplyResult {
+  if (row.source !== source.name) return "foreign";
+  return compareVersions(source.version, row.source_version ?? "") < 0
+    ? "newer"
+    : byHash(row, source);
+}
+
+/** A manual edit stays while the program says the same. */
+function byHash(row: store.ScheduleRow, { hash }: store.ScheduleSource): ApplyResult {
+  return row.source_hash === hash ? "unchanged" : "updated";
+}
+
+async function applyOne(
+  tx: Transaction,
+  scope: ScheduleScope,
+  written: SpecToWrite & { readonly source: store.ScheduleSource },
+  decide: typeof byVersion = byVersion,
+): Promise<{ readonly result: ApplyResult; readonly effects: Effects }> {
+  const { spec, source } = written;
+  const made = await insert(tx, scope, written);
+  if (made !== undefined) return { result: "created", effects: made.effects };
+  const locked = await requireLocked(tx, scope, spec.name);
+  const { row } = locked;
+  const result = decide(row, source);
+  const isKnown = result === "unchanged" && row.source_version === source.version;
+  if (isKnown || result === "foreign" || result === "newer") return { result, effects: NO_EFFECTS };
+  const { effects } = await replace(tx, scope, locked, {
+    ...written,
+    spec: result === "unchanged" ? specOf(row) : spec,
+    // Unnamed code must still own it after a rollback.
+    source: row.source === UNNAMED ? { ...source, name: UNNAMED } : source,
+  });
+  return { result, effects };
+}
+
+/** Deletes what a program does not say any more, unless a newer version of it did. */
+function prune(
+  scope: ScheduleScope,
+  program: ScheduleProgram,
+  requests: readonly ScheduleRequest[],
+  isElected: (name: string) => boolean,
+): Promise<readonly AppliedSchedule[]> {
+  return scope.db.transaction(async (tx) => {
+    const names = new Set(requests.map(({ name }) => name));
+    const page = { afterName: "", limit: Number.MAX_SAFE_INTEGER };
+    const own = await store.scheduleList(tx, scope.namespaceId, { source: program.name }, page);
+    const left = own.filter(({ name }) => !names.has(name)).map(({ id }) => id);
+    const locked = await lockSchedules(tx, scope, left);
+    const older = locked
+      .map(({ row }) => row)
+      .filter(
+        (row) =>
+          !isElected(row.name) && compareVersions(row.source_version ?? "", program.version) <= 0,
+      );
+    await store.scheduleDelete(
+      tx,
+      older.map((row) => row.id),
+    );
+    return older.map(({ name }) => ({ name, result: "removed" }));
+  });
+}
+
+/** Reports what pruning would delete. */
+async function noteUndeclared(
+  { db, namespaceId }: ScheduleScope,
+  program: ScheduleProgram,
+  requests: readonly ScheduleRequest[],
+): Promise<void> {
+  const names = requests.map(({ name }) => name);
+  const left = (await store.scheduleOthersOfSource(db, namespaceId, program.name, names)).filter(
+    ({ version }) => compareVersions(version, program.version) <= 0,
+  );
+  const incident = { kind: "schedule_undeclared", namespaceId } as const;
+  await incidentClear(db, { ...incident, subjects: names });
+  await incidentNote(db, { ...incident, subjects: left.map(({ name }) => name) });
+}
+
+function specOf(row: store.ScheduleRow): ScheduleSpec {
+  const { name, rule, policy, target } = row;
+  return { name, rule, policy, target, description: row.description ?? undefined };
+}
