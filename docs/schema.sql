@@ -86,6 +86,18 @@ CREATE OR REPLACE FUNCTION baton.mark_restored()
  LANGUAGE sql
 AS $function$update baton.origin set table_oid = 0$function$;
 
+CREATE OR REPLACE FUNCTION baton.namespace_require_home()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  if exists (select from baton.membership
+              where name is not null and not exists (select from baton.home where namespace = new.name and installation = membership.name)) then
+    raise exception 'This installation is not the home of the namespace "%".', new.name;
+  end if;
+  return new;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.origin_adopt()
  RETURNS uuid
  LANGUAGE plpgsql
@@ -494,6 +506,19 @@ begin
   return new;
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.server_require_homes()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+declare
+  joined text := (select name from baton.membership where first_id is distinct from id);
+begin
+  if joined is not null then
+    raise exception 'This server is too old for "%", which is one of several installations. Upgrade it, or see "Leave" in docs/installations.md.', joined;
+  end if;
+  return new;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.server_require_order()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -844,6 +869,12 @@ create table baton.function_rules (
   constraint function_rules_pkey PRIMARY KEY (namespace_id, workflow)
 );
 
+create table baton.home (
+  namespace text collate "C" not null,
+  installation text not null,
+  constraint home_pkey PRIMARY KEY (namespace)
+);
+
 create table baton.idempotency (
   namespace_id integer not null,
   key text not null,
@@ -863,6 +894,14 @@ create table baton.incident (
   constraint incident_pkey PRIMARY KEY (kind, namespace_id, subject)
 );
 CREATE INDEX incident_by_time ON baton.incident USING btree (kind, at);
+
+create table baton.installation (
+  name text not null,
+  id uuid,
+  public_url text,
+  reported_lineage text,
+  constraint installation_pkey PRIMARY KEY (name)
+);
 
 create table baton.job (
   id uuid not null,
@@ -1245,6 +1284,15 @@ create table baton.manifest_worker (
   worker_id bigint not null,
   manifest_id bigint not null,
   constraint manifest_worker_pkey PRIMARY KEY (worker_id, manifest_id)
+);
+
+create table baton.membership (
+  is_only boolean default true not null,
+  id uuid default gen_random_uuid() not null,
+  name text,
+  first_id uuid,
+  constraint membership_pkey PRIMARY KEY (is_only),
+  constraint membership_is_only_check CHECK (is_only)
 );
 
 create table baton.migration (
@@ -2163,6 +2211,8 @@ CREATE TRIGGER audit_is_append_only BEFORE DELETE OR UPDATE ON baton.audit FOR E
 
 CREATE TRIGGER lane_id_set BEFORE INSERT ON baton.lane FOR EACH ROW WHEN ((new.namespace_id >= 2000)) EXECUTE FUNCTION baton.lane_id_set();
 
+CREATE TRIGGER require_home BEFORE INSERT ON baton.namespace FOR EACH ROW EXECUTE FUNCTION baton.namespace_require_home();
+
 CREATE TRIGGER delete_entry BEFORE INSERT ON baton.receipt FOR EACH ROW WHEN ((new.request_id >= 'ffffffff-0000-0000-0000-000000000000'::uuid)) EXECUTE FUNCTION baton.outbox_delete_entry();
 
 CREATE TRIGGER note_pin AFTER UPDATE OF pinned_version ON baton.run FOR EACH ROW WHEN ((old.pinned_version IS DISTINCT FROM new.pinned_version)) EXECUTE FUNCTION baton.run_note_pin();
@@ -2170,5 +2220,7 @@ CREATE TRIGGER note_pin AFTER UPDATE OF pinned_version ON baton.run FOR EACH ROW
 CREATE TRIGGER note_rules AFTER INSERT ON baton.run REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION baton.run_note_rules();
 
 CREATE TRIGGER require_admission BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.has_at_most_once)) EXECUTE FUNCTION baton.server_require_admission();
+
+CREATE TRIGGER require_homes BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.has_at_most_once)) EXECUTE FUNCTION baton.server_require_homes();
 
 CREATE TRIGGER require_order BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.keeps_order)) EXECUTE FUNCTION baton.server_require_order();
