@@ -70,6 +70,9 @@ tasks delete unknown
 deployments reset task copy
 deployments list
 namespaces
+homes assign shop east
+homes list
+homes proxy nginx --http east=127.0.0.1:8081
 limits set few 1 --task fail --queue default --rate 10/1s
 limits list
 limits delete few

@@ -30,6 +30,8 @@ export async function startSampleSite(root: string): Promise<SampleSite> {
   const url = `postgres://${user}:${String(password)}@localhost/${database}?host=${host}&port=${port}`;
   Object.assign(process.env, {
     DATABASE_URL: url,
+    BATON_INSTALLATION: "east",
+    BATON_HOMES_DATABASE_URL: url,
     BATON_SECRETS_KEY: key,
     BATON_ACCESS: "on",
     BATON_ADMIN_KEY: key,

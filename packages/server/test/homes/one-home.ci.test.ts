@@ -196,10 +196,10 @@ describe("a join", () => {
     await engine.operations.taskPut({ name: "pay" });
     await engine.operations.submit([{ task: "pay", input: "1" }]);
 
-    await assert.rejects(
-      join("north", db).finally(() => engine.stop()),
-      /stop its running servers/,
-    );
+    const refusal = await join("north", db).then(() => "joined", String);
+    await engine.stop();
+
+    assert.match(refusal, /stop its running servers/);
     await assert.rejects(join("north", db), /has jobs, runs or schedules in "default"/);
   });
 

@@ -101,7 +101,14 @@ for (const [name, { configOf, argumentsOf }] of Object.entries(PROXY_PROGRAMS)) 
           { namespace: "new", installation: "east" },
         ]) {
           const encoded = encodeURIComponent(namespace);
-          const token = sealToken("key", { runId: "r", namespace, expiresAtMs: 1 });
+          const token = sealToken("key", {
+            runId: "r",
+            namespace,
+            expiresAtMs: 1,
+            messages: [],
+            state: [],
+            streams: [],
+          });
           for (const [url, headers] of [
             [
               "/api/v1/queues/a%2Fb?tag=%20",

@@ -57,9 +57,12 @@ export async function tortureInstallations(
   );
   const strays = new StrayCalls(site, seed);
   for (const { load } of tenants) load.start();
-  const faultCount = await hurt(faults, run).finally(() =>
-    Promise.all([strays.stop(), ...tenants.map(({ load }) => load.stop())]),
-  );
+  let faultCount: number;
+  try {
+    faultCount = await hurt(faults, run);
+  } finally {
+    await Promise.all([strays.stop(), ...tenants.map(({ load }) => load.stop())]);
+  }
   say("waiting until everything has ended");
   for (const { client } of tenants) await untilQuiet(client, TAG, say, async () => 0);
   say("checking the history");
