@@ -50,7 +50,7 @@ export function fakeOperations(given: Partial<Operations> = {}): Operations {
     Object.keys(DECLARATIONS).map((name) => [name, refuse(name)]),
   );
   return {
-    ...(refusing as Record<keyof Operations, () => never>),
+    ...(refusing as Record<keyof typeof DECLARATIONS, () => never>),
     callerName: "test",
     namespace: "default",
     noteDenied: () => undefined,

@@ -78,7 +78,7 @@ export class PulledJobs {
 
   /** @throws AppError wrong_home: a heartbeat must not succeed while the worker's leases run out at its home */
   #heldBy({ homeRefusal }: Operations, worker: PullingWorker): Iterable<AttemptRef> {
-    if (homeRefusal instanceof AppError) throw homeRefusal;
+    if (homeRefusal !== undefined) throw homeRefusal;
     return this.#held.get(keyOf(worker))?.values() ?? [];
   }
 
