@@ -29,7 +29,11 @@ export async function startInstallationDatabases(
   requireProxy();
   const optionsOf = (name: string) => ({
     dataDirectory: path.join(directory, name),
-    settings: REPLICATION_SETTINGS,
+    settings: {
+      ...REPLICATION_SETTINGS,
+      hot_standby_feedback: "on",
+      wal_receiver_status_interval: "1s",
+    },
   });
   const first = await startEmbeddedPostgres(optionsOf(FIRST));
   const primaries = new Map<string, EmbeddedPostgres>([[FIRST, first]]);

@@ -9,7 +9,6 @@ import { fenceOf, type AttemptRef } from "../../engine/domain/job.ts";
 import type { ReportedOutcome } from "../../engine/domain/outcome.ts";
 import { parseTaskId } from "../conductor/domain/task-id.ts";
 import { PolledWorkers } from "../conductor/polled-workers.ts";
-import { AppError } from "../../base/errors.ts";
 
 export interface PullingWorker {
   /** @default "default" */
