@@ -7,6 +7,7 @@ import {
   Quota,
 } from "@baton/sdk/contract";
 
+import { joinInstallations } from "../../../src/homes/transactions/join.ts";
 import { present } from "../../engine/a-job.ts";
 import {
   again,
@@ -74,6 +75,11 @@ export const ACCESS_CASES = {
       rest("POST /api/v1/homes", { body: { namespace: "new", installation: "none" } }),
       rpc(NamespaceServiceService.assignHome, () => ({ namespace: "new", installation: "none" })),
     ].map(refused),
+    others: [
+      rest("POST /api/v1/homes", { body: { namespace: "new", installation: "east" } }),
+      rpc(NamespaceServiceService.assignHome, () => ({ namespace: "new", installation: "east" })),
+    ],
+    renew: (_theirs, { db }) => again(joinInstallations(db, db, "east")),
   },
   quotaPut: {
     same: [
