@@ -1438,6 +1438,13 @@ create table baton.queue_mark (
   constraint queue_mark_pkey PRIMARY KEY (at)
 );
 
+create table baton.read_mark (
+  series uuid not null,
+  number integer not null,
+  written_at timestamp with time zone default clock_timestamp() not null,
+  constraint read_mark_pkey PRIMARY KEY (series)
+);
+
 create table baton.receipt (
   request_id uuid not null,
   expires_at timestamp with time zone not null,
