@@ -3,13 +3,13 @@ import path from "node:path";
 import type { Home } from "@baton/sdk";
 import { Argument, Command, InvalidArgumentError } from "commander";
 
-import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
-import { note, writeJson, writeLine } from "../../output/output.ts";
-import type { Column } from "../../output/table.ts";
-import { haproxyConfig } from "../../proxy/haproxy.ts";
-import { nginxConfig } from "../../proxy/nginx.ts";
-import { planProxy, type Upstreams } from "../../proxy/proxy-plan.ts";
-import { tableCommand } from "../../resource-commands.ts";
+import { clientCommand, useClient, type ClientFlags } from "../client.ts";
+import { note, writeJson, writeLine } from "../output/output.ts";
+import type { Column } from "../output/table.ts";
+import { haproxyConfig } from "../proxy/haproxy.ts";
+import { nginxConfig } from "../proxy/nginx.ts";
+import { planProxy, type Upstreams } from "../proxy/proxy-plan.ts";
+import { tableCommand } from "../resource-commands.ts";
 
 interface ProxyFlags extends ClientFlags {
   readonly http: Upstreams;
