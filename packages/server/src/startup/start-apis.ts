@@ -139,6 +139,11 @@ export async function startApis(
   const grpcPort = ownPort ?? config.grpcPort;
   shutdown.add("new traffic", async () => {
     engine.retire();
+    // A TCP load balancer, such as a Kubernetes Service, moves no open connection. Its client would go on using it, and the
+    // close of the port would reset a request.
+    http.server.prependListener("request", (_request, response) => {
+      response.setHeader("connection", "close");
+    });
     await sleep(config.stopDelayMs);
   });
   const ownHost = isAnyHost(config.host) ? hostname() : config.host;
