@@ -1,6 +1,6 @@
 /**
  * Follows the log of a pod. Proxies and the kubelet end long streams, so it resumes by the timestamps of the lines: only
- * a line that was cut is repeated.
+ * a line that was cut is repeated. The runtime stamps stdout and stderr separately, so the timestamps are not in order.
  */
 import type { IncomingMessage } from "node:http";
 
@@ -13,9 +13,15 @@ const NEWLINE = Buffer.from("\n");
 /** RFC 3339 with nine decimals and a space; the fixed width lets them be compared as text. */
 const STAMP = /^\d{4}-\d\d-\d\dT[\d:]{8}\.\d{9}(?:Z|[+-][\d:]{5}) /;
 const STAMP_BYTES_MAX = 36;
+/** How much older than the line before it a line can be, and still be found when a stream resumes. */
+const DISORDER_MS_MAX = 2_000;
+
+interface LogSource extends Pick<Cluster, "openLog"> {
+  readonly ask: (what: string, send: () => Promise<void>) => Promise<void>;
+}
 
 export class PodLog {
-  readonly #cluster: Cluster;
+  readonly #cluster: LogSource;
   readonly #output: ContainerOutput;
   readonly #firstEnd = Promise.withResolvers<void>();
   readonly ended = this.#firstEnd.promise;
@@ -25,8 +31,9 @@ export class PodLog {
   #hasWarned = false;
   /** The timestamp of the last whole line, and how many lines had it. */
   #last = { stamp: "", count: 0 };
+  #newestStamp = "";
 
-  constructor(cluster: Cluster, output: ContainerOutput) {
+  constructor(cluster: LogSource, output: ContainerOutput) {
     this.#cluster = cluster;
     this.#output = output;
   }
@@ -63,15 +70,18 @@ export class PodLog {
   async #read(pod: string): Promise<void> {
     const query = new URLSearchParams({ container: CONTAINER_NAME, follow: "true" });
     query.set("timestamps", "true");
-    if (this.#last.stamp !== "") query.set("sinceTime", this.#last.stamp.trim());
+    if (this.#last.stamp !== "") {
+      const sinceMs = Date.parse(this.#last.stamp.trim()) - DISORDER_MS_MAX;
+      query.set("sinceTime", new Date(sinceMs).toISOString());
+    }
     this.#response = await this.#cluster.openLog(pod, query);
     if (this.#isClosed) this.#response.destroy();
     else await this.#copy(this.#response);
   }
 
   async #copy(chunks: AsyncIterable<Buffer>): Promise<void> {
-    // The server begins at a whole second, so lines up to here come again.
-    let repeated: { stamp: string; count: number } | undefined = { ...this.#last };
+    // Lines up to this one come again.
+    const repeated = { ...this.#last };
     let line: { readonly stamp: string; readonly isNew: boolean } | undefined;
     let rest: Buffer = Buffer.alloc(0);
     try {
@@ -83,11 +93,10 @@ export class PodLog {
           if (line === undefined) {
             const stamp = STAMP.exec(rest.toString("latin1", 0, STAMP_BYTES_MAX))?.[0] ?? "";
             if (stamp === "" && end === 0 && rest.length < STAMP_BYTES_MAX) break;
-            if (repeated && stamp !== "" && stamp >= repeated.stamp) {
-              if (stamp === repeated.stamp && repeated.count > 0) repeated.count -= 1;
-              else repeated = undefined;
-            }
-            line = { stamp, isNew: repeated === undefined || stamp === "" };
+            // After a rotation, the last line never comes.
+            if (stamp > this.#newestStamp) repeated.count = 0;
+            line = { stamp, isNew: repeated.count === 0 || stamp === "" };
+            if (!line.isNew && stamp === repeated.stamp) repeated.count -= 1;
             start = stamp.length;
           }
           if (line.isNew) this.#output.write("output", rest.subarray(start, end || undefined));
@@ -103,6 +112,7 @@ export class PodLog {
   }
 
   #count(stamp: string): void {
+    if (stamp > this.#newestStamp) this.#newestStamp = stamp;
     this.#last = { stamp, count: stamp === this.#last.stamp ? this.#last.count + 1 : 1 };
   }
 }
