@@ -217,6 +217,15 @@ describe("containers on Kubernetes", { skip: lacksKubernetes(), concurrency: 6 }
     assert.match(await job.failure(), /^result_too_large: .* 3071 bytes/);
   });
 
+  it("warns of a result in which Kubernetes may have replaced bytes", async () => {
+    const job = startJob(aTask(), { image, resultFrom: "file" });
+
+    await (await node.schedule(job.id)).exit({ exitCode: 0, message: '"M\uFFFDller"' });
+
+    assert.partialDeepStrictEqual(await job.done, { result: "M\uFFFDller" });
+    assert.match(job.log.join(), /not UTF-8/);
+  });
+
   it("fails for a deleted pod, which Kubernetes does not replace", async () => {
     const job = startJob(aTask(), { image });
     const pod = await node.schedule(job.id);

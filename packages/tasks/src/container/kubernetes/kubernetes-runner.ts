@@ -4,8 +4,11 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { isStrict } from "@baton/sdk/internal";
 import type { V1Pod } from "@kubernetes/client-node";
 
+import { fatal } from "../../faults.ts";
+import type { ContainerOutput } from "../container-output.ts";
 import { createError, ignoring, lostError, resultTooLarge } from "../failures.ts";
 import type { KubernetesOptions } from "../permissions.ts";
 import type { Container, ContainerStatus, ListedContainer, Runner } from "../runner.ts";
@@ -16,14 +19,16 @@ import { PodLog } from "./pod-log.ts";
 import { hasEnded, podStatus, resultBytesMaxOf, stateOf } from "./pod-status.ts";
 
 const POLL_MS_MIN = 250;
+const REPLACED_BYTES =
+  "The container exited with 0, but its result contains U+FFFD, which Kubernetes puts in place of bytes that are not UTF-8. " +
+  "Write UTF-8, and that character itself as \\ufffd.";
 
 export function kubernetesRunner(options: KubernetesOptions, requestTimeoutMs: number): Runner {
   const cluster = clusterOf(options, requestTimeoutMs);
   const { namespace, ask } = cluster;
   return {
     pollMsMin: POLL_MS_MIN,
-    container: (spec, output) =>
-      new JobContainer(cluster, spec, new PodLog(cluster, output), options),
+    container: (spec, output) => new JobContainer(cluster, spec, output, options),
     async list(labels) {
       const jobs = await ask("list Jobs", ({ batch }) =>
         batch.listNamespacedJob({ namespace, labelSelector: selectorOf(labels) }),
@@ -50,18 +55,25 @@ class JobContainer implements Container {
   readonly outputEnded: Promise<void>;
   readonly #cluster: Cluster;
   readonly #spec: ContainerSpec;
+  readonly #output: ContainerOutput;
   readonly #log: PodLog;
   readonly #options: KubernetesOptions;
   /** The Job's first pod, as last seen. */
   #pod: V1Pod | undefined;
   #failedPull: ContainerStatus | undefined;
 
-  constructor(cluster: Cluster, spec: ContainerSpec, log: PodLog, options: KubernetesOptions) {
+  constructor(
+    cluster: Cluster,
+    spec: ContainerSpec,
+    output: ContainerOutput,
+    options: KubernetesOptions,
+  ) {
     this.id = spec.name;
-    this.outputEnded = log.ended;
     this.#cluster = cluster;
     this.#spec = spec;
-    this.#log = log;
+    this.#output = output;
+    this.#log = new PodLog(cluster, output);
+    this.outputEnded = this.#log.ended;
     this.#options = options;
   }
 
@@ -114,6 +126,11 @@ class JobContainer implements Container {
     const bytes = Buffer.from(stateOf(this.#pod ?? {}).terminated?.message ?? "");
     const bytesMax = resultBytesMaxOf(this.#pod ?? {});
     if (bytes.length > bytesMax) throw resultTooLarge(bytesMax);
+    // The program may have written this very character, so the result is not known to be wrong.
+    if (bytes.includes("\uFFFD")) {
+      if (isStrict()) throw fatal("result_unreadable", REPLACED_BYTES);
+      this.#output.warn(REPLACED_BYTES);
+    }
     return bytes;
   }
 
