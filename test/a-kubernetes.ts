@@ -19,7 +19,7 @@ import { until } from "./until.ts";
 const START_MS_MAX = 10 * 60_000;
 
 export interface Kubernetes {
-  /** `https://127.0.0.1:port` */
+  /** `https://address:port` */
   readonly origin: string;
   /** File with the certificate that clients must trust. */
   readonly certificateFile: string;
@@ -33,13 +33,25 @@ export interface Kubernetes {
   kubeconfigOf(namespace: string, serviceAccount: string): string;
 }
 
+/** Where the programs run. */
+export interface Host {
+  readonly address: string;
+  /** @returns the program and the arguments that run a command there */
+  readonly enter: (program: string, args: readonly string[]) => [string, readonly string[]];
+}
+
+const LOOPBACK: Host = { address: "127.0.0.1", enter: (program, args) => [program, args] };
+
 /** @returns why tests are skipped */
 export function lacksKubernetes(): string | false {
   return lacksCondaPrograms("etcd", "kube-apiserver", "kubectl");
 }
 
 /** Resolves when the API server is ready. After the test it is killed and its data are removed. */
-export async function aKubernetes(stage: Pick<Stage, "after">): Promise<Kubernetes> {
+export async function aKubernetes(
+  stage: Pick<Stage, "after">,
+  host = LOOPBACK,
+): Promise<Kubernetes> {
   const directory = mkdtempSync(path.join(tmpdir(), "baton-kubernetes-"));
   stage.after(() => rmSync(directory, { recursive: true, force: true }));
   const write = (name: string, content: string | Buffer): string => {
@@ -49,14 +61,14 @@ export async function aKubernetes(stage: Pick<Stage, "after">): Promise<Kubernet
   const log = aProgramLog(path.join(directory, "log"));
   const start = (program: "etcd" | "kube-apiserver", flags: Readonly<Record<string, string>>) => {
     const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-    const child = spawn(condaProgram(program), args, { stdio: log.stdio });
+    const child = spawn(...host.enter(condaProgram(program), args), { stdio: log.stdio });
     const exited = once(child, "exit");
     stage.after(() => (child.kill("SIGKILL") ? exited : undefined));
     return child;
   };
 
   const [port, etcdPort, peerPort] = await freePorts(3);
-  const origin = `https://127.0.0.1:${port}`;
+  const origin = `https://${host.address}:${port}`;
   const etcdOrigin = `http://127.0.0.1:${etcdPort}`;
   const token = randomUUID();
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
@@ -70,10 +82,11 @@ export async function aKubernetes(stage: Pick<Stage, "after">): Promise<Kubernet
     }),
     start("kube-apiserver", {
       "etcd-servers": etcdOrigin,
-      "bind-address": "127.0.0.1",
-      "advertise-address": "127.0.0.1",
+      "bind-address": host.address,
+      "advertise-address": host.address,
       // It would refuse to publish a loopback address.
-      "endpoint-reconciler-type": "none",
+      "endpoint-reconciler-type": host === LOOPBACK ? "none" : "lease",
+      "kubelet-preferred-address-types": "InternalIP",
       "secure-port": String(port),
       "cert-dir": directory,
       "authorization-mode": "RBAC",
@@ -101,8 +114,11 @@ export async function aKubernetes(stage: Pick<Stage, "after">): Promise<Kubernet
   const kubeconfig = writeKubeconfig("system-admin", token, "default");
   const run = (args: readonly string[], input = "") =>
     spawnSync(
-      condaProgram("kubectl"),
-      [`--kubeconfig=${kubeconfig}`, `--cache-dir=${directory}/cache`, ...args],
+      ...host.enter(condaProgram("kubectl"), [
+        `--kubeconfig=${kubeconfig}`,
+        `--cache-dir=${directory}/cache`,
+        ...args,
+      ]),
       { input, encoding: "utf8" },
     );
   const kubectl: Kubernetes["kubectl"] = (args, input) => {

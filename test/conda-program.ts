@@ -7,12 +7,16 @@ import path from "node:path";
 
 const PACKAGES = {
   actionlint: "actionlint",
+  coredns: "coredns",
   "docker-compose": "docker-compose",
   etcd: "etcd",
   helm: "kubernetes-helm",
   "kube-apiserver": "kubernetes-server",
   "kube-controller-manager": "kubernetes-server",
+  "kube-proxy": "kubernetes-server",
+  "kube-scheduler": "kubernetes-server",
   kubectl: "kubernetes-client",
+  kubelet: "kubernetes-server",
   "python3.14": "python=3.14",
   weed: "seaweedfs",
 } as const;

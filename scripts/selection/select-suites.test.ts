@@ -24,7 +24,7 @@ describe("--since", () => {
     "packages/server/src/telemetry/deleted-file.ts": ["tracing", "monitoring"],
     "packages/server/test/kafka.slow.test.ts": ["kafka"],
     "packages/server/test/access/a-keycloak.ts": ["keycloak"],
-    "deploy/helm/baton/.helmignore": ["image", "manifests"],
+    "deploy/helm/baton/.helmignore": ["cluster", "image", "manifests"],
     "package.json": ["git-url", "light", "other-tools"],
     "scripts/prepare-root.mjs": ["image", "manifests", "git-url", "light", "other-tools", "wheels"],
     "node_modules/openid-client": ["keycloak"],

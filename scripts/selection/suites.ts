@@ -322,6 +322,15 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
+    name: "Kubernetes node",
+    tests: ["test/deploy/cluster/*.slow.test.ts"],
+    inputs: [
+      "deploy/{Dockerfile*,helm/**}",
+      "packages/tasks/src/container/kubernetes/**",
+      "test/deploy/cluster/**",
+    ],
+  },
+  {
     name: "containers",
     tests: ["test/containers/*.test.ts"],
     inputs: [

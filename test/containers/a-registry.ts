@@ -29,15 +29,7 @@ export async function aRegistry(stage: Stage): Promise<string> {
   const directory = await mkdtemp(path.join(tmpdir(), "baton-registry-"));
   stage.after(() => rm(directory, { recursive: true }));
   const addr = `127.0.0.1:${(await freePorts(1)).join()}`;
-  const config = {
-    version: "0.1",
-    http: { addr },
-    storage: { filesystem: { rootdirectory: directory } },
-    auth: { htpasswd: { realm: "test", path: path.join(directory, "htpasswd") } },
-  };
-  await writeFile(config.auth.htpasswd.path, HTPASSWD);
-  await writeFile(path.join(directory, "config.yml"), JSON.stringify(config));
-  const registry = spawn(REGISTRY, ["serve", "config.yml"], { cwd: directory, stdio: "ignore" });
+  const registry = spawn(...(await registryCommand(directory, addr)), { stdio: "ignore" });
   const exited = once(registry, "exit");
   stage.after(() => (registry.kill() ? exited : undefined));
   await until(async () => {
@@ -47,4 +39,21 @@ export async function aRegistry(stage: Stage): Promise<string> {
     );
   });
   return addr;
+}
+
+/** Writes its settings. @returns the program and its arguments */
+export async function registryCommand(
+  directory: string,
+  addr: string,
+): Promise<[string, string[]]> {
+  const config = {
+    version: "0.1",
+    http: { addr },
+    storage: { filesystem: { rootdirectory: directory } },
+    auth: { htpasswd: { realm: "test", path: path.join(directory, "htpasswd") } },
+  };
+  const file = path.join(directory, "registry.yml");
+  await writeFile(config.auth.htpasswd.path, HTPASSWD);
+  await writeFile(file, JSON.stringify(config));
+  return [REGISTRY, ["serve", file]];
 }

@@ -194,8 +194,8 @@ export function describeChart(podman: () => Podman): void {
 
       await shell(
         documentedBlock("deploying.md", "kubectl exec").replace(
-          "kubectl exec deploy/baton-server --",
-          `podman exec ${server.container}`,
+          "kubectl rollout status deploy/baton-server\nkey=$(kubectl exec deploy/baton-server --",
+          `key=$(podman exec ${server.container}`,
         ),
       );
       const worker = await startPod(kubelet, "baton-worker");
