@@ -189,7 +189,7 @@ describe("a join", () => {
     assert.deepEqual([await homeList(east.db), await namespaceList(db)], before);
   });
 
-  it("is refused beside running servers, and with work in default", async (t) => {
+  it("is refused beside running servers, and with work in default until that is renamed", async (t) => {
     const { join } = await installations(t);
     const db = await aDatabase(t);
     const engine = await anEngine(db, { after: () => undefined });
@@ -201,6 +201,21 @@ describe("a join", () => {
 
     assert.match(refusal, /stop its running servers/);
     await assert.rejects(join("north", db), /has jobs, runs or schedules in "default"/);
+
+    await db.query(sql`update baton.namespace set name = 'north' where id = 1`);
+    await join("north", db);
+  });
+
+  it("waits after a restore, which may have lost the home of one of its namespaces", async (t) => {
+    const { west, join, restoreFirst } = await installations(t);
+    const db = await aDatabase(t);
+    await makeNamespace(db, "shop");
+    await west.create("shop");
+    await restoreFirst();
+
+    await assert.rejects(join("north", db), /waits to hear from west/);
+    await west.homes.syncOnce();
+    await assert.rejects(join("north", db), /two homes/);
   });
 
   it("needs both settings, the first installation, and a name that stays", async (t) => {

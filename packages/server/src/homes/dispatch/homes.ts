@@ -8,7 +8,13 @@ import { NAMESPACES_MAX } from "../../base/limits.ts";
 import { show } from "../../base/names.ts";
 import type { Database } from "../../db/db.ts";
 import { withinMs, withRetry } from "../../db/retry.ts";
-import { conflictText, homeUnknown, wrongHome, type HomeView } from "../domain/home.ts";
+import {
+  awaitedText,
+  conflictText,
+  homeUnknown,
+  wrongHome,
+  type HomeView,
+} from "../domain/home.ts";
 import * as store from "../store/home.ts";
 import { membershipGet, membershipPut, type Membership } from "../store/membership.ts";
 import { reportHomes, requireFirst } from "../transactions/report-homes.ts";
@@ -174,11 +180,7 @@ export class Homes {
       await withRetry(db, () => store.homeAdd(db, [{ namespace, installation: home }]));
       return home;
     }
-    if (awaited.length > 0)
-      throw homeUnknown(
-        namespace,
-        `after a restore or failover, the first installation waits to hear from ${awaited.join(", ")}`,
-      );
+    if (awaited.length > 0) throw homeUnknown(namespace, awaitedText(awaited));
     if (wanted === undefined) return undefined;
     const message = `Cannot create namespace ${show(namespace)}: the limit is ${NAMESPACES_MAX} namespaces in "${wanted}".`;
     throw new AppError("resource_exhausted", message, { namespace });

@@ -38,6 +38,11 @@ export function homeUnknown(namespace: string, why: string): AppError {
   return new AppError("home_unknown", message, { namespace });
 }
 
+/** Why the first installation gives out no new homes. */
+export function awaitedText(installations: readonly string[]): string {
+  return `after a restore or failover, the first installation waits to hear from ${installations.join(", ")}`;
+}
+
 /** @returns undefined if `stored` agrees with all of `known` */
 export function conflictText(
   known: readonly HomeView[],

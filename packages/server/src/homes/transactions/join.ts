@@ -6,8 +6,8 @@ import { AppError } from "../../base/errors.ts";
 import { DEFAULT_NAMESPACE } from "../../base/scope.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { namespaceFind, namespaceList, namespaceLock } from "../../engine/store/namespace.ts";
-import { conflictText, type HomeView } from "../domain/home.ts";
-import { homeAdd } from "../store/home.ts";
+import { awaitedText, conflictText, type HomeView } from "../domain/home.ts";
+import { homeAdd, homeFind, homeList } from "../store/home.ts";
 import * as store from "../store/membership.ts";
 import { reportHomes, requireFirst } from "./report-homes.ts";
 
@@ -46,7 +46,12 @@ async function joinFirst(tx: Db, first: Database, own: store.Membership): Promis
   await giveUpDefault(tx, own.name);
   const homes = await ownHomes(tx, own.name);
   const all = await first.transaction(async (firstTx) => {
+    const before = await homeList(firstTx);
     const stored = await reportHomes(firstTx, own, homes);
+    // Those installations may be the homes of its namespaces.
+    const { awaited } = await homeFind(firstTx, own.name);
+    if (awaited.length > 0 && stored.length > before.length)
+      throw refusal(own.name, awaitedText(awaited));
     const conflicts = conflictText(homes, stored);
     if (conflicts !== undefined)
       throw refusal(own.name, `namespaces would have two homes: ${conflicts}`);
@@ -64,12 +69,15 @@ async function giveUpDefault(tx: Db, name: string): Promise<void> {
       name,
       `stop its running servers first, which would go on serving "default": ${running.join(", ")}`,
     );
+  const namesake = await namespaceFind(tx, name);
+  // The operator has renamed it, and so declared that its clients use the new name.
+  if (namesake === DEFAULT_NAMESPACE.namespaceId) return;
   if (await store.defaultHasWork(tx))
     throw refusal(
       name,
-      'it has jobs, runs or schedules in "default", whose home is the first installation. Use a new database',
+      'it has jobs, runs or schedules in "default", whose home is the first installation. Use a new database, or see "Leave" in docs/installations.md',
     );
-  if ((await namespaceFind(tx, name)) !== undefined)
+  if (namesake !== undefined)
     throw refusal(name, "it has a namespace of that name. Choose another BATON_INSTALLATION");
   await store.defaultRename(tx, name);
 }
