@@ -31,7 +31,7 @@ type Counting = Pick<Dispatch, "submissions" | "outcomes" | "leaser" | "workers"
   Pick<Announcer, "tally"> &
   Pick<Engine["parts"], "risks">;
 
-export interface App extends Pick<Engine, "retire" | "drain"> {
+export interface App extends Pick<Engine, "retire" | "drain">, Pick<HomeModule, "homes"> {
   /** The way to the operations, for all APIs. */
   readonly entrance: Entrance;
   readonly workerDoor: WorkerDoor;
@@ -125,6 +125,7 @@ export function startApp(
       homes: home.homes,
       around: modules.find((one) => one.around)?.around,
     }),
+    homes: home.homes,
     workerDoor: dispatch.workerDoor,
     serverName: core.name,
     serverId: () => String(lease.id),

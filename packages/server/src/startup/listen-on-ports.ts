@@ -5,11 +5,13 @@ import { createServer, type Socket } from "node:net";
 import { ServerCredentials } from "@grpc/grpc-js";
 import type { FastifyInstance } from "fastify";
 
+import { serveUntilMisrouted } from "../api/grpc/misrouted-tunnel.ts";
 import type { GrpcServer } from "../api/grpc/server.ts";
 import { sharePort } from "../api/grpc/shared-port.ts";
 import type { FreePort } from "../api/http/startup-listener.ts";
 import { acceptTunnels } from "../api/http/tunnel.ts";
 import { asAddressInUse, hostInAddress } from "../api/ports.ts";
+import type { Homes } from "../homes/dispatch/homes.ts";
 import type { Startup } from "./startup.ts";
 
 interface Apis {
@@ -20,21 +22,23 @@ interface Apis {
   /** Sends the workers away, and ends all connections of gRPC. */
   readonly stopGrpc: () => Promise<void>;
   readonly freeHttpPort: FreePort | undefined;
+  readonly homes: Homes;
 }
 
 /** @returns the HTTP port @throws AppError address_in_use */
 export async function listenOnPorts(
   { config, logger, shutdown }: Pick<Startup, "config" | "logger" | "shutdown">,
-  { http, grpc, grpcPort, stopGrpc, freeHttpPort }: Apis,
+  { http, grpc, grpcPort, stopGrpc, freeHttpPort, homes }: Apis,
 ): Promise<number> {
   const { host, httpPort, platformPort } = config;
   const { grpcPort: furtherPort = grpcPort ?? httpPort } = config.compatibility;
   const injector = grpc.server.createConnectionInjector(ServerCredentials.createInsecure());
   let state: "unused" | "used" | "closing" = "unused";
-  const serve = (socket: Socket): void => {
+  const serve = (socket: Socket, namespace?: string): void => {
     if (state === "closing") return void socket.destroy();
     state = "used";
-    injector.injectConnection(socket);
+    if (namespace === undefined || homes.isSingle) injector.injectConnection(socket);
+    else serveUntilMisrouted(grpc.server, socket, () => homes.elsewhere(namespace) !== undefined);
   };
   acceptTunnels(http.server, config.allowedHosts, serve);
   const isShared = grpcPort === undefined || furtherPort === httpPort || platformPort !== undefined;

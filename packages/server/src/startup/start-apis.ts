@@ -134,7 +134,7 @@ export async function startApis(
 
   const { http } = await loadHttp();
   const { listenOnPorts } = await import("./listen-on-ports.ts");
-  const apis = { http, grpc, grpcPort: ownPort, stopGrpc, freeHttpPort };
+  const apis = { http, grpc, grpcPort: ownPort, stopGrpc, freeHttpPort, homes: engine.homes };
   const httpPort = await listenOnPorts({ config, logger, shutdown }, apis);
   const grpcPort = ownPort ?? config.grpcPort;
   shutdown.add("new traffic", async () => {

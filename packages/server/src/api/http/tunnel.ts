@@ -10,11 +10,11 @@ import { reasonOf } from "../../base/error-reason.ts";
 import { tunnelledPort } from "../grpc/entrance-request.ts";
 import { createHostCheck } from "./allowed-hosts.ts";
 
-/** @param serve gets each connection, with the address of its peer */
+/** @param serve gets each connection, with the address of its peer, and the namespace by which a proxy has routed it */
 export function acceptTunnels(
   http: Server,
   allowedHosts: readonly string[],
-  serve: (socket: Socket) => void,
+  serve: (socket: Socket, namespace: string | undefined) => void,
 ): void {
   const upgrades = new WebSocketServer({
     ...TUNNEL_OPTIONS,
@@ -37,6 +37,7 @@ export function acceptTunnels(
           remoteAddress: { value: remoteAddress },
           remotePort: { value: port },
         }),
+        request.headers["baton-namespace"]?.toString(),
       );
     });
   };
