@@ -80,6 +80,7 @@ export const SUITES: readonly Suite[] = [
     inputs: [
       `${SERVER}/{homes,cli/proxy,cli/cluster,torture/installations}/**`,
       `${SERVER}/app/entrance.ts`,
+      "python/src/batonq/tunnel.py",
     ],
   },
   {

@@ -1,6 +1,6 @@
 /** The generated configurations, in Debian's nginx and HAProxy. */
 import assert from "node:assert/strict";
-import { execFileSync, spawn } from "node:child_process";
+import { execFile, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -9,10 +9,12 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { describe, it } from "node:test";
+import { promisify } from "node:util";
 
 import { createWorker, task } from "@baton/sdk";
 import { Agent, fetch } from "undici";
 
+import { lacksPython, pythonEnvironment } from "../../../../test/python-environment.ts";
 import { freePort } from "../../src/cli/cluster/free-ports.ts";
 import { PROXY_PROGRAMS } from "../../src/cli/cluster/local-proxy.ts";
 import { planProxy, type ProxyPlan } from "../../src/cli/proxy/proxy-plan.ts";
@@ -25,6 +27,17 @@ import { until } from "../until.ts";
 import { twoInstallations } from "./installations.ts";
 
 type Cleanup = ReturnType<typeof testCleanup>;
+
+const PYTHON_PROGRAM = `
+from batonq import Client, Worker, task
+
+@task
+def double(n: int) -> int:
+    return 2 * n
+
+with Worker([double]), Client(secrets_in_text=False) as client:
+    print(client.enqueue(double, {"n": 21}).result())
+`;
 
 async function aFolder(cleanup: Cleanup) {
   const folder = await mkdtemp(path.join(tmpdir(), "baton-proxy-"));
@@ -62,6 +75,15 @@ function generatedHomes(names: readonly string[]) {
     { namespace: "shop", installation: "west" },
   ];
 }
+
+it("refuses one address for HTTP and gRPC, at which a proxy would serve only one of them", () => {
+  const http = { address: "127.0.0.1:8080", upstreams: new Map([["east", ["127.0.0.1:8081"]]]) };
+
+  assert.throws(
+    () => planProxy([{ namespace: "default", installation: "east" }], { http, grpc: http }),
+    /must differ/,
+  );
+});
 
 for (const [name, { configOf, argumentsOf }] of Object.entries(PROXY_PROGRAMS)) {
   const program = `/usr/sbin/${name}`;
@@ -144,6 +166,26 @@ for (const [name, { configOf, argumentsOf }] of Object.entries(PROXY_PROGRAMS)) 
           /Path=\/at\/west\/;/,
         );
         assert.match((await get("/api/v1/session")).headers.get("set-cookie") ?? "", /Path=\/;/);
+      });
+
+      it("leads a Python worker with a URL to its home", { skip: lacksPython() }, async (t) => {
+        const python = pythonEnvironment();
+        const cleanup = testCleanup(t);
+        const { clientOf, ...servers } = await twoInstallations(cleanup);
+        const address = `127.0.0.1:${await freePort()}`;
+        const upstreams = new Map(
+          Object.entries(servers).map(([one, { httpPort }]) => [one, [`127.0.0.1:${httpPort}`]]),
+        );
+        const homes = await clientOf({ address: servers.west.address }).homes.list();
+        await start(cleanup, planProxy(homes, { http: { address, upstreams } }));
+        const url = `http://${address}`;
+
+        const { stdout } = await promisify(execFile)(python, ["-c", PYTHON_PROGRAM], {
+          env: { BATON_ADDRESS: url, BATON_URL: url, BATON_NAMESPACE: "west" },
+          signal: t.signal,
+        });
+
+        assert.equal(stdout, "42\n");
       });
 
       for (const isTls of [false, true])

@@ -56,6 +56,10 @@ export function planProxy(homes: readonly Home[], options: ProxyOptions): ProxyP
   )?.installation;
   if (first === undefined)
     throw usageError("This is a single installation. See docs/deploying.md for its proxy.");
+  if (options.grpc?.address === options.http.address)
+    throw usageError(
+      "--listen-grpc must differ from --listen-http. For one port, omit --grpc, and give clients the proxy's URL.",
+    );
   const byInstallation = Map.groupBy(homes, ({ installation }) => installation);
   const names = [...byInstallation.keys()].sort().join(", ");
   for (const kind of ["http", "grpc"] as const) {
