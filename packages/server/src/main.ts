@@ -78,8 +78,9 @@ export interface SystemWork {
 /** Starts the modules on a migrated database, without APIs. */
 export async function startModules(options: ModuleOptions): Promise<App> {
   const engine = await engineModule(options);
-  const access = await accessModule(engine, options);
   const home = await homeModule(options);
+  const elsewhere = (namespace: string): AppError | undefined => home.homes.elsewhere(namespace);
+  const access = await accessModule(engine, options, elsewhere);
   const workflows = await workflowModule(engine, access, {
     ...options,
     translations: conductorTranslations(options.config, process.env),
@@ -91,7 +92,7 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   });
   const outbox = await outboxModule(engine, access, {
     ...options,
-    elsewhere: (namespace) => home.homes.elsewhere(namespace),
+    elsewhere,
     recallProgram: (namespaceId, name) =>
       workflows.parts.workflowLookup.recallProgram(namespaceId, name),
     enterAs: (caller, namespace) => app.entrance.enterAs(caller, namespace),

@@ -14,6 +14,7 @@ import { AuditLog } from "./dispatch/audit-log.ts";
 import { auditWriter } from "./dispatch/audit-writer.ts";
 import { Identities, type ConnectionFacts, type IdentitiesOptions } from "./dispatch/identities.ts";
 import { AUDIT } from "./operations/audit.ts";
+import type { AccessContext } from "./operations/context.ts";
 import { CREDENTIALS } from "./operations/credentials.ts";
 import { NAMESPACES } from "./operations/namespaces.ts";
 import { ROLES } from "./operations/roles.ts";
@@ -46,6 +47,7 @@ export interface Access extends Module {
 export async function accessModule(
   { core, parts }: Engine,
   { access, audit: target }: AccessOptions,
+  elsewhere: AccessContext["elsewhere"],
 ): Promise<Access> {
   const { db, name, onError } = core;
   const audit =
@@ -60,7 +62,7 @@ export async function accessModule(
     credentialEnd: (id) => identities.endOf(id),
     permissionsNow: (roles) => identities.permissionsNow(roles),
     audit,
-    operations: provide(ACCESS_OPERATIONS, { ...parts, identities }),
+    operations: provide(ACCESS_OPERATIONS, { ...parts, identities, elsewhere }),
     loops: {
       refresh_identities: {
         ...every(ACCESS_REFRESH_MS, () => identities.refreshOnce()),

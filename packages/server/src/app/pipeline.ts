@@ -9,7 +9,13 @@ import { cutText } from "../base/cut-text.ts";
 import { AppError, ERRORS } from "../base/errors.ts";
 import type { AllowedTasks, Audited, Declaration } from "../base/operation.ts";
 import { withoutPayloads } from "../base/payloads.ts";
-import { isPermitted, type Caller, type Permission, type Scope } from "../base/scope.ts";
+import {
+  DEFAULT_NAMESPACE,
+  isPermitted,
+  type Caller,
+  type Permission,
+  type Scope,
+} from "../base/scope.ts";
 
 const OBJECT_CHARACTERS_MAX = 200;
 
@@ -147,8 +153,9 @@ export class Pipeline {
     const { refusal } = this;
     if (refusal !== undefined) throw refusal;
     const found = this.#place.namespace;
-    if (found !== "existing" && namespace !== "none") {
-      if (found instanceof AppError) throw new AppError(found.code, found.message, found.details);
+    if (found !== "existing") {
+      if (found instanceof AppError && needsHome(this.#declared, this.#place.context))
+        throw new AppError(found.code, found.message, found.details);
       if (namespace === "existing" || (namespace === "created" && found === "foreign"))
         throw notFound(this.#place.context);
     }
@@ -196,6 +203,19 @@ export class Pipeline {
     const { object } = this.#declared;
     return object === "none" ? undefined : object(...given);
   }
+}
+
+/**
+ * The namespace also chooses the installation that a call is about: a misrouted `doctor` or `drain` must not succeed at another one.
+ * "default" is what clients send if they name none. Health checks and signing in, which need no permission, work everywhere.
+ */
+function needsHome(declared: AnyDeclaration, { namespace }: Scope): boolean {
+  if (declared.namespace !== "none") return true;
+  return (
+    namespace !== DEFAULT_NAMESPACE.namespace &&
+    declared.permission !== "none" &&
+    !declared.isSameEverywhere
+  );
 }
 
 function isChange({ permission, isChange: declared }: AnyDeclaration): boolean {

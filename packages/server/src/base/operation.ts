@@ -41,8 +41,10 @@ export interface Policy<Context, Given extends readonly unknown[], Answer> {
     context: Context,
     first: Given[0],
   ) => readonly Permission[] | Promise<readonly Permission[]>;
-  /** The namespace of the call must exist, is created on first use, may be missing, or does not matter and may have another home. */
+  /** The namespace of the call must exist, is created on first use, may be missing, or does not matter. */
   readonly namespace: "existing" | "created" | "optional" | "none";
+  /** Every installation gives the same answer, so the call need not reach the home of its namespace. */
+  readonly isSameEverywhere?: true;
   /** Refuses callers that are restricted to namespaces. */
   readonly needsAllNamespaces?: true;
   readonly tasks: TaskRule<Context, Given[0], Answer>;

@@ -38,16 +38,18 @@ describe("an installation that is not the home", () => {
     };
     const [east, west] = [await open(first, "east"), await open(second, "west")];
     const { theirs: busy } = await twoNamespaces(east);
-    const theirs = { ...busy, ids: { execution: busy.executionId } };
+    const theirs = { ...busy, ids: { execution: busy.executionId, made: "key" } };
     const before = await rowCounts(second);
 
     const accepted = [];
     for (const [name, { shows = [], changes = [], same = [], others = [] }] of Object.entries(
       CASES,
     )) {
-      if (DECLARATIONS[name as OperationName].namespace === "none") continue;
+      const declared = DECLARATIONS[name as OperationName];
+      const isGlobal = declared.namespace === "none";
+      if (isGlobal && (declared.permission === "none" || name.startsWith("home"))) continue;
       for (const { through, ask } of [...shows, ...changes, ...same, ...others])
-        for (const namespace of [theirs.namespace, "default"]) {
+        for (const namespace of [theirs.namespace, ...(isGlobal ? [] : ["default"])]) {
           const { text } = await ask({ ...theirs, namespace }, theirs, west).catch(
             (error: unknown) => ({ text: String(error) }),
           );

@@ -1,8 +1,12 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { pipeline } from "node:stream";
 import { before, describe, it } from "node:test";
 
 import { createOutbox, createWorker, task } from "@baton/sdk";
 
+import { freePort } from "../../src/cli/cluster/free-ports.ts";
 import { aPool } from "../a-pool.ts";
 import { logger } from "../outbox/an-outbox.ts";
 import { suiteCleanup } from "../suite.ts";
@@ -45,6 +49,42 @@ describe("at the wrong installation", () => {
       code: "unauthenticated",
       message: /installation "west"/,
     });
+  });
+
+  it("a key is not created if it could use no namespace", async () => {
+    const { keys } = site.clientOf({ ...at("east"), namespace: "default" });
+    const key = { name: "worker", roles: ["worker"] };
+
+    await assert.rejects(keys.create({ ...key, namespaces: ["shop"] }), {
+      code: "wrong_home",
+      message: /--namespace west/,
+    });
+    await keys.create({ ...key, namespaces: ["shop", "default"] });
+  });
+
+  it("the homes can be read for a new proxy, and a call without a namespace is about this installation", async () => {
+    assert.notDeepEqual(await site.clientOf(at("east")).homes.list(), []);
+    assert.deepEqual(await site.clientOf({ ...at("west"), namespace: "default" }).keys.list(), []);
+  });
+
+  it("a client with a URL reaches its home once the proxy is updated", async () => {
+    // Like a reloaded proxy, it routes only new connections differently.
+    let target = site.east.httpPort;
+    const proxy = createServer((socket) =>
+      pipeline(socket, connect(target, "127.0.0.1"), socket, () => undefined),
+    );
+    const port = await freePort();
+    await once(proxy.listen(port, "127.0.0.1"), "listening");
+    cleanup.after(() => void proxy.close());
+    const late = { ...at("west"), namespace: "late" };
+    const client = site.clientOf({ ...late, address: `http://127.0.0.1:${port}` });
+    await assert.rejects(client.enqueue(pay, 1), { code: "unauthenticated" });
+
+    await site.clientOf(late).tasks.put(pay);
+    target = site.west.httpPort;
+
+    await until(() => client.enqueue(pay, 1).then(Boolean, () => false));
+    assert.equal((await client.listJobs({})).jobs.length, 1);
   });
 
   it("outbox entries name the home, and wait for a relay to it", async () => {

@@ -71,18 +71,19 @@ export const CREDENTIALS = {
   /**
    * Creates an API key. Its text is shown here and never again.
    *
-   * @throws AppError invalid_argument, role_not_found, permission_denied (more than the caller has, or for longer), resource_exhausted
+   * @throws AppError invalid_argument, role_not_found, permission_denied (more than the caller has, or for longer), resource_exhausted, wrong_home
    */
   keyCreate: operation({
     ...GLOBAL,
     permission: "access:change",
     object: itsName,
     payloads: "none",
-    run: async ({ db, caller, identities }: AccessContext, request: KeyRequest) => {
+    run: async ({ db, caller, identities, elsewhere }: AccessContext, request: KeyRequest) => {
       refuse(checkName("name", request.name));
       checkGrant(request);
       checkCount("expiresInMs", request.expiresInMs, KEY_MS_MAX);
       refuseExcess(caller, request, requireRoles(request.roles, identities.roles));
+      refuseOtherHomes(request.namespaces?.map(elsewhere) ?? []);
       await refuseLongerLife(db, caller, request.expiresInMs);
       if ((await withRetry(db, () => keyCount(db))) >= KEYS_MAX) {
         throw new AppError(
@@ -203,4 +204,12 @@ async function refuseManySessions(db: Database, openedBy: string): Promise<void>
 
 function keyNotFound(id: string): AppError {
   return new AppError("key_not_found", `API key ${JSON.stringify(id.slice(0, 200))} not found.`);
+}
+
+/** A key is valid only in the installation that creates it. @param refusals of its namespaces */
+function refuseOtherHomes(refusals: readonly (AppError | undefined)[]): void {
+  const [first] = refusals;
+  if (first === undefined || refusals.includes(undefined)) return;
+  const message = `Cannot create the API key: this installation serves none of its namespaces. Create it at their home, with --namespace ${String(first.details["home"])}.`;
+  throw new AppError(first.code, message, first.details);
 }

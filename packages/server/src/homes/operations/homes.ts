@@ -8,7 +8,12 @@ import type { HomeView } from "../domain/home.ts";
 
 type HomeContext = Scope & { readonly homes: Homes };
 
-const OF_ALL = { ...GLOBAL, needsAllNamespaces: true, payloads: "none" } as const;
+const OF_ALL = {
+  ...GLOBAL,
+  needsAllNamespaces: true,
+  isSameEverywhere: true,
+  payloads: "none",
+} as const;
 
 export const HOMES = {
   /** By namespace. A single installation has none. */
