@@ -1,5 +1,5 @@
 import { type ReactNode, useEffect } from "react";
-import { Refusal } from "../api/client.ts";
+import { NAMESPACE, Refusal } from "../api/client.ts";
 import { Empty, Fault } from "./note.tsx";
 import styles from "./page.module.css";
 
@@ -55,7 +55,8 @@ export function Unread({ title, error }: UnreadProps) {
     return (
       <Page title={title}>
         <Empty title="Another installation serves this namespace">
-          <p>{error.message}</p>
+          {/* Single sign-on leads here without a namespace, through a proxy that needs no update. */}
+          <p>{NAMESPACE === undefined ? "Choose another namespace in the menu." : error.message}</p>
         </Empty>
       </Page>
     );
