@@ -193,7 +193,11 @@ describe("a server that asks who calls", () => {
 
     const answers = await answersTo(
       key,
-      (rule) => rule.namespace !== "none" && !rule.needsAllNamespaces,
+      // A delivery to a webhook ignores API keys.
+      (rule) =>
+        rule.namespace !== "none" &&
+        rule !== DECLARATIONS.webhookReceive &&
+        !rule.needsAllNamespaces,
     );
 
     const wrong = answers.filter(([, answer]) => answer !== "namespace_not_found");
