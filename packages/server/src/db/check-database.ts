@@ -24,7 +24,7 @@ export interface CheckOptions {
 }
 
 /** A transaction that is open for longer keeps too many dead rows of a busy queue. */
-const TRANSACTION_SECONDS_MAX = 600;
+export const TRANSACTION_SECONDS_MAX = 600;
 /** One that has written also delays all events and notifications. */
 const WRITER_SECONDS_MAX = 30;
 /** Write-ahead log that a replication slot may keep: the default of `max_wal_size`. */

@@ -7,7 +7,9 @@ import { forDisplay } from "../../src/app/display.ts";
 import { readConfig } from "../../src/config/config.ts";
 import type { Db } from "../../src/db/db.ts";
 import type { EmbeddedPostgres } from "../../src/db/embedded/embedded.ts";
-import { promote } from "../../src/db/embedded/standby.ts";
+import { connected, promote } from "../../src/db/embedded/standby.ts";
+import { statementsOn } from "../../src/db/replica/current-snapshot.ts";
+import { standbyWarnings } from "../../src/db/replica/warnings.ts";
 import { sql } from "../../src/db/sql.ts";
 import { startServer } from "../../src/main.ts";
 import { randomOf } from "../../src/torture/random.ts";
@@ -159,6 +161,69 @@ describe("a read replica in trouble", () => {
       await ask(primary, "set synchronous_commit = off; insert into public.note default values");
       assert.equal((await replica.forCall(db).query(sql`table public.note`)).length, count);
     }
+  });
+
+  it("hides, as the primary does, a commit that waits for an absent synchronous standby", async (t) => {
+    const { primary, standby, replica, db } = stage;
+    const waitFor = async (names: string): Promise<void> => {
+      await ask(primary, `alter system set synchronous_standby_names = '${names}'`);
+      await ask(primary, "select pg_reload_conf()");
+    };
+    await ask(primary, "create table public.payment ()");
+    t.after(() => waitFor(""));
+    await waitFor("absent");
+    // The servers renew their leases.
+    const waiting = "select from pg_stat_activity where wait_event = 'SyncRep'";
+    await until(async () => (await ask(primary, waiting)).length > 0);
+    const paid = ask(primary, "insert into public.payment default values");
+    t.after(() => paid);
+    await until(async () => (await ask(standby, "table public.payment")).length > 0);
+
+    assert.deepEqual(await replica.forCall(db).query(sql`table public.payment`), []);
+  });
+
+  it("warns of a table that its role cannot read, such as one that an upgrade added", async () => {
+    const { primary, proxy } = stage;
+    await ask(
+      primary,
+      `create role reader login password 'secret';
+       grant usage on schema baton to reader;
+       grant select on all tables in schema baton to reader;
+       select baton.partition_ensure(12);
+       revoke select on baton.queue from reader`,
+    );
+    const replica = await stage.open(`postgres://reader:secret@${proxy.address}/baton`);
+    await reach(replica, "in_use");
+
+    assert.match(JSON.stringify(await replica.examine()), /cannot read baton\.queue\b/);
+  });
+
+  it("names a long transaction of another program, which holds back vacuum on the primary", async () => {
+    const warnings = (secondsMax?: number) =>
+      connected(stage.standby, (client) => standbyWarnings(statementsOn(client), secondsMax));
+
+    await connected(stage.standby, async (report) => {
+      await report.query(
+        "begin isolation level repeatable read; set application_name = report; select",
+      );
+
+      assert.deepEqual(await warnings(), []);
+      await until(async () =>
+        /holds back vacuum.*'report'/.test(JSON.stringify(await warnings(0))),
+      );
+    });
+  });
+
+  it("warns in the log and the doctor of an sslmode that does not verify the host", async () => {
+    const log: string[] = [];
+    const logger = pino({}, { write: (line) => void log.push(line) });
+
+    const replica = await stage.open(`${stage.urlOf(stage.proxy.address)}?sslmode=prefer`, {
+      logger,
+    });
+
+    assert.match(log.join(), /sslmode=prefer/);
+    assert.match(JSON.stringify(await replica.examine()), /sslmode=prefer/);
   });
 
   it("is left out while its clock differs from the primary's", async () => {

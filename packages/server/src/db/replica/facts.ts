@@ -8,12 +8,10 @@ export interface Facts {
   readonly database: string;
   /** Absent: the provider withholds it. */
   readonly cluster: string | undefined;
-  readonly hasFeedback: boolean;
 }
 
 export async function factsOf(db: Db): Promise<Facts> {
-  const [row] = await db.query<Omit<Facts, "cluster">>(sql`
-    select current_database() as database, current_setting('hot_standby_feedback')::boolean as "hasFeedback"`);
+  const [row] = await db.query<Omit<Facts, "cluster">>(sql`select current_database() as database`);
   assert(row !== undefined, "a select without a table has a row");
   const [control] = await db
     .query<{ id: string }>(sql`select system_identifier::text as id from pg_control_system()`)

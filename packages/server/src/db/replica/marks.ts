@@ -52,7 +52,10 @@ export class Marks {
   }
 }
 
-/** Commits with `local`: only flushed WAL is sent at once, and a synchronous standby that is down must not hold up a list. */
+/**
+ * Waits for synchronous standbys, as every change does. Otherwise, while they are down, lists would show commits that the primary
+ * still hides, and that a failover can lose.
+ */
 async function markPut(primary: Db, { series, number }: Mark): Promise<void> {
   await primary.query(
     sql`
@@ -66,8 +69,7 @@ async function markPut(primary: Db, { series, number }: Mark): Promise<void> {
     )
     insert into baton.read_mark (series, number)
     values (${series}, ${number})
-    on conflict (series) do update set number = greatest(read_mark.number, excluded.number), written_at = excluded.written_at
-    returning set_config('synchronous_commit', 'local', true)`,
+    on conflict (series) do update set number = greatest(read_mark.number, excluded.number), written_at = excluded.written_at`,
     "read_mark_put",
   );
 }

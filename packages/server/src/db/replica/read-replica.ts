@@ -35,7 +35,7 @@ export class ReadReplica {
       });
     const replica = new ReadReplica(url, { mark, facts }, options);
     await replica.examine();
-    const foreign = replica.standbys.find(({ state }) => state === "foreign")?.finding;
+    const foreign = replica.standbys.find(({ state }) => state === "foreign")?.findings[0];
     if (foreign === undefined) return replica;
     replica.close();
     const message = `Cannot use ${SETTING}. ${foreign.message} ${foreign.remedy}`;
@@ -84,7 +84,7 @@ export class ReadReplica {
     await Promise.all(this.standbys.map((standby) => standby.probe()));
     // A URL that names all hosts has the primary among them on purpose.
     const others = this.standbys.filter(({ state }) => state !== "primary");
-    return (others.length > 0 ? others : this.standbys).flatMap(({ finding }) => finding ?? []);
+    return (others.length > 0 ? others : this.standbys).flatMap(({ findings }) => findings);
   }
 
   close(): void {

@@ -18,6 +18,7 @@ import { differenceOf, factsOf, lockedTable, type Facts } from "./facts.ts";
 import type { Mark } from "./marks.ts";
 import { isOwnFailure, PoolBusy, StandbyPool } from "./standby-pool.ts";
 import { Fault, faultOf } from "./states.ts";
+import { hostWarnings, standbyWarnings, type Warning } from "./warnings.ts";
 
 /** From a fault to the next probe. */
 const REST_MS = 2_000;
@@ -46,7 +47,7 @@ export class Standby {
   /** Apart, so that they do not wait behind slow reads. */
   readonly #probes: StandbyPool;
   #state: "new" | "in_use" | "closed" | Fault = "new";
-  #hasFeedback = true;
+  #warnings: readonly Warning[] = [];
   #restsUntilMs = 0;
   #probe: Promise<void> | undefined;
   #ping: Promise<void> | undefined;
@@ -69,23 +70,22 @@ export class Standby {
       max: 1,
       connectionTimeoutMillis: PROBE_CONNECT_MS_MAX,
     });
+    this.#warn([]);
   }
 
   get state(): "new" | "in_use" | "closed" | Fault["state"] {
     return this.#state instanceof Fault ? this.#state.state : this.#state;
   }
 
-  get finding(): Finding | undefined {
-    const state = this.#state;
-    const warning = (text: string, remedy: string): Finding => ({
-      ...{ severity: "warning", check: "read_replica", remedy },
-      message: `The read replica ${this.name} ${text}.`,
-    });
-    if (state instanceof Fault) return warning(state.message, state.remedy);
-    if (this.#hasFeedback) return undefined;
-    return warning(
-      "has hot_standby_feedback off: a slow search can hold up its replay, and reads then load the primary",
-      "Set hot_standby_feedback = on there.",
+  /** Its fault comes first. */
+  get findings(): readonly Finding[] {
+    return [...(this.#state instanceof Fault ? [this.#state] : []), ...this.#warnings].map(
+      ({ message, remedy }) => ({
+        severity: "warning",
+        check: "read_replica",
+        message: `The read replica ${this.name} ${message}.`,
+        remedy,
+      }),
     );
   }
 
@@ -142,9 +142,11 @@ export class Standby {
     const facts = await factsOf(statementsOn(client, PROMPT_MS_MAX));
     const difference = differenceOf(this.#primary.facts, facts);
     if (difference !== undefined) throw new Fault("foreign", difference);
-    this.#hasFeedback = facts.hasFeedback;
     const wanted = { mark: await this.#primary.mark(), role: this.#host.role };
-    const locked = await inCurrentSnapshot(client, wanted, lockedTable);
+    const [locked, warnings] = await inCurrentSnapshot(client, wanted, (tx) =>
+      Promise.all([lockedTable(tx), standbyWarnings(tx)]),
+    );
+    this.#warn(warnings);
     if (locked !== undefined) throw new Fault("conflict", `baton.${locked} is locked`);
   }
 
@@ -160,6 +162,15 @@ export class Standby {
         this.#ping = undefined;
       });
     return this.#ping;
+  }
+
+  #warn(found: readonly Warning[]): void {
+    const told = new Set(this.#warnings.map(({ message }) => message));
+    this.#warnings = [...hostWarnings(this.#host), ...found];
+    for (const { message, remedy } of this.#warnings) {
+      if (!told.has(message))
+        this.#logger.warn({ host: this.name }, `the read replica ${message}. ${remedy}`);
+    }
   }
 
   #enter(next: "in_use" | Fault): void {

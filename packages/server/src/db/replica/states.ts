@@ -34,7 +34,7 @@ const FAULTS = {
   },
   unverified: {
     text: "cannot be checked, because a statement on the primary failed",
-    remedy: "Check the load of the primary, and that it accepts writes.",
+    remedy: "Check the load of the primary, that it accepts writes, and its synchronous standbys.",
   },
   failing: {
     text: "refuses a login or a query",
