@@ -1,4 +1,4 @@
-/** Locks, inserts and replaces one schedule, for people and programs alike. */
+/** Locks, inserts and replaces one schedule. */
 import { isDeepStrictEqual } from "node:util";
 
 import { AppError } from "../../base/errors.ts";
