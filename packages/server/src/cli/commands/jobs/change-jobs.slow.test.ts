@@ -229,7 +229,7 @@ describe("commands that change jobs", () => {
 
     assert.match(
       stdout,
-      /^SERVER +ID +STATE +VERSION +WORKERS +STARTED +RENEWED\n.* alive +0\.4\.0 +1 /,
+      /^SERVER +ID +STATE +VERSION +WORKERS +STARTED +RENEWED\n.* alive +0\.5\.0 +1 /,
     );
   });
 
