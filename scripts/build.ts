@@ -9,7 +9,7 @@ import { dirname, join } from "node:path";
 
 import { buildDashboard } from "./build/dashboard.ts";
 import { bundleEmbeddedServer } from "./build/embedded-bundle.ts";
-import { writeSdkEntries, writeServerEntry } from "./build/entries.ts";
+import { SERVER_ENTRIES, writeSdkEntries, writeServerEntry } from "./build/entries.ts";
 import { assembleRootPackage, PACKAGES } from "./build/root-package.ts";
 import { vendorLibraries } from "./build/vendor.ts";
 import { runTool } from "./gates/run-tool.ts";
@@ -35,8 +35,7 @@ for (const name of PACKAGES.slice(0, last + 1)) {
   await vendorLibraries(root, name);
   if (name === "sdk") await Promise.all([writeSdkEntries(dist), copyProtos(join(root, folder))]);
   if (name === "sdk") await cp(join(root, "docs"), join(dist, "docs"), { recursive: true });
-  if (name === "server")
-    for (const entry of ["index", "testing"]) await writeServerEntry(dist, entry);
+  if (name === "server") for (const entry of SERVER_ENTRIES) await writeServerEntry(dist, entry);
   if (name === "server") await bundleEmbeddedServer(root, dist);
   console.log(`${folder}/dist is built`);
 }

@@ -36,6 +36,8 @@ const RULES: readonly Rule[] = [
 
   function barrel(file, text) {
     if (!CODE.test(file)) return [];
+    // A versioned entry must offer every name that its original entry gains.
+    if (/^packages\/[\w-]+\/src\/v\d+(-\w+)?\.ts$/.test(file)) return [];
     const isExported = /^packages\/[\w-]+\/src\/index\.ts$/.test(file);
     const isIndex = /^index\.(ts|tsx|mjs|js)$/.test(basename(file));
     return [

@@ -1,5 +1,5 @@
 /** Entry points that the compiler does not write: those for CommonJS and for bundlers. */
-import { copyFile, writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 
 import { build } from "esbuild";
@@ -14,7 +14,16 @@ if (import.meta.url) globalThis.require ??= createRequire(import.meta.url);
 `;
 
 /** They also run without Node. Each becomes one ES module, which a page can load without a bundler too. */
-const WEB_ENTRIES: ReadonlySet<string> = new Set(["./browser", "./chat", "./fetch", "./react"]);
+const WEB_ENTRIES: ReadonlySet<string> = new Set([
+  "./browser",
+  "./chat",
+  "./fetch",
+  "./react",
+  "./v2/fetch",
+]);
+
+/** The files of `@baton/server` that applications import. */
+export const SERVER_ENTRIES = ["index", "testing", "v2", "v2-testing"];
 
 /** The SDK is compiled to CommonJS alone, so `import` and `require` share one copy. Bundlers take the condition "module". */
 export async function writeSdkEntries(dist: string): Promise<void> {
@@ -56,5 +65,10 @@ export async function writeServerEntry(dist: string, name: string): Promise<void
     banner: { js: '"use strict";\nconst moduleFile = __filename.replace(/cjs$/, "js");' },
     define: { "import.meta.dirname": "__dirname", "import.meta.filename": "moduleFile" },
   });
-  await copyFile(join(dist, `${name}.d.ts`), join(dist, `${name}.d.cts`));
+  // A versioned entry re-exports another entry, and CommonJS cannot import the declarations of an ES module.
+  const declarations = await readFile(join(dist, `${name}.d.ts`), "utf8");
+  await writeFile(
+    join(dist, `${name}.d.cts`),
+    declarations.replaceAll(/(from "\.\/\w+)\.[jt]s"/g, '$1.cjs"'),
+  );
 }

@@ -11,7 +11,7 @@ import { build, transformSync, type Plugin } from "esbuild";
 
 import { LEFT_OUT_FILE } from "../../packages/sdk/src/plugins/left-out-libraries.ts";
 import { asModuleAt, urlCode } from "./embedded-bundle.ts";
-import { writeServerEntry } from "./entries.ts";
+import { SERVER_ENTRIES, writeServerEntry } from "./entries.ts";
 import { jsonText, librariesOf, publishedManifestOf } from "./manifests.ts";
 import { licensesOf } from "./notices.ts";
 import { BANNER, withNamedExports } from "./vendor.ts";
@@ -39,8 +39,7 @@ const PROGRAMS = [
   "packages/server/src/{engine/dispatch/submit/input-check-thread,torture/torture-tasks}.ts",
   "packages/tasks/src/{index,*/serve-*s}.ts",
 ];
-const COPIED =
-  "{LICENSE,README.md,migrations,schemas,site,ui/dist,dist/{index.d.ts,testing.d.ts,vendor/static}}";
+const COPIED = `{LICENSE,README.md,migrations,schemas,site,ui/dist,dist/{${SERVER_ENTRIES.join(",")}}.d.ts,dist/vendor/static}`;
 /** The dashboard keeps gzip, which every browser takes. No page loads that build of Swagger UI. */
 const NOT_COPIED = /\.map$|\.(?:css|js|svg)\.br$|swagger-ui\.js$/;
 const BUNDLE = "dist/vendor/lib";
@@ -126,7 +125,7 @@ async function bundlePrograms(root: string, light: string): Promise<readonly str
 /** They run on the application's Node and pass through its bundler, so they share no file with the programs. @returns the bundled files */
 async function bundleEntries(root: string, light: string): Promise<readonly string[]> {
   const { metafile } = await build({
-    entryPoints: ["index", "testing", "cli/baton"].map((name) => `packages/server/dist/${name}.js`),
+    entryPoints: [...SERVER_ENTRIES, "cli/baton"].map((name) => `packages/server/dist/${name}.js`),
     absWorkingDir: root,
     outdir: join(light, "dist"),
     bundle: true,
@@ -136,7 +135,7 @@ async function bundleEntries(root: string, light: string): Promise<readonly stri
     metafile: true,
     logLevel: "error",
   });
-  for (const name of ["index", "testing"]) await writeServerEntry(join(light, "dist"), name);
+  for (const name of SERVER_ENTRIES) await writeServerEntry(join(light, "dist"), name);
   return Object.keys(metafile.inputs);
 }
 

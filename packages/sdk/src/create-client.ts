@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { makeKeys, makeRoles, toIdentity, type IdentityView } from "./access/access.ts";
 import { makeAudit } from "./access/audit.ts";
 import { makeAppEvents, makeEmit } from "./app-events/app-events.ts";
+import { checkedUnder, checkingUnder, defaultsOf, withDefaults } from "./base/defaults.ts";
 import { lacksDefinition } from "./base/errors.ts";
 import {
   CALL_TIMEOUT_MS_DEFAULT,
@@ -13,7 +14,7 @@ import {
 import { stderrLogger } from "./base/logger.ts";
 import { checkOptionNames, optionNames } from "./base/option-names.ts";
 import { redactJson, Redactor, type RedactedValue } from "./base/redactor.ts";
-import { checkSecretsInText, secret } from "./base/secret.ts";
+import { secret, secretsInTextOf, type SecretsInText } from "./base/secret.ts";
 import { checkedTimeoutMs } from "./base/timeout.ts";
 import { toView } from "./base/view.ts";
 import { Warnings } from "./base/warnings.ts";
@@ -202,11 +203,12 @@ export class BatonClient implements Client {
   readonly tokens: Client["tokens"];
   readonly audit: Client["audit"];
 
-  constructor(options: ClientOptions) {
+  /** @param secretsInText for the jobs that have the original defaults */
+  constructor(options: ClientOptions, secretsInText: SecretsInText = secretsInTextOf(options)) {
+    withDefaults(defaultsOf(options), this);
     const timeoutMs = checkedTimeoutMs(options.timeoutMs ?? CALL_TIMEOUT_MS_DEFAULT);
-    const connection = resolveConnection(options);
+    const connection = withDefaults(defaultsOf(options), resolveConnection(options));
     const { middleware = [], logger = stderrLogger } = options;
-    const secretsInText = checkSecretsInText(options.secretsInText);
     const through = clientMiddleware(middleware, connection.namespace, logger);
     // After the middleware, which can add text.
     this.#throughMiddleware = (jobs, submit) =>
@@ -266,7 +268,9 @@ export class BatonClient implements Client {
     this.homes = makeHomes(calls);
     this.streams = makeStreams(calls);
     this.webhooks = makeWebhooks(calls);
-    this.emit = refusingTransactions({ emit: makeEmit(calls, this.#safe) }).emit;
+    this.emit = refusingTransactions(
+      checkingUnder(this, { emit: makeEmit(calls, this.#safe) }),
+    ).emit;
     this.appEvents = makeAppEvents(calls);
     this.holds = makeHolds(calls);
     this.secrets = makeSecrets(calls);
@@ -280,7 +284,7 @@ export class BatonClient implements Client {
       this.#ask(this.#services.runs.createToken, { runId, ...request }),
     );
     this.audit = makeAudit(calls);
-    for (const part of Object.values(this)) refusingTransactions(Object(part));
+    for (const part of Object.values(this)) refusingTransactions(checkingUnder(this, Object(part)));
   }
 
   async explain(kind: ExplainedKind, name: string): Promise<Explanation> {
@@ -312,7 +316,9 @@ export class BatonClient implements Client {
     input: unknown,
     { tx, ...options }: InTransaction,
   ): Promise<OutboxHandle> {
-    const [written] = await this.#writeJobs(tx, [await toJobSpec({ task, input, options })]);
+    const [written] = await this.#writeJobs(tx, [
+      await toJobSpec({ task, input, options }, {}, this),
+    ]);
     assert(written !== undefined);
     return written;
   }
@@ -338,9 +344,10 @@ export class BatonClient implements Client {
   async enqueueChild<Output>(
     request: JobRequest,
     secrets: readonly RedactedValue[] = [],
+    parent?: Task,
   ): Promise<JobHandle<Output>> {
     const { task, options } = request;
-    const spec = await toJobSpec(request);
+    const spec = await toJobSpec(request, {}, defaultsOf(this, parent));
     if (secrets.length > 0 && isJson(options?.inputContentType)) {
       const tagged = secrets.map((one) => ({
         ...one,
@@ -373,7 +380,7 @@ export class BatonClient implements Client {
     options?: BulkOptions<unknown> | InTransaction,
   ): Promise<JobBatch<Output> | readonly OutboxHandle[]> {
     const { requests, within } = readBulk(first, inputs, options);
-    const jobs = await toJobSpecs(requests);
+    const jobs = await toJobSpecs(requests, this);
     if (within !== undefined) return this.#writeJobs(within.tx, jobs);
     if (jobs.length === 0) return new SubmittedBatch(this.#batchCalls, []);
     const tasks = new Set(requests.map((request) => request.task));
@@ -394,7 +401,7 @@ export class BatonClient implements Client {
     refuseTransaction("submitStream", options);
     const limits = { ...this.#once, signal: options.signal, waitsForRateLimit: true };
     const submit = (jobs: JobSpec[]) => submitJobs(this.#services, jobs, limits);
-    return submitStream((jobs) => this.#throughMiddleware(jobs, submit), requests, options);
+    return submitStream((jobs) => this.#throughMiddleware(jobs, submit), requests, options, this);
   }
 
   job<Output>(id: string): JobHandle<Output> {
@@ -469,7 +476,12 @@ export class BatonClient implements Client {
 
   async cancelMany(filter: JobFilter, options: CancelManyOptions = {}): Promise<CancelManyResult> {
     const { limit, reason = "" } = options;
-    const request = { jobId: "", filter: toChangeFilter(filter), limit, reason };
+    const request = {
+      jobId: "",
+      filter: checkedUnder(this, () => toChangeFilter(filter)),
+      limit,
+      reason,
+    };
     return this.#call(this.#services.jobs.cancel, request, this.#once);
   }
 
@@ -479,7 +491,11 @@ export class BatonClient implements Client {
   }
 
   async redriveMany(filter: JobFilter, options: LimitOption = {}): Promise<RedriveManyResult> {
-    const request = { jobId: "", filter: toChangeFilter(filter), limit: options.limit };
+    const request = {
+      jobId: "",
+      filter: checkedUnder(this, () => toChangeFilter(filter)),
+      limit: options.limit,
+    };
     const { inDoubtCount, ...result } = await this.#call(
       this.#services.jobs.redrive,
       request,

@@ -5,9 +5,10 @@ import {
   type EmitOptions,
   type EmittedAppEvent,
 } from "./app-events/emit.ts";
+import { checkedUnder, checkingUnder, defaultsOf, withDefaults } from "./base/defaults.ts";
 import { refuse } from "./base/errors.ts";
 import type { JsonOf } from "./base/json-type.ts";
-import { checkSecretsInText } from "./base/secret.ts";
+import { secretsInTextOf } from "./base/secret.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import type { Task } from "./jobs/task.ts";
 import type { Job } from "./jobs/views.ts";
@@ -77,14 +78,17 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
   // The error of `fetch` would quote the key.
   if (/[^ -~]/.test(apiKey.trim() + namespace))
     refuse("apiKey and namespace must be printable ASCII");
-  const secretsInText = checkSecretsInText(options.secretsInText);
+  const secretsInText = secretsInTextOf(options);
   const codec = readCodec(options.codec);
   const headers = {
     ...(codec && { [VALUES_HEADER]: "references" }),
     "baton-namespace": namespace,
     ...(apiKey !== "" && { authorization: `Bearer ${apiKey.trim()}` }),
   };
-  const http = new Http(options, { headers: async () => headers });
+  const http = withDefaults(
+    defaultsOf(options),
+    new Http(options, { headers: async () => headers }),
+  );
   http.codec = codec && httpCodec(http, codec);
   const job = <Output>(id: string) =>
     jobHandle<Output>(http, { id, isDuplicate: false, state: undefined });
@@ -93,9 +97,12 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
       task: Task | Named<unknown> | string,
       input?: unknown,
       own?: EnqueueOptions,
-    ) => enqueue<Output>(http, { task, input, secretsInText }, own),
+    ) =>
+      checkedUnder(defaultsOf(http, task), () =>
+        enqueue<Output>(http, { task, input, secretsInText }, own),
+      ),
     emit: async (name, value, own = {}) => {
-      const { id, payload, tags } = encodeEvent(name, value, own);
+      const { id, payload, tags } = checkedUnder(http, () => encodeEvent(name, value, own));
       const call = {
         body: bodyOf({ name, id, tags }, { payload }),
         isCompared: own.id !== undefined,
@@ -104,7 +111,7 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
     },
     job,
     getJob: async <Output>(id: string) => job<Output>(id).get(),
-    runs: makeFetchRuns(http),
+    runs: checkingUnder(http, makeFetchRuns(http)),
     streams: {
       read: (owner, name, own) => streamsAt(http, ownerPath(owner))(name, own),
       list: async (owner) => listStreams(http, ownerPath(owner)),

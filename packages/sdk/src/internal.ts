@@ -39,6 +39,7 @@ export {
 export { RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";
 export { issueText } from "./base/issue-text.ts";
 export { BatonError } from "./base/errors.ts";
+export { DEFAULTS, defaultsOf, versioned, withDefaults } from "./base/defaults.ts";
 export { isStrict } from "./base/untidy.ts";
 export { Semaphore } from "./base/memory/semaphore.ts";
 export { HEAP_BYTES } from "./base/memory/heap.ts";

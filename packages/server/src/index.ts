@@ -9,7 +9,14 @@ import {
   type Worker,
   type WorkerOptions,
 } from "@baton/sdk";
-import { createGuestWorker, optionNames, readOptions, stderrLogger } from "@baton/sdk/internal";
+import {
+  createGuestWorker,
+  defaultsOf,
+  optionNames,
+  readOptions,
+  stderrLogger,
+  withDefaults,
+} from "@baton/sdk/internal";
 
 import { fetchHandler, nodeHandler } from "./embed/application/mount-handlers.ts";
 import { dashboardMount, publicMount } from "./embed/application/mounts.ts";
@@ -199,7 +206,6 @@ async function connect(
 
 function partOf(options: EmbedOptions, part: "server" | "client" | "worker"): EmbedOptions {
   const readers: Readonly<Record<string, readonly string[]>> = READERS;
-  return Object.fromEntries(
-    Object.entries(options).filter(([name]) => readers[name]?.includes(part)),
-  );
+  const entries = Object.entries(options).filter(([name]) => readers[name]?.includes(part));
+  return withDefaults(defaultsOf(options), Object.fromEntries(entries));
 }

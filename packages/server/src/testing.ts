@@ -17,6 +17,7 @@ import {
   type Worker,
   type WorkerOptions,
 } from "@baton/sdk";
+import { defaultsOf, withDefaults } from "@baton/sdk/internal";
 import { DURATION_EXAMPLES, readDuration } from "@baton/sdk/time";
 
 import { outputTo, relayOutput } from "./base/host/detached-output.ts";
@@ -76,7 +77,9 @@ export async function startBaton(options: StartBatonOptions = {}): Promise<TestB
     const { httpPort, grpcPort } = await portsOf(server);
     const address = `127.0.0.1:${grpcPort}`;
     const { namespace, codec, secretsInText } = options;
-    const client = createClient({ address, namespace, codec, secretsInText });
+    const client = createClient(
+      withDefaults(defaultsOf(options), { address, namespace, codec, secretsInText }),
+    );
     stops.push(async () => client.close());
     const worker = workerOf(options, address);
     if (worker !== undefined) {

@@ -9,13 +9,18 @@ import os
 import re
 from collections.abc import Callable
 from functools import cache
+from typing import Final, Literal
 
+from .defaults import Defaults
 from .errors import refuse, shown
 
 # White space is JavaScript's, so that exactly what the server finds is escaped.
 _NAME = r'[^{}"\\\t-\r \xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff]+'
 _REFERENCE = re.compile(rf"(\$?)\$\{{secret\.({_NAME}?)(?:#([0-9a-f]{{32}}))?\}}")
 _VARIABLE = "BATON_SECRETS_IN_TEXT"
+UNDECLARED: Final = "undeclared"
+SecretsInText = bool | Literal["undeclared"] | None
+"""Whether text can refer to a secret. None warns of such text, and `UNDECLARED` refuses it."""
 
 _tags: dict[str, str] = {}
 """By name, so that a tag which was logged gives no other secret away."""
@@ -31,10 +36,12 @@ def secret(name: str) -> str:
     return f"${{secret.{name}#{_tags.setdefault(name, os.urandom(16).hex())}}}"
 
 
-def read_secrets_in_text(given: object) -> bool | None:
+def read_secrets_in_text(given: object) -> SecretsInText:
     """The option of a client, or else the environment."""
     if isinstance(given, bool):
         return given
+    if given == UNDECLARED:
+        return UNDECLARED
     if given is not None:
         refuse(f"option secrets_in_text must be True or False, got {shown(given)}")
     text = os.environ.get(_VARIABLE, "").strip().lower()
@@ -43,7 +50,16 @@ def read_secrets_in_text(given: object) -> bool | None:
     return text == "true" if text else None
 
 
-def with_references(json: bytes, secrets_in_text: bool | None) -> bytes:
+def refuse_secrets_in_text(defaults: Defaults, given: object) -> None:
+    """Raises `invalid_argument` if the option of a client contradicts its defaults."""
+    if defaults.is_text_literal and given is True:
+        refuse(
+            "option secrets_in_text cannot be True in a v2 client, where text never refers to "
+            "a secret; write secret(name) in the input"
+        )
+
+
+def with_references(json: bytes, secrets_in_text: SecretsInText) -> bytes:
     """JSON as the server takes it: each `secret(name)` is a reference.
 
     Text that looks like a reference is one unless `secrets_in_text` is False. None warns.
@@ -55,6 +71,13 @@ def with_references(json: bytes, secrets_in_text: bool | None) -> bytes:
             if dollar:
                 refuse(f"secret({shown(name)}) cannot follow a dollar sign")
             return f"${{secret.{name}}}"
+        if secrets_in_text == UNDECLARED and not dollar:
+            refuse(
+                "Cannot enqueue an input whose text looks like a reference to a secret: the worker "
+                "is from batonq.v2, where that is plain text, but the enqueued task or its client "
+                "is from batonq, where it is a reference. Import them from batonq.v2, or set the "
+                "worker's option secrets_in_text."
+            )
         if secrets_in_text is None and not dollar:
             _warn_once()
         return "$" * (secrets_in_text is False) + match[0]

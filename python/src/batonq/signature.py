@@ -17,6 +17,7 @@ from typing import Annotated, Any, get_args, get_origin, get_type_hints
 
 from typing_extensions import NotRequired, TypedDict
 
+from .defaults import V1
 from .errors import BatonError, refuse
 from .json_text import not_json, to_json
 from .marks import MARK, NAME, read_marked
@@ -28,6 +29,8 @@ from .typed.shape import CONFIG, Shape, shape_of
 
 class Signature:
     """Annotations are read on first use, so they may name classes that are defined later."""
+
+    _defaults = V1
 
     def __init__(self, function: Callable[..., Any], *, skip: int = 0) -> None:
         """`skip` counts leading parameters that are not input, such as a context."""

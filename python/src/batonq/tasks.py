@@ -13,6 +13,7 @@ from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unp
 from .app_events.declaration import Declaration, Starts, without_events
 from .batch import Batch, BatchItem, In, ItemSignature, Out, alone, read_batch
 from .celery_names import missing_attribute
+from .defaults import V1, Defaults, checked_under
 from .discovery import source_of
 from .duration import Duration
 from .errors import refuse, shown
@@ -91,6 +92,7 @@ class Task(Generic[P, R, Direct]):
     """Made by `@task`. Calling it runs the function here and now."""
 
     _is_work = True
+    _defaults = V1
     _takes_only_text = False
     _batch_handler: Callable[..., Any] | None = None
     _finder: str | None = None
@@ -124,6 +126,12 @@ class Task(Generic[P, R, Direct]):
         self._client: Client | AsyncClient | None = None
         DEFINED.setdefault(self.name, WeakValueDictionary())[source_of(function)] = self
 
+    def _use_defaults(self, defaults: Defaults) -> Self:
+        self._defaults = self.signature._defaults = defaults
+        if defaults.task_max_attempts is not None:
+            self._settings.setdefault("maxAttempts", defaults.task_max_attempts)
+        return self
+
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> Direct:
         return self.function(*args, **kwargs)
 
@@ -156,11 +164,12 @@ class Task(Generic[P, R, Direct]):
         return Call(self, self._input(args, kwargs), self.options)
 
     def _input(self, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
-        # Defaults are sent: a limit, also one on the server, may take its key from one.
-        level: Level = "mark" if is_strict() else "omit none"
-        return self.signature.input_of(
-            args, kwargs, level, is_keyed="idempotency_key" in self.options
-        )
+        with checked_under(self, self._client):
+            # Defaults are sent: a limit, also one on the server, may take its key from one.
+            level: Level = "mark" if is_strict() else "omit none"
+            return self.signature.input_of(
+                args, kwargs, level, is_keyed="idempotency_key" in self.options
+            )
 
     def using(
         self, *, client: "Client | AsyncClient | None" = None, **options: Unpack[JobOptions]

@@ -1,17 +1,20 @@
-"""Input that a release accepted keeps working with one warning, unless `BATON_STRICT` is true."""
+"""Input that a release accepted keeps working with one warning, unless `is_strict()`."""
 
 import os
 from functools import lru_cache
 
+from .defaults import defaults_in_force
 from .errors import refuse
 
 
 def is_strict() -> bool:
-    return os.environ.get("BATON_STRICT", "").lower() == "true"
+    return (
+        defaults_in_force().refuses_untidy or os.environ.get("BATON_STRICT", "").lower() == "true"
+    )
 
 
 def tolerate(problem: str) -> None:
-    """Raises `invalid_argument` under `BATON_STRICT`."""
+    """Raises `invalid_argument` under the defaults of `batonq.v2`, or `BATON_STRICT`."""
     if is_strict():
         refuse(problem)
     warn_once(problem)

@@ -1,4 +1,5 @@
-/** Untidy input that a release accepted: it keeps working with a warning, unless `BATON_STRICT` is true. */
+/** Untidy input that a release accepted: it keeps working with a warning, unless the caller's defaults or `BATON_STRICT` refuse it. */
+import { defaultsInForce } from "./defaults.ts";
 import { BatonError } from "./errors.ts";
 import { emitWarning, environmentVariable } from "./runtime.ts";
 
@@ -10,7 +11,7 @@ const warned = new Set<string>();
  *
  * @param problem is also the message of the refusal
  * @param outcome what happens instead of a refusal
- * @throws BatonError invalid_argument when `BATON_STRICT` is true
+ * @throws BatonError invalid_argument when {@link isStrict} is true
  */
 export function tolerate(
   problem: string,
@@ -31,5 +32,7 @@ export function warnOnce(problem: string, outcome: string): void {
 }
 
 export function isStrict(): boolean {
-  return environmentVariable("BATON_STRICT")?.toLowerCase() === "true";
+  return (
+    defaultsInForce().refusesUntidy || environmentVariable("BATON_STRICT")?.toLowerCase() === "true"
+  );
 }

@@ -1,6 +1,7 @@
 import type { ToolSet } from "ai";
 
 import { requireLibrary } from "../ai/library-version.ts";
+import { checkedUnder, defaultsOf, withDefaults } from "../base/defaults.ts";
 import { refuse } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { trusted } from "../base/trusted.ts";
@@ -70,7 +71,7 @@ export function durableChat<Tools extends ToolSet, Context = unknown>(
     limit,
     ...settings
   } = readOptions(own, OWN_OPTIONS);
-  codeStep(() => undefined, { maxAttempts, retry, limit }, true);
+  checkedUnder(options, () => codeStep(() => undefined, { maxAttempts, retry, limit }, true));
   if (prepare === undefined) {
     if (agent.model === undefined) refuse("durableChat needs a model");
     checkOptionNames(agent.steps ?? {}, Object.keys(agent.tools ?? {}));
@@ -78,7 +79,7 @@ export function durableChat<Tools extends ToolSet, Context = unknown>(
   const { totalMs } = timeoutsOf(agent.timeout);
   const policy = { maxAttempts, limit, totalMs, retry: readRetryPolicy(retry) };
   const chat = durable<CarriedInput | null>({
-    ...settings,
+    ...withDefaults(defaultsOf(options), settings),
     run: (input, ctx) => new Chat(ctx, input, { agent, prepare, policy, idleMs }).run(),
   });
   return trusted(chat);

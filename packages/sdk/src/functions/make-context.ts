@@ -1,6 +1,7 @@
 /** The methods of `ctx`: each checks its arguments and creates a step. */
 import { randomUUID } from "node:crypto";
 
+import { checkingUnder } from "../base/defaults.ts";
 import { refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { optionNames } from "../base/option-names.ts";
@@ -39,10 +40,12 @@ const APPROVAL_OPTIONS = optionNames<FunctionApprovalOptions>({
 });
 const withIsReplaying = sharedGetter("isReplaying");
 
+/** @param owner the function, under whose defaults the methods check their arguments */
 export function makeContext(
   steps: Steps,
   ownRun: WorkflowContext["run"],
   logOf: (() => TaskLog) | undefined,
+  owner: object,
 ): WorkflowContext<unknown> {
   const { replay, isDurable } = steps;
   const create = (name: string, spec: Unnamed): Promise<never> =>
@@ -111,7 +114,7 @@ export function makeContext(
     },
     waitFor: (signal: string, given?: WaitOptions) => waitFor(signal, given),
     receive: (name: string, given?: WaitOptions) =>
-      waitFor(name, given, (record) => receivedOf(steps, record)),
+      waitFor(name, given, (record) => checkingUnder(owner, receivedOf(steps, record))),
     publish: (name, given) =>
       post(steps, { name: `publish:${checkedName(name)}`, kind: "publish", target: name }, given),
     send: (name, to, message) => create(name, outgoingStep("send", to, message)),
@@ -156,7 +159,7 @@ export function makeContext(
       return new Promise<never>(() => undefined);
     },
   };
-  return withIsReplaying(context, () => replay.isReplaying);
+  return withIsReplaying(checkingUnder(owner, context), () => replay.isReplaying);
 }
 
 function branchesOf(

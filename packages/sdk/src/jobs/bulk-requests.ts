@@ -30,10 +30,13 @@ export function readBulk(
 }
 
 /** @throws as {@link toJobSpec} */
-export async function toJobSpecs(requests: readonly JobRequest[]): Promise<JobSpec[]> {
+export async function toJobSpecs(
+  requests: readonly JobRequest[],
+  sender: object,
+): Promise<JobSpec[]> {
   const jobs: JobSpec[] = [];
   for (const [index, request] of requests.entries()) {
-    const spec = toJobSpec(request, { index });
+    const spec = toJobSpec(request, { index }, sender);
     jobs.push(spec instanceof Promise ? await spec : spec);
   }
   return jobs;

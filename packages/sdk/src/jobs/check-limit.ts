@@ -1,3 +1,4 @@
+import { checkedUnder, defaultsInForce } from "../base/defaults.ts";
 import { BatonError } from "../base/errors.ts";
 import { checkOptionNames, isOneEditApart, withoutUnknown } from "../base/option-names.ts";
 import type { Validation } from "../base/schema.ts";
@@ -64,15 +65,18 @@ export function watchingKeys(
     ({ ordered, key = "" }) => (ordered && key.match(/\binput(\.\w+)*/g)) || [],
   );
   if (paths.length === 0) return validate;
+  const defaults = defaultsInForce();
   return (input) => {
     const compare = (validation: Validation): Validation => {
       if (validation.kind === "invalid") return validation;
       for (const path of paths) {
         const [sent, read] = [keyAt(input, path), keyAt(validation.value, path)];
         if (sent === undefined || read === undefined || sent === read) continue;
-        tolerate(
-          `task "${task}" is ordered by ${path}, which its validator changes; enqueue the changed value`,
-          "Jobs that spell a key differently run in any order.",
+        checkedUnder(defaults, () =>
+          tolerate(
+            `task "${task}" is ordered by ${path}, which its validator changes; enqueue the changed value`,
+            "Jobs that spell a key differently run in any order.",
+          ),
         );
       }
       return validation;

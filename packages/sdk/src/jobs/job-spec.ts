@@ -1,8 +1,9 @@
 /** From what a producer says to the message that is sent. */
+import { checkedUnder, defaultsOf, withDefaults, type Defaults } from "../base/defaults.ts";
 import { BatonError } from "../base/errors.ts";
 import { taggedJson } from "../base/json-text.ts";
 import { invalidInput, type Validation } from "../base/schema.ts";
-import { SECRET_BEGIN, withReferences } from "../base/secret.ts";
+import { SECRET_BEGIN, withReferences, type SecretsInText } from "../base/secret.ts";
 import { shown } from "../base/shown.ts";
 import { activeTraceParent } from "../base/tracing.ts";
 import { JobSpec } from "../gen/baton/v1/job.ts";
@@ -38,11 +39,22 @@ export interface JobRequest {
  * turn for each job.
  *
  * @param details added to the error's details, for instance the index in a bulk
+ * @param sender the spec gets the defaults of the sender or those of the task, whichever are newer
  * @throws BatonError invalid_input (its schema refuses it), invalid_argument (options, or no JSON); or rejects with it
  */
 export function toJobSpec(
   request: JobRequest,
   details: Readonly<Record<string, unknown>> = {},
+  sender?: object,
+): JobSpec | Promise<JobSpec> {
+  const defaults = defaultsOf(sender, request.task);
+  return checkedUnder(defaults, () => encodeRequest(request, details, defaults));
+}
+
+function encodeRequest(
+  request: JobRequest,
+  details: Readonly<Record<string, unknown>>,
+  defaults: Defaults,
 ): JobSpec | Promise<JobSpec> {
   for (const name in request) {
     if (name === "task" || name === "input" || name === "options") continue;
@@ -54,7 +66,7 @@ export function toJobSpec(
   checkText("task", task, details);
   checkMessage(options, "", details);
   // Generated code copies the plain options faster than a loop over the table.
-  const spec = JobSpec.fromPartial<object>(options);
+  const spec = withDefaults(defaults, JobSpec.fromPartial<object>(options));
   spec.task = task;
   spec.input = encodeInput(task, request.input, options.inputContentType, details);
   spec.queue = options.queue ?? (isTask(request.task) ? request.task.queue : undefined) ?? "";
@@ -74,9 +86,10 @@ export function toJobSpec(
 }
 
 /** The last step before a job is sent. @see withReferences */
-export function withSecrets(spec: JobSpec, secretsInText: boolean | undefined): JobSpec {
+export function withSecrets(spec: JobSpec, ofClient: SecretsInText): JobSpec {
   if (!isJson(spec.inputContentType || undefined) || !spec.input.includes(SECRET_BEGIN))
     return spec;
+  const secretsInText = defaultsOf(spec).isTextLiteral ? false : ofClient;
   return { ...spec, input: Buffer.from(withReferences(String(spec.input), secretsInText)) };
 }
 

@@ -1,6 +1,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { readDeclared, type Declared, type EventSettings } from "../app-events/declarations.ts";
+import { checkedUnder, defaultsOf } from "../base/defaults.ts";
 import { BatonError } from "../base/errors.ts";
 import { optionNames } from "../base/option-names.ts";
 import {
@@ -148,6 +149,10 @@ export function task<Input = unknown, Output = unknown>(
   options: PlainTaskOptions<Input, Output>,
 ): Task<Input, Output>;
 export function task(given: LooseTaskOptions): Task {
+  return checkedUnder(given, () => defineTask(given));
+}
+
+function defineTask(given: LooseTaskOptions): Task {
   const declared = readDeclared("task", { ...given });
   const options = readKnownOptions(withoutStrayBatch(given), OPTION_NAMES);
   checkOrderDeclared(given);
@@ -176,8 +181,10 @@ export function task(given: LooseTaskOptions): Task {
           handleBatch,
           schedules,
         };
+  const maxAttempts = settings.maxAttempts ?? defaultsOf(given).taskMaxAttempts;
   const made: Task<unknown> = Object.freeze({
     ...settings,
+    ...(maxAttempts !== undefined && { maxAttempts }),
     ...(batch !== undefined && { batch: readBatch(settings.name, batch) }),
     ...(settings.retry && { retry: readRetryPolicy(settings.retry) }),
     run: async (input: unknown, ctx: TaskContext) => {
@@ -187,6 +194,8 @@ export function task(given: LooseTaskOptions): Task {
     },
     schedule: (schedule: TaskSchedule) => {
       readScheduleOptions(schedule);
+      if (defaultsOf(given).refusesUntidy)
+        checkedUnder(given, () => readRetryPolicy(schedule.retry));
       addSchedule(schedules, schedule, { kind: "task", name: settings.name });
       return made;
     },

@@ -1,4 +1,6 @@
 /** Schedules and calendars as messages. */
+import { defaultsInForce } from "../base/defaults.ts";
+import type { SecretsInText } from "../base/secret.ts";
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
 import { toView, withoutAbsent } from "../base/view.ts";
@@ -39,14 +41,18 @@ export interface ScheduleRequest extends TaskSchedule {
 /** @throws BatonError invalid_argument, invalid_input; what a rule means is the server's to check */
 export async function toWireSchedule(
   { task, ...given }: ScheduleRequest,
-  secretsInText: boolean | undefined,
+  secretsInText: SecretsInText,
 ): Promise<WireSpec> {
   const schedule = readScheduleOptions(given);
   const options = pickOptions(JOB_ROWS, schedule);
   const { input } = schedule;
   // What references become is known at each tick only, so that a validator would judge their text.
   const hasReferences = (JSON.stringify(input ?? null) ?? "").includes("${");
-  const spec = await toJobSpec({ task: hasReferences ? nameOf(task) : task, input, options });
+  const spec = await toJobSpec(
+    { task: hasReferences ? nameOf(task) : task, input, options },
+    {},
+    defaultsInForce(),
+  );
   const job = withSecrets(spec, secretsInText);
   escapeFields(job);
   return {

@@ -1,4 +1,6 @@
 /** The part of the client that is about schedules and calendars. */
+import { defaultsOf } from "../base/defaults.ts";
+import type { SecretsInText } from "../base/secret.ts";
 import type {
   ApplySchedulesRequest,
   ApplySchedulesResponse,
@@ -100,12 +102,12 @@ export interface Calendars {
 
 export function makeSchedules(
   { services: { schedules, parseJson }, ask, once, job }: Calls,
-  secretsInText: boolean | undefined,
+  secretsInText: SecretsInText,
 ): Schedules {
   const toView = (schedule: WireSchedule) => toSchedule(schedule, parseJson);
   return {
     put: async (schedule) =>
-      toView(await ask(schedules.put, await toWireSchedule(schedule, secretsInText))),
+      toView(await ask(schedules.put, await toWire(schedule, secretsInText))),
     apply: (requests, source) =>
       applySchedules((request) => ask(schedules.apply, request), requests, source, secretsInText),
     get: async (name) => toView(await ask(schedules.get, { name })),
@@ -164,13 +166,20 @@ export function makeCalendars({ services: { calendars }, ask, once }: Calls): Ca
   };
 }
 
+function toWire(
+  schedule: ScheduleRequest,
+  ofClient: SecretsInText,
+): ReturnType<typeof toWireSchedule> {
+  return toWireSchedule(schedule, defaultsOf(schedule.task).isTextLiteral ? false : ofClient);
+}
+
 /** Sends the schedules of a program; also a worker does this when it connects. */
 async function applySchedules(
   call: (request: ApplySchedulesRequest) => Promise<ApplySchedulesResponse>,
   requests: readonly ScheduleRequest[],
   { source, version = "", isPruning = false }: ScheduleSource,
-  secretsInText: boolean | undefined,
+  secretsInText: SecretsInText,
 ): Promise<readonly AppliedSchedule[]> {
-  const schedules = await Promise.all(requests.map((one) => toWireSchedule(one, secretsInText)));
+  const schedules = await Promise.all(requests.map((one) => toWire(one, secretsInText)));
   return (await call({ source, version, schedules, isPruning })).schedules;
 }

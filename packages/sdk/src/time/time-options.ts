@@ -1,4 +1,5 @@
 /** Options whose durations and instants may be text. */
+import { checkedUnder, defaultsOf } from "../base/defaults.ts";
 import { BatonError } from "../base/errors.ts";
 import { checkOptionNames, refuseMisspelt, withoutUnknown } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
@@ -23,9 +24,10 @@ export function readOptions<Options extends object>(
 export function readKnownOptions<Options extends object>(
   options: Options,
   names: readonly string[],
+  defaults = defaultsOf(options),
 ): Options {
   refuseMisspelt(options, names.flatMap(withAlias));
-  return readLooseOptions(options, names);
+  return checkedUnder(defaults, () => readLooseOptions(options, names));
 }
 
 /** Ignores every unknown option with a warning, also one that has the name of a duration but is none, such as `max: 5`. */

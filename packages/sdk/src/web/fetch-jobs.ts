@@ -1,4 +1,5 @@
 /** The part of the fetch client that is about jobs. */
+import { defaultsOf } from "../base/defaults.ts";
 import { JobFailedError, BatonError, lacksDefinition, refuse } from "../base/errors.ts";
 import { taggedJson } from "../base/json-text.ts";
 import { invalidInput } from "../base/schema.ts";
@@ -59,7 +60,9 @@ export async function enqueue<Output>(
     debounce: toWireDebounce(options.debounce),
     requestId: newId(),
   };
-  const body = bodyOf(fields, { input: withReferences(json, secretsInText) });
+  const body = bodyOf(fields, {
+    input: withReferences(json, defaultsOf(task).isTextLiteral ? false : secretsInText),
+  });
   const submit = () => http.call<Submitted>("POST", "/jobs", { body });
   const submitted = await submit().catch(async (error: unknown) => {
     if (own === undefined || !lacksDefinition(error, "task")) throw error;

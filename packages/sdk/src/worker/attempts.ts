@@ -1,4 +1,5 @@
 /** The attempts that this worker holds: which wait, which run, which are told to stop, and how each ended. */
+import { defaultsOf } from "../base/defaults.ts";
 import {
   OUTCOME_BYTES_WAITING_MAX,
   OUTCOMES_WAITING_MAX,
@@ -391,7 +392,7 @@ export class Attempts {
       stopReason: attempt.stopReason,
       resultBytesMax: values.resultBytesMax(attempt.job, this.#resultBytesMax),
       outputBytesMax: isFunction ? this.resultBytesMax : undefined,
-      isExact: isFunction,
+      isExact: isFunction || defaultsOf(settings.tasks.get(attempt.job.task)).refusesUntidy,
       fatal:
         thrown && !isFunction ? [settings.tasks.get(attempt.job.task)?.fatal, settings.fatal] : [],
     });

@@ -1,4 +1,5 @@
 /** When a worker stops by itself: at its deadline, or when it is idle. */
+import { defaultsOf } from "../base/defaults.ts";
 import { refuse } from "../base/errors.ts";
 import { optionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
@@ -40,10 +41,12 @@ export class Lifetime {
   #cancelTimer: (() => void) | undefined;
 
   /** @throws BatonError invalid_argument */
-  constructor(clock: Clock, given?: WorkerRunOptions) {
+  constructor(clock: Clock, given?: WorkerRunOptions, owner?: object) {
     // As a callback, `start` can get any argument.
     const options: WorkerRunOptions =
-      given && typeof given === "object" ? readKnownOptions(given, OPTION_NAMES) : {};
+      given && typeof given === "object"
+        ? readKnownOptions(given, OPTION_NAMES, defaultsOf(owner))
+        : {};
     const { until, idleMs = Infinity } = options;
     if (typeof idleMs !== "number" || !(idleMs >= IDLE_MS_MIN))
       refuse(`idle must be at least ${IDLE_MS_MIN} ms, got ${shown(idleMs)}`);

@@ -1,5 +1,6 @@
 import { hostname } from "node:os";
 
+import { defaultsOf, withDefaults } from "../base/defaults.ts";
 import { BatonError, refuse } from "../base/errors.ts";
 import {
   WORKER_LEASE_MS_MAX,
@@ -10,7 +11,7 @@ import {
 } from "../base/limits.ts";
 import { stderrLogger, type WorkerLogger } from "../base/logger.ts";
 import { optionNames } from "../base/option-names.ts";
-import { checkSecretsInText } from "../base/secret.ts";
+import { checkSecretsInText, type SecretsInText } from "../base/secret.ts";
 import { shown } from "../base/shown.ts";
 import type { HandlerJobInfo } from "../jobs/context.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
@@ -106,7 +107,7 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
   /** `run` wraps each attempt of a job, `step` each attempt of a step, and `enqueue` each `ctx.enqueue`. */
   readonly middleware?: readonly Middleware[] | undefined;
   /**
-   * As for a client, for `ctx.enqueue`. False: only `secret(name)` names a secret.
+   * For `ctx.enqueue` in tasks that are not from `@baton/sdk/v2`. False: only `secret(name)` names a secret.
    *
    * @default BATON_SECRETS_IN_TEXT, or else true with a warning
    */
@@ -125,7 +126,9 @@ export interface FunctionWorkerOptions extends Omit<WorkerOptions, "tasks"> {
 export interface WorkerSettings {
   readonly connection: Connection;
   /** For clients that reach the same place. */
-  readonly connectionOptions: ConnectionOptions & Pick<WorkerOptions, "secretsInText">;
+  readonly connectionOptions: ConnectionOptions;
+  /** For `ctx.enqueue` in the tasks that have the original defaults. */
+  readonly secretsInText: SecretsInText;
   readonly tasks: ReadonlyMap<string, Task>;
   /** Modules of isolated tasks, by task. */
   readonly isolatedFiles: ReadonlyMap<string, string>;
@@ -219,6 +222,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     loader,
     middleware = [],
     fatal,
+    secretsInText,
     ...connectionOptions
   } = options;
   const other = workflows.findIndex((one) => !isWorkflow(one));
@@ -238,10 +242,13 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
   checkLabels(labels);
   checkFatal(fatal);
   if (fatal !== undefined) tasks.forEach(requireOwnFatal);
-  checkSecretsInText(options.secretsInText);
   return {
-    connection: resolveConnection(options),
-    connectionOptions,
+    connection: withDefaults(defaultsOf(options), resolveConnection(options)),
+    // This copy lacks the worker's defaults: `ctx.enqueue` follows the running task, which may be a library's.
+    connectionOptions: Object.fromEntries(Object.entries(connectionOptions)),
+    secretsInText:
+      checkSecretsInText(secretsInText) ??
+      (defaultsOf(options).isTextLiteral ? "undeclared" : undefined),
     tasks,
     isolatedFiles: new Map(
       [...tasks.values()].flatMap((task) =>

@@ -157,7 +157,7 @@ class StreamWorker implements GuestWorker {
           this.#planFlush();
         },
         chunks: (attempt) => (attempt.chunks ??= this.#outgoing.appends.open(attempt)),
-        enqueue: enqueueNext(() => this.#ownClient()),
+        enqueue: enqueueNext(() => this.#ownClient(), this.#settings.tasks),
         activation: (attempt) => this.#activation(attempt),
       },
       hasLease: () => !this.#lease.isOver(environment.clock.now()),
@@ -291,7 +291,7 @@ class StreamWorker implements GuestWorker {
   }
 
   #beginLifetime(options: WorkerRunOptions | undefined): void {
-    this.#lifetime = new Lifetime(this.#environment.clock, options);
+    this.#lifetime = new Lifetime(this.#environment.clock, options, this.#settings.connection);
     this.#lifetime.watch({
       isConnected: () => this.#isWelcomed,
       isBusy: () => (this.#isWelcomed ? !this.#attempts.isIdle : this.#attempts.runningCount > 0),
@@ -657,8 +657,11 @@ class StreamWorker implements GuestWorker {
 
   /** Its own connection: the worker's carries one stream. Made for the first handler that submits. */
   #ownClient(): BatonClient {
-    const { connectionOptions, logger, middleware } = this.#settings;
-    return (this.#client ??= new BatonClient({ ...connectionOptions, logger, middleware }));
+    const { connectionOptions, logger, middleware, secretsInText } = this.#settings;
+    return (this.#client ??= new BatonClient(
+      { ...connectionOptions, logger, middleware },
+      secretsInText,
+    ));
   }
 
   #close(): void {

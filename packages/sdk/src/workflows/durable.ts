@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
+import { checkedUnder, defaultsOf } from "../base/defaults.ts";
 import { jsonText } from "../base/json-text.ts";
 import type { JsonOf } from "../base/json-type.ts";
 import {
@@ -34,6 +35,8 @@ export function durable<Input = unknown, Output = unknown>(
   options: DurableOptions<Input, Output>,
 ): Workflow<Input, JsonOf<Output>>;
 export function durable(options: LooseFunctionOptions): Workflow {
-  const { definition, extras } = defineFunction(options, "durable");
-  return workflowOf(jsonText("workflow", definition), extras);
+  return checkedUnder(options, () => {
+    const { definition, extras } = defineFunction(options, "durable");
+    return workflowOf(jsonText("workflow", definition), extras, defaultsOf(options));
+  });
 }

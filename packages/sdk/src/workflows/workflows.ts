@@ -1,4 +1,5 @@
 /** The part of the client that is about workflows and their runs. */
+import { checkedUnder, defaultsOf } from "../base/defaults.ts";
 import { BatonError, lacksDefinition, refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { PAGE_RUNS } from "../base/limits.ts";
@@ -150,6 +151,8 @@ export function makeWorkflows(calls: Calls): Workflows {
 
 export function makeRuns({ services, ask, once, explainWait }: Calls, limits: CallLimits): Runs {
   const { runs, workflows, parseJson, values } = services;
+  const requestOf: typeof startRequest = (workflow, ...rest) =>
+    checkedUnder(defaultsOf(services.connection, workflow), () => startRequest(workflow, ...rest));
   const { namespace, codec } = services.connection;
   const watch = async function* <Output>(
     runId: string,
@@ -235,7 +238,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
   ): Promise<RunHandle | OutboxHandle> {
     if (hasTransaction(options)) {
       const { tx, ...others } = options;
-      const request = await startRequest(workflow, input, others);
+      const request = await requestOf(workflow, input, others);
       checkMessage(request);
       const entry = entryOfRun(await encoded(request, codec), namespace);
       return withResult(await writeEntry(services.connection, tx, entry), result);
@@ -243,7 +246,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     const [unique] =
       options.uniqueKey === undefined ? [] : await startMany(workflow, [input], options);
     if (unique !== undefined) return unique;
-    const request = await startRequest(workflow, input, options);
+    const request = await requestOf(workflow, input, options);
     checkMessage(request);
     return handle(
       await values.sendOne(request, (sealed) => withWorkflow(workflow, () => starts.send(sealed))),
@@ -269,7 +272,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     const requests: StartRunRequest[] = [];
     for (const [index, input] of [...inputs].entries()) {
       const own = typeof options === "function" ? options(input, index) : options;
-      requests.push(await startRequest(workflow, input, own));
+      requests.push(await requestOf(workflow, input, own));
     }
     checkMessage({ runs: requests });
     if (within !== undefined) {
@@ -291,7 +294,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
   }
   const all: Runs = {
     ...makeRunTriage({ services, ask, once }, values),
-    ...makeRunMessages(services, limits, { startRequest, withWorkflow }),
+    ...makeRunMessages(services, limits, { startRequest: requestOf, withWorkflow }),
     handle: (runId) => handle({ runId, isDuplicate: false }),
     start,
     startMany,

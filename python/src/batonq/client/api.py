@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, NamedTuple, TypeVar
 from urllib.parse import quote
 
+from ..defaults import V1, Defaults
 from ..duration import Duration
 from ..errors import BatonError, milliseconds, refuse, shown
 from ..json_text import to_json
@@ -46,8 +47,8 @@ class Payload(NamedTuple):
 class Api:
     """What all operations of one client share."""
 
-    def __init__(self, options: ClientOptions, driver: Driver) -> None:
-        self.settings = Settings(options)
+    def __init__(self, options: ClientOptions, driver: Driver, defaults: Defaults = V1) -> None:
+        self.settings = Settings(options, defaults)
         self.transport = Transport(self.settings, driver)
         self._store = _HttpStore(Transport(self.settings, BlockingDriver()))
         self.submits = SharedRequests(driver, self.post_jobs, new_id)

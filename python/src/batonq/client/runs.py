@@ -6,6 +6,7 @@ from contextlib import aclosing
 from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import urlencode
 
+from ..defaults import checked_under
 from ..duration import Duration
 from ..errors import BatonError, refuse, shown
 from ..json_text import to_json
@@ -18,6 +19,7 @@ from .http.transport import Request
 from .http.waits import Wait, events
 from .remote import Remote, located
 from .repeats import send_sealed
+from .settings import Settings
 from .submissions import Key, run_of, start_of, take_detour, workflow_name
 from .transaction import submit_in
 from .views import Run, RunFailedError, SentMessage, view_of
@@ -31,8 +33,9 @@ class Message(NamedTuple):
     payload: Any
     id: str | None
 
-    def encoded(self) -> Payload:
-        text = to_json("payload", with_classes(self.payload))
+    def encoded(self, settings: Settings) -> Payload:
+        with checked_under(settings):
+            text = to_json("payload", with_classes(self.payload))
         return Payload("payload", text, self.id is not None, earlier=self._earlier)
 
     def _earlier(self) -> list[bytes]:
@@ -63,7 +66,7 @@ class RemoteRun(Remote):
                 raise RunFailedError(view_of(Run, run))
 
     async def signal(self, message: Message) -> None:
-        [payload] = await self.api.seal(message.encoded())
+        [payload] = await self.api.seal(message.encoded(self.api.settings))
         await self._signal(message.name, payload, {"id": message.id})
 
     async def decide(
@@ -114,7 +117,7 @@ async def start(
 
 async def send(api: Api, to: Key | str, message: Message) -> SentMessage:
     return await send_sealed(
-        api, [message.encoded()], lambda sealed: _send(api, to, message, *sealed)
+        api, [message.encoded(api.settings)], lambda sealed: _send(api, to, message, *sealed)
     )
 
 
@@ -127,7 +130,9 @@ async def _send(api: Api, to: Key | str, message: Message, payload: bytes) -> Se
 
 async def ask(api: Api, to: Key | str, message: Message, timeout: Duration | None) -> Any:
     return await send_sealed(
-        api, [message.encoded()], lambda sealed: _ask(api, to, message, timeout, *sealed)
+        api,
+        [message.encoded(api.settings)],
+        lambda sealed: _ask(api, to, message, timeout, *sealed),
     )
 
 

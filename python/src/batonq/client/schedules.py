@@ -30,7 +30,9 @@ async def put(api: Api, name: str, target: Target, options: Mapping[str, Any]) -
             task, target.signature.with_marked_input({**target.options, **options})
         )
     text = tagged_json("input", schedule["job"]["input"])
-    schedule["job"]["input"] = read_marked(with_references(text, api.settings.secrets_in_text))
+    schedule["job"]["input"] = read_marked(
+        with_references(text, api.settings.secrets_in_text_for(target))
+    )
     request = Request("PUT", _path(name), escape(to_json("input", schedule)))
     return view_of(Schedule, await api.call(request))
 

@@ -5,6 +5,7 @@ import re
 from collections.abc import Callable
 from typing import NamedTuple
 
+from ..defaults import V1, Defaults, defaults_of
 from ..duration import Duration
 from ..endpoint import (
     UNIX,
@@ -18,7 +19,7 @@ from ..endpoint import (
 from ..errors import milliseconds, refuse
 from ..middleware import PendingJob, read_code
 from ..network import USER_AGENT, read_proxy
-from ..secret_text import read_secrets_in_text
+from ..secret_text import SecretsInText, read_secrets_in_text, refuse_secrets_in_text
 from ..values import VALUES_HEADER, Codec, read_codec
 from .tls import Tls
 
@@ -62,7 +63,8 @@ class Server(NamedTuple):
 class Settings:
     """Checked options. Raises `invalid_argument`."""
 
-    def __init__(self, options: ClientOptions) -> None:
+    def __init__(self, options: ClientOptions, defaults: Defaults = V1) -> None:
+        self._defaults = defaults
         names = ClientOptions.__annotations__
         for name in options.keys() - names.keys():
             refuse(f'unknown option "{name}"; the options of a client are {", ".join(names)}')
@@ -71,6 +73,7 @@ class Settings:
         tls = None if files is None else Tls(files)
         self.servers = [server_of(url.strip(), tls) for url in str(urls).split(",")]
         self.codec = read_codec(options.get("codec"))
+        refuse_secrets_in_text(defaults, options.get("secrets_in_text"))
         self.secrets_in_text = read_secrets_in_text(options.get("secrets_in_text"))
         self.timeout_seconds = _seconds("timeout", options.get("timeout"), default=30, ms_min=1)
         self.connect_timeout_seconds = _seconds(
@@ -82,6 +85,10 @@ class Settings:
         self.before_enqueue = read_code("before_enqueue", options.get("before_enqueue"))
         headers = (("baton-namespace", self.namespace), ("user-agent", USER_AGENT), VALUES_HEADER)
         self.headers = "".join(f"{name}: {value}\r\n" for name, value in headers)
+
+    def secrets_in_text_for(self, target: object) -> SecretsInText:
+        """What text means in an input that this client sends to a task or workflow."""
+        return False if defaults_of(self, target).is_text_literal else self.secrets_in_text
 
 
 def default_url(address: str | None = None) -> str:

@@ -4,6 +4,7 @@ from base64 import b64encode
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
+from ..defaults import checked_under
 from ..errors import refuse, shown
 from ..gen.options import JobOptions, RunOptions
 from ..json_text import tagged_json, to_json
@@ -67,7 +68,7 @@ def job_of(
     settings: Settings, task: Task[..., Any] | str, input: Any, given: Mapping[str, Any]
 ) -> Submission:
     """Raises `invalid_argument` or `invalid_input`."""
-    secrets_in_text = settings.secrets_in_text
+    secrets_in_text = settings.secrets_in_text_for(task)
     if isinstance(task, Task):
         _warn_of_namesakes(task)
         secrets_in_text = False if task._takes_only_text else secrets_in_text
@@ -85,9 +86,10 @@ def job_of(
     elif isinstance(input, bytes | bytearray):
         refuse("input must be JSON; to send bytes, set the option input_content_type")
     else:
-        text = tagged_json(
-            "input", task.signature.json_of(input) if isinstance(task, Task) else input
-        )
+        with checked_under(settings, task):
+            text = tagged_json(
+                "input", task.signature.json_of(input) if isinstance(task, Task) else input
+            )
         if isinstance(task, Task):
             task.signature.arguments_of(with_references(text, secrets_in_text=True))
         text = with_references(text, secrets_in_text)
@@ -118,7 +120,8 @@ def run_of(
     if isinstance(workflow, str):
         text = to_json("input", input)
     else:
-        text = to_json("input", workflow.signature.json_of(input))
+        with checked_under(settings, workflow):
+            text = to_json("input", workflow.signature.json_of(input))
         workflow.signature.arguments_of(text)
         given = {**workflow.options, **given}
     options = read_options(RunOptions, _through_middleware(settings, "run", name, input, given))

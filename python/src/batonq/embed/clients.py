@@ -44,11 +44,16 @@ def embed_baton(**options: Unpack[EmbedOptions]) -> EmbeddedBaton:
     Draining begins at a signal that the application handles.
     Raises `BatonError` if the server cannot start.
     """
+    return embed_as(EmbeddedBaton, options)
+
+
+def embed_as(kind: type[EmbeddedBaton], options: EmbedOptions) -> EmbeddedBaton:
+    """`embed_baton` with the defaults of this class of clients."""
     tasks = _tasks_of(options)
-    embedding = Embedding(options)
+    embedding = Embedding(options, kind._defaults)
     if tasks:
         embedding.run(lambda: in_background(embedding.worker(tasks)))
-    client = EmbeddedBaton(**embedding.client_options)
+    client = kind(**embedding.client_options)
     client._embedding = embedding
     _describe(client, embedding)
     return client
@@ -57,8 +62,17 @@ def embed_baton(**options: Unpack[EmbedOptions]) -> EmbeddedBaton:
 @asynccontextmanager
 async def aembed_baton(**options: Unpack[EmbedOptions]) -> AsyncIterator[AsyncEmbeddedBaton]:
     """`embed_baton` for `async with`. Tasks that are `async def` run on your event loop."""
+    async with aembed_as(AsyncEmbeddedBaton, options) as client:
+        yield client
+
+
+@asynccontextmanager
+async def aembed_as(
+    kind: type[AsyncEmbeddedBaton], options: EmbedOptions
+) -> AsyncIterator[AsyncEmbeddedBaton]:
+    """`aembed_baton` with the defaults of this class of clients."""
     tasks = _tasks_of(options)
-    starting = asyncio.ensure_future(asyncio.to_thread(Embedding, options))
+    starting = asyncio.ensure_future(asyncio.to_thread(Embedding, options, kind._defaults))
     async with AsyncExitStack() as stack:
         # Cancelling does not end the thread, so its server must be stopped in that case too.
         stack.push_async_callback(_stop, starting)
@@ -66,7 +80,7 @@ async def aembed_baton(**options: Unpack[EmbedOptions]) -> AsyncIterator[AsyncEm
         if tasks and embedding.may_work:
             worker = await asyncio.to_thread(embedding.worker, tasks)
             await stack.enter_async_context(on_this_loop(worker))
-        async with AsyncEmbeddedBaton(**embedding.client_options) as client:
+        async with kind(**embedding.client_options) as client:
             _describe(client, embedding)
             yield client
 

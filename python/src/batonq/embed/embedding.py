@@ -10,9 +10,10 @@ from urllib.parse import parse_qsl
 
 from ..client.defaults import configure, worker_options
 from ..client.settings import ClientOptions
+from ..defaults import V1, Defaults
 from ..errors import refuse
 from ..operating_system import IS_POSIX, require_posix
-from ..secret_text import read_secrets_in_text
+from ..secret_text import read_secrets_in_text, refuse_secrets_in_text
 from ..worker.settings import WorkerOptions
 from ..worker.worker import Worker
 from . import process
@@ -39,7 +40,8 @@ class Embedding:
     _deferred: Work | None = None
     _task_names: object = None
 
-    def __init__(self, given: Mapping[str, Any]) -> None:
+    def __init__(self, given: Mapping[str, Any], defaults: Defaults = V1) -> None:
+        refuse_secrets_in_text(defaults, given.get("secrets_in_text"))
         for name in given.keys() - EmbedOptions.__annotations__.keys():
             refuse(f'embed_baton has no option "{name}"')
         given = read_login({name: value for name, value in given.items() if value is not None})
@@ -55,6 +57,8 @@ class Embedding:
         watch_signals()
         with self.stopping_on_error():
             configure(**self.client_options)
+        if defaults.is_text_literal:
+            self.client_options["secrets_in_text"] = False
 
     def _locate(self, given: Mapping[str, Any]) -> Place:
         if process.inherited is not None:

@@ -19,6 +19,7 @@ from typing_extensions import TypeVar, TypeVarTuple, Unpack, is_typeddict
 
 from ..client.submissions import Key
 from ..client.views import SentMessage
+from ..defaults import checked_under, defaults_of
 from ..duration import Duration
 from ..errors import BatonError, milliseconds, refuse, shown
 from ..gen.options import CallOptions
@@ -257,7 +258,7 @@ class WorkflowContext:
                 payload,
                 lambda value: self._post(
                     reply,
-                    Spec("reply", self._value(reply, with_classes(value)), arrival=wait.arrival),
+                    Spec("reply", self._value(reply, self._payload(value)), arrival=wait.arrival),
                 ),
             )
 
@@ -278,7 +279,7 @@ class WorkflowContext:
         id: str | None = None,
     ) -> StepFuture[SentMessage]:
         """Gives a message to another run, exactly once."""
-        request = self._addressed(to, None, name=message, payload=with_classes(payload), id=id)
+        request = self._addressed(to, None, name=message, payload=self._payload(payload), id=id)
         spec = Spec("send", request)
         spec.wrap = lambda _, sent: sent and SentMessage(sent["runId"], bool(sent.get("isStarted")))
         return self._create(name, spec)
@@ -295,7 +296,7 @@ class WorkflowContext:
         timeout: Duration | None = None,
     ) -> StepFuture[R]:
         """Also waits for the reply. It fails with `no_reply` or `signal_timed_out`."""
-        request = self._addressed(to, timeout, name=message, payload=with_classes(payload), id=id)
+        request = self._addressed(to, timeout, name=message, payload=self._payload(payload), id=id)
         return self._create(name, Spec("ask", request, self._payload_type(name, returns)))
 
     def join(
@@ -410,7 +411,9 @@ class WorkflowContext:
     def _result_type(self, code: Callable[..., Any], returns: Any) -> ResultType:
         result = result_type_of(code) if returns is None else result_type(returns)
         is_narrowed = not self._steps.is_durable and result.shape.is_composed
-        return result._replace(keeps_subclasses=False) if is_narrowed else result
+        return result._replace(
+            keeps_subclasses=not is_narrowed, defaults=defaults_of(self._signature)
+        )
 
     def _payload_type(self, name: str, returns: Any) -> ResultType:
         result = result_type(nested(returns) if is_typeddict(returns) else returns)
@@ -433,12 +436,17 @@ class WorkflowContext:
     def _request(self, **fields: object) -> Request:
         return Request(self._encode(lambda: to_json("step", fields)))
 
+    def _payload(self, value: object) -> Any:
+        with checked_under(self._signature):
+            return with_classes(value)
+
     def _value(self, name: str, value: object) -> Request:
         return Request(self._encode(lambda: to_json(name, value)))
 
     def _encode(self, encode: Callable[[], bytes]) -> bytes:
         try:
-            return encode()
+            with checked_under(self._signature):
+                return encode()
         except BatonError:
             # A look-ahead sends nothing, and its results have no JSON.
             if self._steps.has_made_up_results:

@@ -3,6 +3,7 @@
 import re
 from typing import Any
 
+from ..defaults import checked_under
 from ..tasks import Task
 from ..untidy import tolerate
 
@@ -15,10 +16,12 @@ def check_order_keys(task: Task[..., Any], text: bytes, validated: object) -> No
         for path in re.findall(r"\binput(?:\.\w+)*", limit.get("key", "")):
             sent, read = _key_at(task.signature.unvalidated(text), path), _key_at(validated, path)
             if sent and read and sent != read:
-                tolerate(
-                    f'task "{task.name}" is ordered by {path}, which its validator changes, so '
-                    "jobs that spell a key differently run in any order; enqueue the changed value"
-                )
+                with checked_under(task):
+                    tolerate(
+                        f'task "{task.name}" is ordered by {path}, which its validator changes, '
+                        "so jobs that spell a key differently run in any order; "
+                        "enqueue the changed value"
+                    )
 
 
 def _key_at(value: object, path: str) -> list[str] | None:

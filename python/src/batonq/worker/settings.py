@@ -13,6 +13,7 @@ from typing_extensions import TypedDict
 from ..app_events.subscriptions import Subscriptions
 from ..client.defaults import worker_options
 from ..context import AroundStep
+from ..defaults import V1, Defaults
 from ..discovery import members_of, source_of
 from ..duration import Duration
 from ..endpoint import EndpointOptions, read_endpoint
@@ -25,7 +26,7 @@ from ..middleware import read_around, read_code
 from ..network import USER_AGENT
 from ..operating_system import require_posix
 from ..options import read_options
-from ..secret_text import read_secrets_in_text
+from ..secret_text import UNDECLARED, read_secrets_in_text
 from ..tasks import Task
 from ..typed.earlier import results_like
 from ..values import Codec, read_codec
@@ -96,7 +97,10 @@ class WorkerOptions(_PlainOptions, EndpointOptions, total=False):
 class Settings:
     """Raises `invalid_argument`."""
 
-    def __init__(self, given: Iterable[object], options: WorkerOptions) -> None:
+    def __init__(
+        self, given: Iterable[object], options: WorkerOptions, defaults: Defaults = V1
+    ) -> None:
+        self._defaults = defaults
         require_posix("a worker")
         if f"{__package__}.isolated" in sys.modules:
             refuse(
@@ -108,7 +112,9 @@ class Settings:
         connection = worker_options(self.connection)
         self.endpoint = read_endpoint(connection)
         self.codec = read_codec(connection.get("codec"))
-        read_secrets_in_text(connection.get("secrets_in_text"))
+        secrets_in_text = read_secrets_in_text(connection.get("secrets_in_text"))
+        if secrets_in_text is None and defaults.is_text_literal:
+            self.connection["secrets_in_text"] = UNDECLARED
         self._of_isolated = dict(self.connection)
         # An isolated process may never run the `configure` or `embed_baton` that has set it.
         if connection.get("secrets_in_text") is False:
@@ -241,7 +247,7 @@ def _by_name(
     given: Iterable[object], known: dict[str, Task[..., Any] | Function]
 ) -> dict[str, Task[..., Any] | Function]:
     found = dict(known)
-    for one in _members(given):
+    for one in tasks_in(given):
         name = one.name if isinstance(one, Task) else FUNCTION_PREFIX + one.name
         # The copies that `using` makes share their schedules.
         if found.setdefault(name, one).schedules is not one.schedules:
@@ -250,7 +256,7 @@ def _by_name(
     return found or refuse("a worker needs at least one @task or @durable, and has found none")
 
 
-def _members(given: Iterable[object]) -> Iterator[Task[..., Any] | Function]:
+def tasks_in(given: Iterable[object]) -> Iterator[Task[..., Any] | Function]:
     for one in given if isinstance(given, Iterable) and not isinstance(given, str) else [given]:
         if isinstance(one, ModuleType):
             yield from members_of(one)
