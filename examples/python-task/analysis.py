@@ -4,7 +4,7 @@ import statistics
 
 from pydantic import BaseModel
 
-from batonq import task
+from batonq.v2 import task
 
 
 class Summary(BaseModel):

@@ -55,7 +55,6 @@ export async function codeBlockProblems(
   try {
     return [
       ...blocks.flatMap(formProblems),
-      ...blocks.flatMap(safetyProblems),
       ...(await scriptProblems(root, directory, blocks)),
       ...(await shellProblems(root, directory, blocks)),
     ];
@@ -87,13 +86,6 @@ function formProblems(block: Block): readonly string[] {
   } catch (error) {
     return [at(block, `is no JSON: ${String(error)}`)];
   }
-}
-
-/** Readers copy examples, and by default a client lets the text of their users refer to a secret. */
-function safetyProblems(block: Block): readonly string[] {
-  const hasClient = /(?<![\w.])(create|createFetch|Async)?Client\(/.test(block.text);
-  if (!hasClient || /secretsInText: false|secrets_in_text=False/.test(block.text)) return [];
-  return [at(block, "creates a client without secretsInText: false, or secrets_in_text=False")];
 }
 
 /** Type-checks all blocks of TypeScript and JavaScript in one pass, then runs those that want it. */

@@ -1,4 +1,4 @@
-from batonq import task
+from batonq.v2 import task
 
 from .models import Order
 

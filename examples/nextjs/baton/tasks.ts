@@ -1,4 +1,4 @@
-import { task } from "@baton/sdk";
+import { task } from "@baton/sdk/v2";
 
 import { pool } from "./database";
 

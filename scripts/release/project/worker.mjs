@@ -11,6 +11,8 @@ async function main() {
   const client = createClient();
   const job = await client.enqueue(shout, "ada", { queue: "own" });
   console.log(await job.result());
+  // This client has the original defaults, so only the task's own import keeps the text from naming a secret.
+  await (await client.enqueue(shout, "${secret.absent}", { queue: "own" })).result();
   await worker.drain();
   client.close();
 }

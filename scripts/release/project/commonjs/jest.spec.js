@@ -1,6 +1,6 @@
-const { Fatal, JobFailedError, task } = require("@baton/sdk");
+const { Fatal, JobFailedError, task } = require("@baton/sdk/v2");
 const { testContext } = require("@baton/sdk/testing");
-const { startBaton } = require("@baton/server/testing");
+const { startBaton } = require("@baton/server/v2/testing");
 
 const half = task({
   name: "half",

@@ -55,7 +55,7 @@ function setCommand(): Command {
       if (flags.json) return writeJson(secretJson(secret));
       note(
         `Secret ${printable(name)} is set. In a job's input, pass the SDK's secret("${printable(name)}").\n` +
-          "Set BATON_SECRETS_IN_TEXT=false in clients and workers, so that your users' text cannot name it.",
+          "Import clients and tasks from @baton/sdk/v2 or batonq.v2, so that your users' text cannot name it.",
       );
     });
 }

@@ -1,9 +1,9 @@
 import { chatToken } from "@baton/sdk/chat";
-import { createFetchClient } from "@baton/sdk/fetch";
+import { createFetchClient } from "@baton/sdk/v2/fetch";
 
 import { BATON_URL } from "../../../baton-url.ts";
 
-const baton = createFetchClient({ url: BATON_URL, secretsInText: false });
+const baton = createFetchClient({ url: BATON_URL });
 
 /** Gives a page the token of its conversation. */
 export async function POST(
