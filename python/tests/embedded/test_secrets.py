@@ -46,6 +46,30 @@ def test_text_stays_text_under_django(start, monkeypatch, tmp_path):
     assert "sizes [16, 16, 16]" in start("-c", code).finish()
 
 
+def test_the_v2_backend_gives_django_tasks_the_current_defaults(start, monkeypatch, tmp_path):
+    pytest.importorskip("django.tasks")
+    (tmp_path / "settings.py").write_text(
+        'INSTALLED_APPS = ["batonq.v2.django"]\n'
+        'TASKS = {"default": {"BACKEND": "batonq.v2.django.BatonBackend"}}\n'
+        'DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "db"}}'
+    )
+    (tmp_path / "mail.py").write_text(
+        "from django.tasks import task\n@task\ndef size(text): return len(text)"
+    )
+    monkeypatch.setenv("DJANGO_SETTINGS_MODULE", "settings")
+    start("-m", "django", "migrate").finish()
+    start("-m", "django", "baton_worker", "--source=shop", "--prune", "mail").expect("Queues")
+
+    code = """
+import django; django.setup()
+import batonq, mail
+from batonq.v2.django import DjangoOutbox
+job = batonq.Client().job(mail.size.enqueue("${secret.absent}").id)
+print("got", job.result(), job.get().max_attempts, DjangoOutbox()._settings.secrets_in_text_for(""))
+"""
+    assert "got 16 10 False" in start("-c", code).finish()
+
+
 @pytest.mark.parametrize(
     "choice",
     [
