@@ -6,9 +6,6 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import {
-  create,
-  createFileRegistry,
-  fromBinary,
   ScalarType,
   toBinary,
   type DescField,
@@ -16,16 +13,15 @@ import {
   type DescMethod,
 } from "@bufbuild/protobuf";
 import { reflect } from "@bufbuild/protobuf/reflect";
-import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 import { status as Rpc, type ServiceError } from "@grpc/grpc-js";
 
 import { workerStream } from "../src/api/grpc/workers/worker-stream.ts";
 import { readSecretKeys } from "../src/engine/domain/sealed-secret.ts";
-import { DESCRIPTORS } from "../src/gen/descriptors.ts";
 import { anEngine } from "./an-engine.ts";
 import { INTERNALS, ODD_TEXTS, randomFrom } from "./any-value.ts";
 import { aDatabase } from "./database.ts";
 import { startGrpc, type GrpcBench } from "./grpc.ts";
+import { registry } from "./grpc-methods.ts";
 import { SEED } from "./seed.ts";
 import { suiteCleanup } from "./suite.ts";
 
@@ -37,14 +33,6 @@ const ANSWER_MS_MAX = 1_000;
 const DEPTH_MAX = 5;
 
 const FAILURES: ReadonlySet<number> = new Set([Rpc.INTERNAL, Rpc.UNKNOWN, Rpc.DATA_LOSS]);
-
-const registry = createFileRegistry(
-  create(FileDescriptorSetSchema, {
-    file: Object.values(DESCRIPTORS).map((text) =>
-      fromBinary(FileDescriptorProtoSchema, Buffer.from(text, "base64")),
-    ),
-  }),
-);
 
 describe(`gRPC with any message (BATON_TEST_SEED=${SEED})`, () => {
   const cleanup = suiteCleanup();
@@ -62,7 +50,7 @@ describe(`gRPC with any message (BATON_TEST_SEED=${SEED})`, () => {
     const { runId } = await operations.runStart({ workflow: "w", input: "null" });
     known.push(job?.jobId ?? "", runId);
     const logger = { error() {}, warn() {} };
-    const worker = { entrance, serverName: "server", payloadBytesMax: 1_000_000, logger };
+    const worker = { serverName: "server", payloadBytesMax: 1_000_000, logger };
     bench = await startGrpc({}, { entrance, workerConnect: workerStream(worker) });
     cleanup.after(async () => bench[Symbol.asyncDispose]());
   });

@@ -87,7 +87,7 @@ export async function startApis(
     idleness: engine.counting.idleness,
     isPrivate: sockets !== undefined,
     watch: watchCalls(logger, tracing),
-    workerConnect: workerStream({ ...config, ...engine, entrance, logger }),
+    workerConnect: workerStream({ ...config, ...engine, logger }),
   });
   const isShared =
     !sockets &&

@@ -268,10 +268,10 @@ describe("WorkerService", () => {
       {},
       {
         workerConnect: (call) => {
-          call.on("data", (decoded) => {
+          call.on("data", (received) => {
             const value = { sequence: 7, blockedMs: undefined };
             const message = { message: { $case: "heartbeat", value } };
-            assert.deepEqual(decoded, {
+            assert.deepEqual(received.take(), {
               kind: "ok",
               message: { ...message, lentSlots: undefined },
             });

@@ -18,15 +18,12 @@ import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import type { CallTally } from "../call-tally.ts";
-import {
-  PROCESS_BUDGET,
-  TEXT_FACTOR,
-  UNCOUNTED_BYTES,
-  type Claim,
-} from "../../base/memory/memory-budget.ts";
+import { PROCESS_BUDGET, TEXT_FACTOR, type Claim } from "../../base/memory/memory-budget.ts";
 import type { Decoded } from "./decode.ts";
 import { requestOf, type IncomingCall } from "./entrance-request.ts";
 import { errorStatus, type ErrorStatus, type Logger } from "./error-status.ts";
+import { operationsOf } from "./intake/admitted.ts";
+import { receiver, type Decoder, type Received } from "./intake/received.ts";
 import { fromPeer, isPlainPeer, withNames, withValues } from "../values/plain-peer.ts";
 
 /** Adds one method to a server. */
@@ -49,7 +46,7 @@ export interface MethodContext {
 
 export type Reply = (error: ErrorStatus | null, response?: Buffer) => void;
 
-/** Told of the start of a call, before its caller is known. @returns what is told of its end */
+/** Told of the start of a call, also of one that is refused. @returns what is told of its end */
 export type WatchCall = (path: string, call: IncomingCall) => ((end: CallEnd) => void) | undefined;
 
 export interface CallEnd {
@@ -66,8 +63,6 @@ export interface MethodDefinition<Response> {
   readonly responseSerialize: (response: Response) => Buffer;
 }
 
-type Decoder<Request> = (bytes: Buffer) => Decoded<Request>;
-
 interface UnaryDefinition<Request, Response> extends MethodDefinition<Response> {
   /** How many calls a request stands for. @default 1 */
   readonly callsOf?: (request: Request) => number;
@@ -81,26 +76,36 @@ export function unary<Request, Response>(
   handle: (request: Request, operations: Operations, call: IncomingCall) => Promise<Response>,
 ): Method {
   const { path, callsOf } = definition;
-  const receive = (bytes: Buffer): Received<Request> => {
-    const decoded = decode(bytes);
-    const calls = decoded.kind === "ok" ? callsOf?.(decoded.message) : undefined;
-    return new Received(decoded, bytes.length, calls);
-  };
+  const receive = receiver(path, decode);
   // Not in the asynchronous function: what that has had in its hands, it may keep until it ends.
-  const start = (request: Received<Request>, call: IncomingCall, operations: Operations) =>
-    handle(messageOf(fromPeer(call, request.take()), path), operations, call);
+  const start = (
+    request: Received<Request>,
+    call: IncomingCall,
+    operations: Operations,
+    claim: Claim | undefined,
+  ) => {
+    const decoded = request.take(claim, request.byteCount * TEXT_FACTOR);
+    const message = messageOf(fromPeer(call, decoded), path);
+    const counting = countGroup(context, call, callsOf?.(message) ?? 1);
+    return counting === undefined
+      ? handle(message, operations, call)
+      : counting.then(() => handle(message, operations, call));
+  };
   const answer = async (request: Received<Request>, call: IncomingCall, callback: Reply) => {
     const startMs = performance.now();
     const onEnd = context.watch?.(path, call);
     let operations: Operations | undefined;
     let claim: Claim | undefined;
     try {
-      const { namespace, from } = requestOf(call);
-      operations = await context.entrance.enter({ namespace, from, calls: request.calls });
-      if (request.bytes * TEXT_FACTOR > UNCOUNTED_BYTES)
-        claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
-      claim?.resize(request.bytes * TEXT_FACTOR);
-      const bytes = encodeFor(call, operations, definition, await start(request, call, operations));
+      // A multiplexed call enters by itself, because the gate has seen only its stream.
+      operations = call.entering ? await context.entrance.enter(call.entering) : operationsOf(call);
+      if (!request.isSmall) claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
+      const bytes = encodeFor(
+        call,
+        operations,
+        definition,
+        await start(request, call, operations, claim),
+      );
       callback(null, bytes instanceof Promise ? await bytes : bytes);
       context.calls.count(path, OK, performance.now() - startMs);
       onEnd?.({ status: OK, operations });
@@ -140,7 +145,7 @@ export function serverStream<Request, Response>(
   ) => AsyncIterable<Response>,
 ): Method {
   const { path } = definition;
-  const run = async (call: ServerWritableStream<Decoded<Request>, Buffer>) => {
+  const run = async (call: ServerWritableStream<Received<Request>, Buffer>) => {
     const stop = new AbortController();
     context.openStreams.add(stop);
     call.once("cancelled", () => stop.abort());
@@ -148,9 +153,11 @@ export function serverStream<Request, Response>(
     let operations: Operations | undefined;
     try {
       const { signal } = stop;
-      operations = await context.entrance.enter(requestOf(call));
+      operations = operationsOf(call);
       using claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
-      for await (const response of handle(messageOf(call.request, path), operations, signal)) {
+      using ofRequest = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
+      const request = call.request.take(ofRequest, call.request.byteCount * TEXT_FACTOR);
+      for await (const response of handle(messageOf(request, path), operations, signal)) {
         signal.throwIfAborted();
         const bytes = await encodeFor(call, operations, definition, response);
         claim.resize(bytes.length * (TEXT_FACTOR + 1 + call.writableLength));
@@ -173,11 +180,11 @@ export function serverStream<Request, Response>(
     }
   };
   return (server) => {
-    server.register<Decoded<Request>, Buffer>(
+    server.register<Received<Request>, Buffer>(
       path,
-      (call: ServerWritableStream<Decoded<Request>, Buffer>) => void run(call),
+      (call: ServerWritableStream<Received<Request>, Buffer>) => void run(call),
       asIs,
-      decode,
+      receiver(path, decode),
       "serverStream",
     );
   };
@@ -189,19 +196,19 @@ export function clientStream<Request, Response>(
   definition: MethodDefinition<Response>,
   decode: Decoder<Request>,
   handle: (
-    call: ServerReadableStream<Decoded<Request>, Buffer>,
+    call: ServerReadableStream<Received<Request>, Buffer>,
     operations: Operations,
   ) => Promise<Response>,
 ): Method {
   const { path } = definition;
   const answer = async (
-    call: ServerReadableStream<Decoded<Request>, Buffer>,
+    call: ServerReadableStream<Received<Request>, Buffer>,
     callback: sendUnaryData<Buffer>,
   ) => {
     const onEnd = context.watch?.(path, call);
     let operations: Operations | undefined;
     try {
-      operations = await context.entrance.enter(requestOf(call));
+      operations = operationsOf(call);
       callback(null, encode(definition, await handle(call, operations)));
       context.calls.count(path, OK);
       onEnd?.({ status: OK, operations });
@@ -212,12 +219,12 @@ export function clientStream<Request, Response>(
     }
   };
   return (server) => {
-    server.register<Decoded<Request>, Buffer>(
+    server.register<Received<Request>, Buffer>(
       path,
-      (call: ServerReadableStream<Decoded<Request>, Buffer>, callback: sendUnaryData<Buffer>) =>
+      (call: ServerReadableStream<Received<Request>, Buffer>, callback: sendUnaryData<Buffer>) =>
         void answer(call, callback),
       asIs,
-      decode,
+      receiver(path, decode),
       "clientStream",
     );
   };
@@ -251,26 +258,21 @@ interface UnaryCall<Request> extends IncomingCall {
 }
 
 /**
- * A request that is handed out once. grpc-js keeps it until the call is answered, and a bulk call waits for a commit:
- * what its jobs were read from would outlive several collections of the young generation.
+ * A group was counted as one call before it was decoded. This refunds that call, and counts all calls of the group or none.
+ *
+ * @returns a promise only if there is something to wait for, so that later calls do not overtake the group
+ * @throws AppError resource_exhausted
  */
-class Received<Request> {
-  readonly bytes: number;
-  readonly calls: number;
-  #decoded: Decoded<Request> | undefined;
-
-  constructor(decoded: Decoded<Request>, bytes: number, calls = 1) {
-    this.bytes = bytes;
-    this.calls = Math.max(1, calls);
-    this.#decoded = decoded;
-  }
-
-  take(): Decoded<Request> {
-    const decoded = this.#decoded;
-    if (decoded === undefined) throw new Error("the request was taken already");
-    this.#decoded = undefined;
-    return decoded;
-  }
+function countGroup(
+  { entrance }: MethodContext,
+  call: IncomingCall,
+  calls: number,
+): Promise<unknown> | undefined {
+  if (calls <= 1) return undefined;
+  const enter = (count: number) => entrance.enter({ ...requestOf(call), calls: count });
+  const refunded = enter(-1);
+  const counted = refunded instanceof Promise ? refunded.then(() => enter(calls)) : enter(calls);
+  return counted instanceof Promise ? counted : undefined;
 }
 
 /** @throws AppError invalid_argument */

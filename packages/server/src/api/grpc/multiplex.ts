@@ -12,12 +12,13 @@ import {
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 
 import { AppError } from "../../base/errors.ts";
-import { type Decoded, decodeMessage } from "./decode.ts";
+import { decodeMessage } from "./decode.ts";
 import { type IncomingCall, requestOf } from "./entrance-request.ts";
 import { errorFields, errorStatus } from "./error-status.ts";
+import { receiver, type Received } from "./intake/received.ts";
 import { messageOf, type Method, type MethodContext, type Reply } from "./methods.ts";
 
-type Stream = ServerDuplexStream<Decoded<CallBatch>, CallResults>;
+type Stream = ServerDuplexStream<Received<CallBatch>, CallResults>;
 
 const PATH = CallServiceService.multiplex.path;
 const PATHS = {
@@ -31,14 +32,20 @@ const PATHS = {
 const BATCH_CALLS_MAX = 1_000;
 /** With this many calls whose results are not sent, a stream is not read. */
 const OPEN_CALLS_MAX = 10_000;
-/** A stream is not authenticated, only its calls are. So none stays open for good. */
+/** A revoked credential fails the calls of a stream, but does not end the stream. So none stays open for good. */
 const STREAM_MS_MAX = 60_000;
 
 export function multiplexMethods(context: MethodContext): readonly Method[] {
   const open = (stream: Stream): void => new CallStream(context, stream).start();
   return [
     (server) =>
-      server.register(PATH, open, encoderOf(CallResults), decodeMessage(CallBatch), "bidi"),
+      server.register(
+        PATH,
+        open,
+        encoderOf(CallResults),
+        receiver(PATH, decodeMessage(CallBatch)),
+        "bidi",
+      ),
   ];
 }
 
@@ -70,7 +77,7 @@ class CallStream {
     const entering = requestOf(stream);
     const getPeer = (): string => stream.getPeer();
     stream.on("end", close).on("cancelled", close);
-    stream.on("data", (batch: Decoded<CallBatch>) => {
+    stream.on("data", (batch: Received<CallBatch>) => {
       if (this.#closing.signal.aborted) return;
       try {
         for (const call of callsOf(batch))
@@ -123,8 +130,8 @@ class CallStream {
 }
 
 /** @throws AppError invalid_argument */
-function callsOf(batch: Decoded<CallBatch>): readonly MultiplexedCall[] {
-  const { calls } = messageOf(batch, PATH);
+function callsOf(batch: Received<CallBatch>): readonly MultiplexedCall[] {
+  const { calls } = messageOf(batch.take(), PATH);
   if (calls.length <= BATCH_CALLS_MAX) return calls;
   const message = `calls must have at most ${BATCH_CALLS_MAX} items, got ${calls.length}`;
   throw new AppError("invalid_argument", message, { field: "calls" });

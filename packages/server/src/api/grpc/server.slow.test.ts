@@ -117,8 +117,8 @@ describe("the gRPC server on wrong bytes", () => {
       { submit: acceptAll },
       {
         workerConnect: (call) => {
-          call.on("data", ({ kind }) => {
-            call.emit("error", { code: Rpc.INVALID_ARGUMENT, details: kind });
+          call.on("data", (received) => {
+            call.emit("error", { code: Rpc.INVALID_ARGUMENT, details: received.take().kind });
           });
         },
       },

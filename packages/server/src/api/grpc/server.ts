@@ -26,6 +26,7 @@ import { webhookMethods } from "./webhooks.ts";
 import type { Logger } from "./error-status.ts";
 import { addHealth } from "./health.ts";
 import { holdMethods } from "./holds.ts";
+import { callGate } from "./intake/call-gate.ts";
 import { bulkChangeMethods } from "./jobs/bulk-changes.ts";
 import { jobMethods } from "./jobs/jobs.ts";
 import { deploymentMethods } from "./workers/deployments.ts";
@@ -104,7 +105,17 @@ export interface GrpcServer {
 export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   const { entrance, logger } = options;
   logThrough(logger);
+  const { calls = new CallTally(), watch } = options;
+  const context: MethodContext = {
+    entrance,
+    logger,
+    openStreams: new Set(),
+    unaries: new Map(),
+    calls,
+    watch,
+  };
   const server = new Server({
+    interceptors: [callGate(context)],
     "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
     // Answers are measured where they are encoded; batches to workers by the dispatcher.
     "grpc.max_send_message_length": -1,
@@ -115,15 +126,6 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
   });
   allowCancellations(server);
-  const { calls = new CallTally(), watch } = options;
-  const context: MethodContext = {
-    entrance,
-    logger,
-    openStreams: new Set(),
-    unaries: new Map(),
-    calls,
-    watch,
-  };
   for (const method of allMethods(options, context)) method(server);
   const health = options.isPrivate
     ? undefined

@@ -46,6 +46,11 @@ export class MemoryBudget {
     return this.#bytes;
   }
 
+  /** The most that one claim can get, on a server that is otherwise idle. */
+  get claimBytesMax(): number {
+    return this.#bytesMax * SHARE;
+  }
+
   /** Runs work when the share of its intake has room for it, or else alone. @param bytes that it holds until it ends */
   inTurn<Result>(intake: Intake, bytes: number, work: () => Promise<Result>): Promise<Result> {
     // A small message must not overtake a large one of its partition: of debounced jobs, the last wins.
@@ -63,7 +68,7 @@ export class MemoryBudget {
       const wanted = Math.min(textBytes, this.#bytesMax / 2) + parsedBytes;
       const bytes = Math.max(0, Math.ceil(wanted) - UNCOUNTED_BYTES);
       if (bytes === claimed) return;
-      if (bytes > this.#bytesMax * SHARE) throw tooComplex(this.#bytesMax * SHARE);
+      if (bytes > this.claimBytesMax) throw tooComplex(this.claimBytesMax);
       const before = this.#byCaller.get(caller) ?? 0;
       const own = before + bytes - claimed;
       const ofOthers = this.#bytes - before;
@@ -87,7 +92,8 @@ function exhausted(code: AppError["code"]): AppError {
   return new AppError(code, message);
 }
 
-function tooComplex(bytesMax: number): AppError {
+/** The refusal of a request that could never fit. */
+export function tooComplex(bytesMax: number): AppError {
   const message =
     `The body has too many objects, lists and members: parsed, they would take more than ${Math.floor(bytesMax)} bytes. ` +
     `Send fewer, or raise the server's --max-old-space-size.`;

@@ -5,9 +5,10 @@
 import { status as Rpc, type ServerDuplexStream } from "@grpc/grpc-js";
 
 import { unescapeOpaque } from "@baton/sdk/internal";
-import type { Decoded } from "../../api/grpc/decode.ts";
 import { requestOf, traceParentOf, type IncomingCall } from "../../api/grpc/entrance-request.ts";
 import { errorStatus } from "../../api/grpc/error-status.ts";
+import { operationsOf } from "../../api/grpc/intake/admitted.ts";
+import { receiver, type Received } from "../../api/grpc/intake/received.ts";
 import { messageOf, type MethodContext, type Methods } from "../../api/grpc/methods.ts";
 import { forDisplay } from "../../app/display.ts";
 import type { Operations } from "../../app/operations.ts";
@@ -16,6 +17,7 @@ import { AppError } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { NAME_CHARACTERS_MAX } from "../../base/limits.ts";
+import { PROCESS_BUDGET, TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
 import type { JobSpec } from "../../engine/domain/job-spec.ts";
 import type { JobView } from "../../engine/domain/views/job-view.ts";
 import {
@@ -132,10 +134,10 @@ export function orchestratorMethods(
       const { path, responseSerialize } = service.streamLogs;
       server.register(
         path,
-        (call: ServerDuplexStream<Decoded<LogEntry>, { readonly received: boolean }>) =>
+        (call: ServerDuplexStream<Received<LogEntry>, { readonly received: boolean }>) =>
           void keepLogs(context, jobs, call),
         responseSerialize,
-        decode(LogEntry),
+        receiver(path, decode(LogEntry)),
         "bidi",
       );
     },
@@ -159,7 +161,7 @@ export function orchestratorMethods(
 async function keepLogs(
   context: MethodContext,
   jobs: PulledJobs,
-  call: ServerDuplexStream<Decoded<LogEntry>, { readonly received: boolean }>,
+  call: ServerDuplexStream<Received<LogEntry>, { readonly received: boolean }>,
 ): Promise<void> {
   const { path } = OrchestratorService.streamLogs;
   const stop = new AbortController();
@@ -168,11 +170,12 @@ async function keepLogs(
   const onEnd = context.watch?.(path, call);
   let operations: Operations | undefined;
   try {
-    operations = await context.entrance.enter(requestOf(call));
+    operations = operationsOf(call);
     // A destroyed stream could not send the status of an error.
-    const entries: AsyncIterable<Decoded<LogEntry>> = call.iterator({ destroyOnReturn: false });
+    const entries: AsyncIterable<Received<LogEntry>> = call.iterator({ destroyOnReturn: false });
     for await (const entry of entries) {
-      const { jobId, message } = messageOf(entry, path);
+      using claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
+      const { jobId, message } = messageOf(entry.take(claim, entry.byteCount * TEXT_FACTOR), path);
       await jobs.log(operations, jobId, message);
       call.write({ received: true });
     }

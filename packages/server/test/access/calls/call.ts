@@ -210,9 +210,12 @@ export function multiplexed<Request, Response>(
       stream.end({
         calls: [{ id: 1, request: { $case, value: method.requestSerialize(request(theirs)) } }],
       });
-      const [result] = (await Array.fromAsync<CallResults>(stream)).flatMap(
-        ({ results }) => results,
+      const batches = await Array.fromAsync<CallResults>(stream).catch(
+        (refusal: ServiceError) => refusal,
       );
+      // A caller without a valid credential cannot open the stream.
+      if (batches instanceof Error) return grpcAnswer(batches, undefined);
+      const [result] = batches.flatMap(({ results }) => results);
       const { response, status, message, error } = present(result);
       if (response !== undefined) return grpcAnswer(null, method.responseDeserialize(response));
       return grpcAnswer(rpcError(status, `${status} ${Rpc[status]}: ${message}`, error), undefined);

@@ -49,7 +49,7 @@ export async function openDoors(
 ): Promise<Doors> {
   const { db, engine, calls, entrance = engine.entrance, hookUrl = "http://127.0.0.1/" } = options;
   const { logger = pino({ level: "warn" }, process.stderr) } = options;
-  const worker = { entrance, serverName: "server", payloadBytesMax: 1_000_000, logger };
+  const worker = { serverName: "server", payloadBytesMax: 1_000_000, logger };
   const bench = await startGrpc(
     {},
     { entrance, logger, calls, workerConnect: workerStream(worker) },

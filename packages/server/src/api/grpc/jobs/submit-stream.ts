@@ -8,9 +8,11 @@ import type { SubmitManyRequest, SubmitStreamResponse } from "@baton/sdk/contrac
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { REFUSED_BATCHES_MAX } from "../../../base/limits.ts";
+import { PROCESS_BUDGET, type Claim } from "../../../base/memory/memory-budget.ts";
 import type { Decoded } from "../decode.ts";
 import { asciiJson, boundDetails, boundMessage } from "../error-bounds.ts";
 import { type Logger, publicError } from "../error-status.ts";
+import type { Received } from "../intake/received.ts";
 import { messageOf } from "../methods.ts";
 import { fromPeer } from "../../values/plain-peer.ts";
 import { jobSpecsFromMessages } from "./job-spec-message.ts";
@@ -22,7 +24,7 @@ const DETAILS_BYTES_MAX = 32 * 1024;
 const MESSAGE_BYTES_MAX = 4 * 1024;
 const ITEMS_MAX = 100;
 
-type BatchStream = ServerReadableStream<Decoded<SubmitManyRequest>, Buffer>;
+type BatchStream = ServerReadableStream<Received<SubmitManyRequest>, Buffer>;
 
 export interface SubmitStreamOptions {
   readonly operations: Operations;
@@ -43,14 +45,15 @@ export function submitStream(
     refused: [],
     refusedBatchCount: 0,
   };
-  const waiting: Decoded<SubmitManyRequest>[] = [];
+  const waiting: Received<SubmitManyRequest>[] = [];
   let nextIndex = 0;
   let inFlight = 0;
   let isOver = false;
   let areAccepted = Promise.resolve(true);
 
-  const submitNext = async (batch: Decoded<SubmitManyRequest>): Promise<void> => {
-    const submitting = submitBatch(batch, nextIndex++, answer, options, areAccepted);
+  const submitNext = async (batch: Received<SubmitManyRequest>): Promise<void> => {
+    const decode = (claim: Claim) => fromPeer(call, batch.take(claim));
+    const submitting = submitBatch(decode, nextIndex++, answer, options, areAccepted);
     areAccepted = Promise.all([areAccepted, submitting]).then((both) => both.every(Boolean));
     await submitting;
     inFlight -= 1;
@@ -74,8 +77,8 @@ export function submitStream(
     }
   };
 
-  call.on("data", (batch: Decoded<SubmitManyRequest>) => {
-    waiting.push(fromPeer(call, batch));
+  call.on("data", (batch: Received<SubmitManyRequest>) => {
+    waiting.push(batch);
     advance();
   });
   call.once("end", () => {
@@ -116,7 +119,7 @@ async function submitInOrder(
 
 /** @returns whether it was accepted */
 async function submitBatch(
-  batch: Decoded<SubmitManyRequest>,
+  decode: (claim: Claim) => Decoded<SubmitManyRequest>,
   index: number,
   answer: SubmitStreamResponse,
   options: SubmitStreamOptions,
@@ -124,7 +127,9 @@ async function submitBatch(
 ): Promise<boolean> {
   const { operations, payloadBytesMax, path, logger } = options;
   try {
-    const { jobs } = messageOf(batch, path);
+    // Only objects are charged. The intake bounds the text of the inputs.
+    using claim = PROCESS_BUDGET.claim(operations.callerName, "resource_exhausted");
+    const { jobs } = messageOf(decode(claim), path);
     const read = jobSpecsFromMessages(jobs, payloadBytesMax);
     const results = await submitInOrder(operations, read, areEarlierAccepted);
     answer.acceptedCount += results.length;

@@ -4,6 +4,7 @@ import type * as wire from "@baton/sdk/contract";
 
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
+import { heldBytesOf } from "../../../base/json/json-outline.ts";
 import { ENTRIES_PER_MESSAGE_MAX } from "../../../base/limits.ts";
 import { partsOf } from "../../../base/parts.ts";
 import type { WorkerConnection } from "../../../engine/dispatch/workers/worker-connection.ts";
@@ -79,7 +80,7 @@ export class CheckpointStream {
         records: sent,
       });
       bytes += records.reduce(
-        (sum, { record, request }) => sum + bytesOf(record) + (request?.length ?? 0),
+        (sum, one) => sum + bytesOf(one.record) + parsedBytesIn(one),
         RECORD_BYTES,
       );
     }
@@ -139,6 +140,12 @@ function payloadsOf({ record, request = null, returned = [] }: SentRecord): read
     record.output ?? JSON.stringify(request),
     ...returned.map(({ payload }) => JSON.stringify(payload ?? null)),
   ];
+}
+
+/** A step's request and its returned signals wait for the database as objects. */
+function parsedBytesIn({ request, returned }: wire.NewStepRecord): number {
+  const ofRequest = request === undefined ? 0 : heldBytesOf(request);
+  return returned.reduce((sum, { payload }) => sum + heldBytesOf(payload), ofRequest);
 }
 
 function bytesOf(record: wire.StepRecord | undefined): number {

@@ -16,6 +16,7 @@ import { MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
 import type { Caller } from "../../../base/scope.ts";
 import { CallTally } from "../../call-tally.ts";
 import { bind } from "../bind.ts";
+import { callGate } from "../intake/call-gate.ts";
 import { valueMethods } from "../values.ts";
 import { workerStream, type WorkerStreamOptions } from "./worker-stream.ts";
 import { workerMethods } from "./workers.ts";
@@ -30,13 +31,11 @@ export interface PrivateDoor {
 const CALLER: Caller = { name: "system worker", permissions: "all" };
 
 /** Opens the door. */
-export async function openPrivateDoor(options: WorkerStreamOptions): Promise<PrivateDoor> {
+export async function openPrivateDoor(
+  options: WorkerStreamOptions & { readonly entrance: Entrance },
+): Promise<PrivateDoor> {
   const entrance = ownEntrance(options.entrance);
   const { logger } = options;
-  const server = new Server({
-    "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
-    "grpc.max_send_message_length": -1,
-  });
   const context = {
     entrance,
     logger,
@@ -44,7 +43,12 @@ export async function openPrivateDoor(options: WorkerStreamOptions): Promise<Pri
     unaries: new Map<string, never>(),
     calls: new CallTally(),
   };
-  const methods = workerMethods(context, workerStream({ ...options, entrance }));
+  const server = new Server({
+    interceptors: [callGate(context)],
+    "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
+    "grpc.max_send_message_length": -1,
+  });
+  const methods = workerMethods(context, workerStream(options));
   for (const method of [...Object.values(methods), ...valueMethods(context)]) method(server);
   const directory = await mkdtemp(path.join(await socketFolder(), "baton-"));
   const address = addressOfSocket(socketFile(directory, "system"));

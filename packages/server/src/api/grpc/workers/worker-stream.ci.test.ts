@@ -46,8 +46,8 @@ describe("WorkerService.Connect", () => {
       warn: () => undefined,
     };
     bench = await startGrpc(engine.operations, {
+      entrance: engine.entrance,
       workerConnect: workerStream({
-        entrance: engine.entrance,
         serverName: "the server",
         payloadBytesMax: PAYLOAD_BYTES_MAX,
         logger,

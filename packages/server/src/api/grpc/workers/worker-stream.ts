@@ -5,14 +5,14 @@
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 import type { ServerMessage, WorkerMessage } from "@baton/sdk/contract";
 
-import type { Entrance } from "../../../app/entrance.ts";
 import { AppError } from "../../../base/errors.ts";
 import { ENTRIES_PER_MESSAGE_MAX, MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
+import { PROCESS_BUDGET, TEXT_FACTOR, type Claim } from "../../../base/memory/memory-budget.ts";
 import type { WorkerConnection } from "../../../engine/dispatch/workers/worker-connection.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
-import type { Decoded } from "../decode.ts";
-import { requestOf } from "../entrance-request.ts";
 import { errorStatus, type Logger } from "../error-status.ts";
+import { operationsOf } from "../intake/admitted.ts";
+import type { Received } from "../intake/received.ts";
 import { messageOf } from "../methods.ts";
 import { AppendStream, type AppendStreamParts } from "./append-stream.ts";
 import { CheckpointStream } from "./checkpoint-stream.ts";
@@ -29,7 +29,6 @@ import type { WorkerConnect } from "./workers.ts";
 import { manifestFromMessage } from "./manifest-message.ts";
 
 export interface WorkerStreamOptions {
-  readonly entrance: Entrance;
   /** Told to workers in their welcome. */
   readonly serverName: string;
   readonly payloadBytesMax: number;
@@ -38,8 +37,8 @@ export interface WorkerStreamOptions {
   readonly logger: Logger;
 }
 
-type WorkerCall = ServerDuplexStream<Decoded<WorkerMessage>, ServerMessage>;
-type Messages = AsyncIterator<Decoded<WorkerMessage>>;
+type WorkerCall = ServerDuplexStream<Received<WorkerMessage>, ServerMessage>;
+type Messages = AsyncIterator<Received<WorkerMessage>>;
 
 const PATH = "/baton.v1.WorkerService/Connect";
 
@@ -68,9 +67,9 @@ async function serve(
   fail: (error: unknown) => void,
 ): Promise<void> {
   const messages = call[Symbol.asyncIterator]();
-  // Before anything is read: strangers are not listened to.
-  const operations = await options.entrance.enter(requestOf(call));
-  const hello = await firstMessage(messages);
+  const operations = operationsOf(call);
+  using claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
+  const hello = await firstMessage(messages, claim);
   if (hello === undefined) return;
   let connection: WorkerConnection | undefined = undefined;
   const sink = new WorkerStreamSink(call, () => connection?.relieved(), hello, isPlainPeer(call));
@@ -106,6 +105,9 @@ async function serve(
         stale.length,
       ),
   );
+  // The hello lives as long as the stream, and its largest part is no longer needed.
+  hello.manifest = undefined;
+  claim.resize(0);
   let inOrder = false;
   try {
     const { payloadBytesMax } = options;
@@ -118,6 +120,7 @@ async function serve(
 
 async function firstMessage(
   messages: Messages,
+  claim: Claim,
 ): Promise<Extract<WorkerMessage["message"], { $case: "hello" }>["value"] | undefined> {
   const late = Promise.withResolvers<never>();
   const timer = setTimeout(
@@ -129,7 +132,7 @@ async function firstMessage(
   next.catch(() => undefined);
   const first = await Promise.race([next, late.promise]).finally(() => clearTimeout(timer));
   if (first.done === true) return undefined;
-  const { message } = messageOf(first.value, PATH);
+  const { message } = messageOf(first.value.take(claim, first.value.byteCount * TEXT_FACTOR), PATH);
   if (message?.$case !== "hello") {
     throw violation(
       `expected hello as the first message, got ${message?.$case ?? "an unknown one"}`,
@@ -159,7 +162,7 @@ async function follow(following: Following): Promise<void> {
     await (sink.relief() ?? connection.room());
     const next = await messages.next();
     if (next.done === true) break;
-    const { message, lentSlots } = messageOf(fromPeer(following.call, next.value), PATH);
+    const { message, lentSlots } = messageOf(fromPeer(following.call, next.value.take()), PATH);
     if (lentSlots !== undefined) connection.lend(lentSlots);
     switch (message?.$case) {
       case "outcomes": {

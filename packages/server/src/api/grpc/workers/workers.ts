@@ -7,12 +7,13 @@ import {
   WorkerServiceDefinition,
   WorkerServiceService,
 } from "@baton/sdk/contract";
-import { type Decoded, decodeMessage } from "../decode.ts";
+import { decodeMessage } from "../decode.ts";
+import { receiver, type Received } from "../intake/received.ts";
 import type { Method, MethodContext } from "../methods.ts";
 import { serve } from "../serve.ts";
 
 /** Takes the stream of one worker; it answers errors itself. */
-export type WorkerConnect = handleBidiStreamingCall<Decoded<WorkerMessage>, ServerMessage>;
+export type WorkerConnect = handleBidiStreamingCall<Received<WorkerMessage>, ServerMessage>;
 
 export function workerMethods(
   context: MethodContext,
@@ -20,11 +21,11 @@ export function workerMethods(
 ): readonly Method[] {
   const { path } = WorkerServiceService.connect;
   const connect: Method = (server) => {
-    server.register<Decoded<WorkerMessage>, ServerMessage>(
+    server.register<Received<WorkerMessage>, ServerMessage>(
       path,
       workerConnect,
       encoderOf(ServerMessage),
-      decodeMessage(WorkerMessage),
+      receiver(path, decodeMessage(WorkerMessage)),
       "bidi",
     );
   };
