@@ -68,6 +68,13 @@ export async function accessModule(
         ...every(ACCESS_REFRESH_MS, () => identities.refreshOnce()),
         restsWhileIdle: access === undefined,
       },
+      // A loop of its own, so that a slow identity provider does not delay the revocation of API keys.
+      ...(access?.verifyToken && {
+        recheck_tokens: {
+          ...every(ACCESS_REFRESH_MS, () => identities.recheckTokensOnce()),
+          restsWhileIdle: false,
+        },
+      }),
       ...(audit && { write_audit_log: every(AUDIT_WRITE_MS, () => audit.flushOnce()) }),
     },
     prune: pruneAccess,

@@ -46,10 +46,16 @@ export interface TokenIdentity extends NamedGrant {
   readonly expiresAtMs: number | undefined;
 }
 
+export interface TokenVerifier {
+  (token: string): Promise<TokenIdentity>;
+  /** Changes when the trusted signing keys do. */
+  readonly keysTag: () => Promise<string>;
+}
+
 export interface IdentitiesOptions {
   readonly db: Database;
   /** Checks tokens that other systems have signed. @throws AppError unauthenticated. Absent: none are accepted. */
-  readonly verifyToken?: ((token: string) => Promise<TokenIdentity>) | undefined;
+  readonly verifyToken?: TokenVerifier | undefined;
   /** API keys with all permissions that are not in the database. */
   readonly administratorKeys?: readonly string[] | undefined;
   /** Those of the policy file, as it is now. @default none */
@@ -65,6 +71,9 @@ const ADDRESSES_MAX = 1_000;
 /** Interval between writes of when a key was last used. */
 const USE_WRITE_MS = 60_000;
 
+/** Tokens that are verified at the same time, after a change of the signing keys. */
+const RECHECK_BATCH = 50;
+
 /** Reasons for a refusal that no guessed credential can have. */
 const SIGNED_OUT: ReadonlySet<string> = new Set(["missing", "expired", "revoked"]);
 
@@ -76,6 +85,8 @@ interface Known {
   /** By the address that they call from. */
   readonly callers: Map<string, Caller>;
   isUsed: boolean;
+  /** Of a token: the signing keys against which it was last checked again. */
+  keysTag?: string;
 }
 
 export class Identities {
@@ -145,6 +156,30 @@ export class Identities {
     if (nowMs - this.#usesWrittenAtMs < USE_WRITE_MS) return;
     this.#usesWrittenAtMs = nowMs;
     await this.flushUses();
+  }
+
+  /**
+   * Ends the tokens whose signing key has been removed, with their open streams. While the keys cannot be read, tokens stay valid: an
+   * outage of the identity provider must not disconnect every worker.
+   */
+  async recheckTokensOnce(): Promise<void> {
+    const { verifyToken } = this.#options;
+    const tokens = [...this.#known].filter(([, known]) => known.expiresAtMs !== undefined);
+    if (verifyToken === undefined || tokens.length === 0) return;
+    const keysTag = await verifyToken.keysTag();
+    const recheck = async ([token, known]: readonly [string, Known]): Promise<void> => {
+      try {
+        await verifyToken(token);
+      } catch (error) {
+        if (!(error instanceof AppError)) throw error;
+        if (error.code === "unauthenticated") this.#forget(known, error);
+        // The provider can come back with the same keys, whereas a repaired file has another tag.
+        if (error.code === "unavailable") return;
+      }
+      known.keysTag = keysTag;
+    };
+    const due = tokens.filter(([, known]) => known.keysTag !== keysTag);
+    while (due.length > 0) await Promise.all(due.splice(0, RECHECK_BATCH).map(recheck));
   }
 
   /** Writes when keys were last used. A server that stops has up to a minute of it. */

@@ -15,14 +15,16 @@ import {
   type JWTPayload,
   type JWTVerifyGetKey,
   type JWTVerifyOptions,
+  type RemoteJWKSet,
 } from "jose";
 import { z } from "zod";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
+import { hashText } from "../../base/hash-text.ts";
 import type { TokenRules } from "../domain/access.ts";
 import { identityOf } from "./claims.ts";
-import type { TokenIdentity } from "./identities.ts";
+import type { TokenIdentity, TokenVerifier } from "./identities.ts";
 
 const SECRET_ALGORITHMS = ["HS256", "HS384", "HS512"];
 const KEY_ALGORITHMS = [
@@ -36,8 +38,9 @@ const TOKEN_CHARACTERS_MAX = 16 * 1024;
 type Attempt = (token: string, options: JWTVerifyOptions) => Promise<JWTPayload>;
 
 /** @returns a function that throws AppError unauthenticated, unavailable (the provider's keys cannot be read) */
-export function tokenVerifier(rules: TokenRules): (token: string) => Promise<TokenIdentity> {
-  const remote = rules.keysUrl === undefined ? [] : [withKeySet(keysAt(rules.keysUrl))];
+export function tokenVerifier(rules: TokenRules): TokenVerifier {
+  const provider = rules.keysUrl === undefined ? undefined : keysAt(rules.keysUrl);
+  const remote = provider === undefined ? [] : [withKeySet(provider)];
   const secret: readonly Attempt[] =
     rules.secret === undefined ? [] : [withKey(new TextEncoder().encode(rules.secret))];
   const options: JWTVerifyOptions = {
@@ -46,7 +49,7 @@ export function tokenVerifier(rules: TokenRules): (token: string) => Promise<Tok
     clockTolerance: rules.toleranceMs / 1_000,
     requiredClaims: ["exp"],
   };
-  return async (token) => {
+  const verify = async (token: string): Promise<TokenIdentity> => {
     const isShared = SECRET_ALGORITHMS.includes(algorithmOf(token));
     const attempts = isShared ? secret : [...(await fromFile(rules.keyFile)), ...remote];
     const algorithms = isShared ? SECRET_ALGORITHMS : KEY_ALGORITHMS;
@@ -55,6 +58,13 @@ export function tokenVerifier(rules: TokenRules): (token: string) => Promise<Tok
     const { expiresAtMs = 0, ...identity } = identityOf(claims, rules);
     return { ...identity, expiresAtMs: expiresAtMs + rules.toleranceMs };
   };
+  // Keys that cannot be read are not reported here: each new token is refused with that reason.
+  const keysTag = async (): Promise<string> => {
+    if (provider?.fresh === false) await provider.reload().catch(() => undefined);
+    const file = rules.keyFile && (await readFile(rules.keyFile, "utf8").catch(() => ""));
+    return hashText(JSON.stringify([file, provider?.jwks()]));
+  };
+  return Object.assign(verify, { keysTag });
 }
 
 /** @throws AppError unauthenticated when it is no token, or too long to be one */
@@ -67,7 +77,7 @@ function algorithmOf(token: string): string {
   }
 }
 
-function keysAt(url: string): JWTVerifyGetKey {
+function keysAt(url: string): RemoteJWKSet {
   return createRemoteJWKSet(new URL(url), { timeoutDuration: KEYS_URL_MS_MAX });
 }
 
