@@ -88,6 +88,32 @@ describe("baton deployments", () => {
     assert.equal((await client.limits.list()).length, 1);
   });
 
+  it("prunes a task and its overrides only with tasks:change, and audits that", async (t) => {
+    const { client, aKey, deploy, namespace } = aShop(baton, t);
+    await (await deploy([aTask("idle", { limits: [{ count: 1 }] })])).drain();
+    await client.tasks.put({ name: "idle", maxAttempts: 7 });
+    const warnings: string[] = [];
+    const warn = (message: string) => void warnings.push(message);
+    const logger = { debug: () => undefined, info: () => undefined, warn, error: warn };
+    const prune = async (version: string, ...more: string[]) => {
+      const apiKey = await aKey(["workers:connect", ...more]);
+      await deploy([aTask("other")], { apiKey, version, prune: true, logger });
+      return (await client.tasks.list()).find(({ name }) => name === "idle")?.maxAttempts;
+    };
+
+    assert.equal(await prune("998"), 7);
+    assert.match(
+      warnings.join(),
+      /not pruned, because the worker lacks the permission tasks:change/,
+    );
+    assert.equal(await prune("999", "tasks:change"), undefined);
+
+    const audited = async (operation: string) =>
+      (await client.audit.list({ namespace, operation })).items.map(({ object }) => object);
+    await until(async () => (await audited("taskDelete")).includes("idle"));
+    assert.deepEqual(await audited("overrideReset"), ["task idle"]);
+  });
+
   it("deletes no task that is in use", async (t) => {
     const { client, deploy } = aShop(baton, t);
     const refused = (message: RegExp, name = "a") =>

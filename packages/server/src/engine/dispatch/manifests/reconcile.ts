@@ -191,8 +191,15 @@ async function record(
   await inForcePut(db, scope.namespaceId, rows);
   for (const { kind, name } of written.flatMap((one) => one.edited ?? []))
     await overridePut(db, scope, { kind, name, hash: "" });
-  for (const { part, target, hashes, before } of done) {
-    const operation = handlers[part]?.operation;
+  for (const { part, target, hashes, before, manifest, ended } of done) {
+    // An operator's reset has its record already.
+    for (const override of ended.filter(({ isReset }) => !isReset))
+      audit(scope, { operation: "overrideReset", object: keyOf(override), result: "ok" });
+    const isPrunedTask =
+      part === "task" &&
+      !manifest.targets.includes(target) &&
+      workflowOfTarget(target) === undefined;
+    const operation = isPrunedTask ? "taskDelete" : handlers[part]?.operation;
     if (operation !== undefined && Object.keys({ ...before?.hashes, ...hashes }).length > 0)
       audit(scope, { operation, object: workflowOfTarget(target) ?? target, result: "ok" });
   }

@@ -1,7 +1,9 @@
 /** Decides whose declarations each task and workflow follows. No module has a rule of its own for that. */
 import { compareVersions } from "../../../base/compare-versions.ts";
 import { hashText } from "../../../base/hash-text.ts";
+import { isPermitted } from "../../../base/scope.ts";
 import {
+  callerOf,
   isNamed,
   keyOf,
   partOf,
@@ -158,6 +160,15 @@ export function mayBeOfClient({ origin, parts }: Manifest): boolean {
   return origin === "call" && parts.includes("schedule");
 }
 
+/**
+ * Any worker may declare the tasks that it runs. Pruning deletes other tasks with their limits and overrides, so it needs the same
+ * permission as deleting them by hand.
+ */
+export function mayPruneTask({ sender }: Manifest, target: string): boolean {
+  const caller = callerOf(sender);
+  return isPermitted(caller, "tasks:change") && caller.tasks?.has(target) !== false;
+}
+
 /** The targets of an application that its newest manifest lacks, if that one prunes. */
 function prunedTargets(
   { manifests, inForce, owned }: Rollout,
@@ -197,6 +208,7 @@ function prunedTargets(
       };
       return [...targets]
         .filter((target) => !pruner.targets.includes(target) && isLeft(target))
+        .filter((target) => part !== "task" || mayPruneTask(pruner, target))
         .map((target) => [target, pruner] as const);
     },
   );

@@ -3,7 +3,7 @@ import { commandText } from "../../../base/shell/command-line.ts";
 import { show } from "../../../base/names.ts";
 import type { Repair } from "../risk-list.ts";
 import type { RiskKind } from "../risks.ts";
-import { isSibling, liveByTarget, mayBeOfClient, shownOverrides } from "./elect.ts";
+import { isSibling, liveByTarget, mayBeOfClient, mayPruneTask, shownOverrides } from "./elect.ts";
 import {
   isNamed,
   keyOf,
@@ -148,7 +148,11 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
       workflowOfTarget(target) === undefined &&
       successorOf(target, last.source);
     if (!successor) return [];
-    const message = `The ${targetText(target)} is in no running code, but still accepts jobs.`;
+    const isWithheld = successor.prunes.includes("task") && !mayPruneTask(successor, target);
+    const reason = isWithheld
+      ? " It was not pruned, because the worker lacks the permission tasks:change for it."
+      : "";
+    const message = `The ${targetText(target)} is in no running code, but still accepts jobs.${reason}`;
     return [
       {
         kind: "task",
