@@ -27,11 +27,31 @@ begin
   raise exception 'baton.audit can only be appended to; its old partitions are dropped after BATON_AUDIT_DAYS';
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.claim_bucket()
+ RETURNS void
+ LANGUAGE sql
+AS $function$update baton.bucket_ownership set claimed_by = baton.instance_id(), refused_store = null, refused_at = null where is_only$function$;
+
 CREATE OR REPLACE FUNCTION baton.clock()
  RETURNS timestamp with time zone
  LANGUAGE sql
  STABLE PARALLEL SAFE
 AS $function$select now()$function$;
+
+CREATE OR REPLACE FUNCTION baton.database_id()
+ RETURNS text
+ LANGUAGE plpgsql
+AS $function$
+declare
+  cluster_id text;
+begin
+  begin
+    select system_identifier::text into cluster_id from pg_control_system();
+  exception when insufficient_privilege or undefined_function or feature_not_supported then
+    cluster_id := 'withheld';
+  end;
+  return concat_ws('/', cluster_id, (select oid from pg_database where datname = current_database()), 'baton.origin'::regclass::oid);
+end $function$;
 
 CREATE OR REPLACE FUNCTION baton.delivery_pass_turn()
  RETURNS trigger
@@ -68,6 +88,11 @@ CREATE OR REPLACE FUNCTION baton.event_sequence(kind baton.event_kind)
  RETURNS bigint
  LANGUAGE sql
 AS $function$select (pg_current_xact_id()::text::bigint + baton.event_offset()) * 64 + array_position(enum_range(null::baton.event_kind), kind)$function$;
+
+CREATE OR REPLACE FUNCTION baton.instance_id()
+ RETURNS text
+ LANGUAGE sql
+AS $function$select concat_ws('/', baton.database_id(), baton.timeline(), extract(epoch from pg_postmaster_start_time()))$function$;
 
 CREATE OR REPLACE FUNCTION baton.lane_id_set()
  RETURNS trigger
@@ -681,6 +706,19 @@ create table baton.batch_permit (
   constraint batch_permit_pkey PRIMARY KEY (key, batch_id)
 );
 
+create table baton.bucket_ownership (
+  is_only boolean default true not null,
+  owner text,
+  claimed_by text,
+  request_id uuid,
+  requested_from text,
+  requested_at timestamp with time zone,
+  refused_store text,
+  refused_at timestamp with time zone,
+  constraint bucket_ownership_pkey PRIMARY KEY (is_only),
+  constraint bucket_ownership_is_only CHECK (is_only)
+);
+
 create table baton.bulk_change (
   id uuid not null,
   namespace_id integer not null,
@@ -795,6 +833,7 @@ create table baton.embedded_peer (
   backend_pid integer,
   host text,
   port integer,
+  key_ids text[],
   constraint embedded_peer_pkey PRIMARY KEY (public_key)
 );
 

@@ -147,7 +147,7 @@ export const SUITES: readonly Suite[] = [
     name: "streams and values",
     tests: [
       `${SERVER_TESTS}/streams/*.slow.test.ts`,
-      `${SERVER_TESTS}/values/{repairs,transfers,values}.slow.test.ts`,
+      `${SERVER_TESTS}/values/{copies,repairs,transfers,values}.slow.test.ts`,
     ],
     inputs: [`{${SERVER},${SERVER}/api,${SDK}}/{streams,values}/**`],
   },

@@ -6,6 +6,7 @@ import { embedBaton } from "@baton/server";
 import pg from "pg";
 
 import { onServer, startTestPostgres } from "../../packages/server/test/run-postgres.ts";
+import { localServer } from "../../packages/tasks/test/local-server.ts";
 import { aStage, type Stage } from "../stage.ts";
 import { anOwner } from "./an-owner.ts";
 
@@ -45,6 +46,35 @@ describe("with a limit of 20 connections", () => {
     ]);
   });
 
+  it("a replica sets secrets only through a server that has one of its keys", async (t) => {
+    const { replica } = await aSmallDatabase(aStage(t), "role");
+    const withKeys = async (host: string, ...digits: string[]) => {
+      const BATON_SECRETS_KEY = digits.map((digit) => digit.repeat(64)).join();
+      return (await replica(host, { BATON_SECRETS_KEY }, { serversMax: 1 })).baton;
+    };
+    const server = await withKeys("a", "1");
+    const foreign = await withKeys("b", "2");
+    const rotating = await withKeys("c", "3", "1");
+    await using mounted = await localServer(
+      foreign.dashboard({ path: "/baton", authorize: () => true }),
+    );
+
+    await assert.rejects(foreign.secrets.set("lost", "value"), { code: "secret_key_missing" });
+    const response = await fetch(`${mounted.origin}/baton/api/v1/secrets/lost`, {
+      method: "PUT",
+      headers: { "content-type": "application/json" },
+      body: '{"value":"value"}',
+    });
+    await rotating.secrets.set("guest", "value");
+    await server.secrets.set("own", "value");
+
+    assert.match(await response.text(), /secret_key_missing/);
+    assert.deepEqual(
+      (await foreign.secrets.list()).map(({ name }) => name),
+      ["guest", "own"],
+    );
+  });
+
   it("a replica that reaches no other runs its own server", async (t) => {
     const { replica, connection } = await aSmallDatabase(aStage(t), "role");
     await replica("a");
@@ -62,7 +92,7 @@ async function aSmallDatabase(stage: Stage, limited: string) {
   stage.after(() => postgres.stop());
   const { name, asAdmin, connection, url } = await anOwner(postgres.connection);
   if (limited !== "cluster") await asAdmin(`alter ${limited} ${name} connection limit 20`);
-  const replica = async (host: string, own = {}) => {
+  const replica = async (host: string, own = {}, options = {}) => {
     // Settings of its own give it a process of its own, as another host would.
     const settings = { BATON_SERVER_NAME: host, BATON_LOG_LEVEL: "error", ...own };
     const baton = await embedBaton({
@@ -71,6 +101,7 @@ async function aSmallDatabase(stage: Stage, limited: string) {
       settings,
       connectTimeout: "90s",
       timeout: "90s",
+      ...options,
     });
     const pool = [1, 2, 3].map(() => new pg.Client(url));
     const stop = () => baton.stop().then(() => Promise.all(pool.map((one) => one.end())));
@@ -82,7 +113,7 @@ async function aSmallDatabase(stage: Stage, limited: string) {
     // Baton gets the first choice.
     await work();
     for (const client of pool) await client.connect();
-    return { work, stop };
+    return { work, stop, baton };
   };
   return { replica, connection };
 }

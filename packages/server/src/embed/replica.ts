@@ -10,6 +10,7 @@ import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { aborted } from "node:util";
 
+import { connectPrivately } from "@baton/sdk/internal";
 import type pg from "pg";
 import type { Logger } from "pino";
 
@@ -20,12 +21,14 @@ import type { Config } from "../config/config.ts";
 import { openDatabase } from "../db/db.ts";
 import { isFull } from "../db/errors.ts";
 import type { Seat } from "../db/server-pools.ts";
+import { areForeignKeys, ForeignGuests } from "./foreign-guests.ts";
 import type { Sockets } from "./protocol.ts";
 import { roomWithin, type Room } from "./room.ts";
 import {
   connectionLimit,
   hasOutbox,
   isRestoring,
+  peerKeysPut,
   peerList,
   peerPut,
   SEAT_TIMEOUT_MS,
@@ -34,7 +37,7 @@ import {
   ticketRedeem,
   type Peer,
 } from "./store/seat.ts";
-import { acceptGuests, forwardTo, makeKeyPair } from "./tunnel.ts";
+import { acceptGuests, forwardTo, makeKeyPair, type GuestDoor } from "./tunnel.ts";
 import { outboxProofOf } from "../db/application/outbox-proof.ts";
 
 const RENEWAL_MS = SEAT_TIMEOUT_MS / 3;
@@ -60,6 +63,8 @@ export interface ReplicaOptions {
   readonly preload: () => Promise<unknown>;
   /** Stores this replica's settings for the running servers. @returns whether one of them has its secrets keys */
   readonly shareSettings: () => Promise<boolean>;
+  /** The fingerprints of its secrets keys. */
+  readonly keyIds: () => Promise<readonly string[]>;
   /** @default the address from which it reaches the database, and a free port */
   readonly peerAddress: Pick<Peer, "host" | "port"> | undefined;
   readonly sockets: Sockets;
@@ -71,6 +76,7 @@ export interface ReplicaOptions {
 export class Replica implements Seat {
   /** Known once it has a seat, or forwards. */
   outboxProof: string | undefined;
+  readonly foreignGuests = new ForeignGuests();
   readonly #options: ReplicaOptions;
   readonly #keys = makeKeyPair();
   #session: Promise<pg.Client> | undefined;
@@ -149,20 +155,21 @@ export class Replica implements Seat {
 
   /** Lets other replicas use the running server. @throws AppError invalid_config */
   async openToGuests(): Promise<void> {
-    const { sockets, peerAddress } = this.#options;
+    const { peerAddress } = this.#options;
     const session = await this.session();
     const { stream } = session.connection;
     const ownHost = (stream instanceof Socket && stream.localAddress) || "127.0.0.1";
     const address = peerAddress ?? { host: ownHost, port: 0 };
     const port = await acceptGuests(
-      { keys: this.#keys, sockets, signal: new AbortController().signal },
+      { keys: this.#keys, signal: new AbortController().signal },
       address,
-      async (guest) => this.#session !== undefined && ticketRedeem(await this.#session, guest),
+      (guest) => this.#doorFor(guest),
     ).catch((error: unknown) => {
       throw new AppError("invalid_config", `Cannot listen on peerAddress: ${reasonOf(error)}`);
     });
     this.#peer = { publicKey: this.#keys.publicKey, host: address.host, port };
     await peerPut(session, this.#peer);
+    await peerKeysPut(session, this.#keys.publicKey, await this.#options.keyIds());
     await this.#watchOutbox(session);
   }
 
@@ -210,7 +217,8 @@ export class Replica implements Seat {
       }
       // When the only server stops, its successor must start within the lease of running jobs.
       if (serverCount === 1 && !hasRoom) await preload();
-      const peers = await peerList(session, hasRoom || isAlone ? 0 : RELEASE);
+      const keyIds = await this.#options.keyIds();
+      const peers = await peerList(session, hasRoom || isAlone ? 0 : RELEASE, keyIds);
       if (peers.length > 0 && !this.#hasShared) {
         await this.#disconnect();
         isAlone = !(await this.#whenFree(this.#options.shareSettings));
@@ -222,6 +230,7 @@ export class Replica implements Seat {
       for (const peer of peers) {
         const address = `${peer.host}:${peer.port}`;
         await ticketPut(session, this.#keys.publicKey);
+        await peerKeysPut(session, this.#keys.publicKey, keyIds);
         try {
           const lost = await forwardTo(peer, { keys: this.#keys, sockets, signal });
           logger.info({ peer: address }, "forwarding to the server of another replica");
@@ -242,6 +251,15 @@ export class Replica implements Seat {
         `${[...failures.values()].join(", ") || "they are still starting"}. ` +
         "Give each replica a peerAddress that the others can reach, or raise serversMax above the number of replicas.",
     );
+  }
+
+  async #doorFor(guest: string): Promise<GuestDoor | undefined> {
+    const { sockets, keyIds } = this.#options;
+    const ofGuest = this.#session && (await ticketRedeem(await this.#session, guest));
+    if (ofGuest === undefined) return undefined;
+    // Compared only now: a shared key file can later be rotated past the keys in the ticket.
+    if (areForeignKeys(await keyIds(), ofGuest)) return (api) => this.foreignGuests.connect(api);
+    return (api) => Promise.resolve(connectPrivately(sockets[api]));
   }
 
   /** To the engine, a database without an outbox is normal. */

@@ -33,10 +33,10 @@ async function aTunnel(t: TestContext, platform: Platform) {
   const api = createServer((socket) => socket.end(ANSWER));
   await listenPrivately(api, server.sockets.http, server.signal);
   const host = "127.0.0.1";
-  const port = await acceptGuests(
-    server,
-    { host, port: 0 },
-    async (key) => key === guest.keys.publicKey,
+  const port = await acceptGuests(server, { host, port: 0 }, async (key) =>
+    key === guest.keys.publicKey
+      ? async (name) => connectPrivately(server.sockets[name])
+      : undefined,
   );
   return { server, guest, peer: { host, port, publicKey: server.keys.publicKey } };
 }

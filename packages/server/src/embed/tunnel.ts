@@ -11,7 +11,7 @@ import { addAbortListener, once, setMaxListeners } from "node:events";
 import net, { type Socket } from "node:net";
 import tls from "node:tls";
 
-import { connectPrivately, listenPrivately } from "@baton/sdk/internal";
+import { listenPrivately } from "@baton/sdk/internal";
 
 import { runEvery } from "../base/loop.ts";
 import type { Sockets } from "./protocol.ts";
@@ -49,26 +49,33 @@ interface TunnelEnd {
   readonly signal: AbortSignal;
 }
 
-/** The server's end. @param redeem whether a guest has a ticket @returns its port */
+/** Connects one guest to an API of the server. */
+export type GuestDoor = (api: keyof Sockets) => Promise<Socket>;
+
+/** The server's end. @param redeem gives undefined for a guest without a ticket @returns its port */
 export async function acceptGuests(
-  { keys, sockets, signal }: TunnelEnd,
+  { keys, signal }: Omit<TunnelEnd, "sockets">,
   address: Pick<Peer, "host" | "port">,
-  redeem: (publicKey: string) => Promise<boolean>,
+  redeem: (publicKey: string) => Promise<GuestDoor | undefined>,
 ): Promise<number> {
   const guestOf = new WeakMap<Socket, string>();
-  const controlOf = new Map<string, Socket>();
+  const admitted = new Map<string, { readonly control: Socket; readonly door: GuestDoor }>();
   const serve = async (socket: Socket): Promise<void> => {
     const guest = guestOf.get(socket) ?? "";
     await once(socket, "readable", { signal: AbortSignal.timeout(SILENCE_MS_MAX) });
     const first: unknown = socket.read(1);
     const channel = first instanceof Buffer ? CHANNELS[first.readUInt8()] : undefined;
-    if (channel === "control" && (await redeem(guest))) {
-      controlOf.set(guest, socket);
+    const door = channel === "control" ? await redeem(guest) : admitted.get(guest)?.door;
+    if (channel === undefined || door === undefined) socket.destroy();
+    else if (channel === "control") {
+      admitted.set(guest, { control: socket, door });
       await sendHeartbeats(socket);
-      if (controlOf.get(guest) === socket) controlOf.delete(guest);
-    } else if (channel !== undefined && channel !== "control" && controlOf.has(guest)) {
-      join(socket, connectPrivately(sockets[channel]));
-    } else socket.destroy();
+      if (admitted.get(guest)?.control === socket) admitted.delete(guest);
+    } else {
+      const inner = await door(channel);
+      join(socket, inner);
+      if (socket.destroyed) inner.destroy();
+    }
   };
   const server = tls.createServer({
     ...TLS,

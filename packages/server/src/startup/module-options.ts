@@ -1,5 +1,8 @@
 /** The options of the modules, from the settings. */
+import path from "node:path";
+
 import type { AccessOptions } from "../access/module.ts";
+import { hashText } from "../base/hash-text.ts";
 import { VERSION } from "../base/version.ts";
 import type { Config } from "../config/config.ts";
 import { readPolicyFile } from "../config/policy-file.ts";
@@ -52,6 +55,11 @@ export async function moduleOptions(
     ...config,
     usualAttemptTimeoutMs: () => settings.config.attemptTimeoutMs,
     idempotencyMs: () => settings.config.idempotencyMs,
+    valueBucket: config.valueBucket && {
+      ...config.valueBucket,
+      isStated: "BATON_VALUE_STORE" in config.stated,
+      address: hashText(databaseAddressOf(config)),
+    },
     settings,
     name: config.serverName,
     access: config.access && {
@@ -79,4 +87,17 @@ export async function moduleOptions(
     spans: tracing?.spans,
     config,
   };
+}
+
+/** Where this server finds PostgreSQL. Credentials and options are left out, because they change while the database stays. */
+function databaseAddressOf({ databaseUrl, dataDirectory = ".baton" }: Startup["config"]): string {
+  if (databaseUrl === undefined) return path.resolve(dataDirectory);
+  // Not parsed as a URL, which cannot have several hosts.
+  const [location = "", query] = databaseUrl.split("?");
+  const options = new URLSearchParams(query);
+  return [
+    location.replace(/^[^/]*\/\/(?:.*@)?/, ""),
+    options.get("host"),
+    options.get("port"),
+  ].join(" ");
 }

@@ -20,7 +20,7 @@ import { VERSION } from "../base/version.ts";
 import type { Config } from "../config/config.ts";
 import { startMetrics } from "../telemetry/start-metrics.ts";
 import { watchCalls } from "../telemetry/watch-calls.ts";
-import { localEntrance, serveHttpOnDemand } from "./listen-on-sockets.ts";
+import { localEntrance, serveForeignGrpc, serveHttpOnDemand } from "./listen-on-sockets.ts";
 import type { Prepared } from "./prepare-process.ts";
 import type { ServerDatabase } from "./start-database.ts";
 import type { Startup } from "./startup.ts";
@@ -47,7 +47,16 @@ interface ApiParts {
 
 /** Starts metrics, gRPC and HTTP, and tells the cluster their addresses. @throws AppError address_in_use */
 export async function startApis(
-  { config, logger, shutdown, tls, tracing, sockets, isStarting }: Startup & Prepared,
+  {
+    config,
+    logger,
+    shutdown,
+    tls,
+    tracing,
+    sockets,
+    foreignGuests,
+    isStarting,
+  }: Startup & Prepared,
   { engine, database, compat, callLimit, freeHttpPort }: ApiParts,
 ): Promise<Ports> {
   const limited = limitedEntrance(engine.entrance, callLimit);
@@ -128,7 +137,8 @@ export async function startApis(
     return { http };
   };
   if (sockets !== undefined) {
-    await serveHttpOnDemand({ logger, shutdown }, sockets.http, loadHttp);
+    if (foreignGuests !== undefined) serveForeignGrpc(foreignGuests, grpc.server);
+    await serveHttpOnDemand({ logger, shutdown, foreignGuests }, sockets.http, loadHttp);
     return { httpPort: 0, grpcPort: 0, metricsPort: metrics?.port };
   }
 

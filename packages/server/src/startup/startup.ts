@@ -3,6 +3,7 @@ import type { Logger } from "pino";
 
 import type { Config } from "../config/config.ts";
 import type { Seat } from "../db/server-pools.ts";
+import type { ForeignGuests } from "../embed/foreign-guests.ts";
 import type { Sockets } from "../embed/protocol.ts";
 import type { Shutdown } from "./shutdown.ts";
 
@@ -18,6 +19,7 @@ export interface StartOptions {
   /** Of an embedded server, which listens only there, has no compatibility APIs, and installs the outbox. */
   readonly sockets?: Sockets | undefined;
   readonly seat?: Seat | undefined;
+  readonly foreignGuests?: ForeignGuests | undefined;
 }
 
 export interface Startup extends StartOptions {

@@ -1,38 +1,81 @@
 /** Large values, which payloads refer to. See docs/adr/0016-live-work.md. */
+import { RISKS } from "../engine/domain/risks.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
 import { bucketCheck } from "./dispatch/bucket-check.ts";
+import { BucketOwnership, type GuardedBucket } from "./dispatch/bucket-ownership.ts";
 import { openBucket, type BucketSettings } from "./dispatch/bucket.ts";
 import { ValueStore } from "./dispatch/value-store.ts";
+import type { ServerFacts } from "./domain/succession.ts";
 import { VALUES } from "./operations/values.ts";
+import { ownershipDeny, ownershipRefusals } from "./store/bucket-ownership.ts";
 
 export interface ValueOptions {
   /** @default 0: none are stored */
   readonly valueBytesMax?: number | undefined;
   /** @default they are stored in PostgreSQL */
-  readonly valueBucket?: BucketSettings | undefined;
+  readonly valueBucket?: (BucketSettings & ServerFacts) | undefined;
 }
 
 export async function valueModule(
-  { core: { db, payloadBytesMax, logger, stopping }, parts: { quotas } }: Engine,
+  { core, parts: { quotas } }: Engine,
   { valueBytesMax = 0, valueBucket }: ValueOptions,
 ): Promise<Module> {
+  const { db, payloadBytesMax, logger, stopping } = core;
   const onError = (err: unknown): void =>
     logger.warn(
       { err },
       "the bucket fails: large inputs are refused, and results go to PostgreSQL",
     );
-  const bucket = valueBucket && (await openBucket(valueBucket));
+  const bucket = valueBucket && (await openGuardedBucket(core, valueBucket));
   // Jobs without large values do not wait for it.
-  bucket?.check().catch(onError);
+  bucket?.ownership
+    .mayWrite()
+    .then((mayWrite) => (mayWrite ? bucket.check() : undefined))
+    .catch(onError);
   const values = new ValueStore(db, bucket, onError);
   const check = bucketCheck(db, bucket, stopping.signal);
   return {
     operations: provide(VALUES, { values, quotas, payloadBytesMax, valueBytesMax }),
+    risks: [
+      {
+        kinds: ["bucket_not_owned"],
+        find: async (reads) =>
+          (await ownershipRefusals(reads)).map((one) => ({
+            kind: "bucket_not_owned",
+            namespace: null,
+            ...one,
+          })),
+      },
+    ],
     prune: () => ({
+      bucket_ownership: () => bucket?.ownership.checkOnce() ?? ownershipDeny(db, null),
       stored_value: () => values.sweep(),
       bucket_check: check,
     }),
     close: async () => bucket?.close(),
   };
+}
+
+async function openGuardedBucket(
+  { db, logger }: Engine["core"],
+  settings: BucketSettings & ServerFacts,
+): Promise<GuardedBucket> {
+  const bucket = await openBucket(settings);
+  const store = `s3://${settings.bucket}/${settings.prefix}`;
+  const { what, remedy } = RISKS.bucket_not_owned;
+  const ownership = new BucketOwnership(db, bucket, {
+    ...settings,
+    store,
+    onChange: (kind) => {
+      if (kind === "refuse") logger.warn({ store }, `${what}. ${remedy}`);
+      else if (kind === "own") logger.info({ store }, "this database now owns the bucket");
+      else if (kind === "request")
+        logger.info(
+          { store },
+          "PostgreSQL has restarted or failed over; deletions from the bucket resume in an hour, unless another database uses it",
+        );
+    },
+  });
+  return { ...bucket, ownership };
 }

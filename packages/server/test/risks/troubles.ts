@@ -470,6 +470,13 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
       return { fix: () => run(`baton secrets delete a --namespace ${namespace}`) };
     }),
   ],
+  bucket_not_owned: [
+    trouble([], async ({ query }) => {
+      const name = "s3://production/baton";
+      await query("update baton.bucket_ownership set refused_store = $1, refused_at = now()", name);
+      return { name, fix: () => query("select baton.claim_bucket()") };
+    }),
+  ],
   retention_unknown: [
     trouble([], async ({ query }) => {
       const name = "BATON_AUDIT_DAYS";

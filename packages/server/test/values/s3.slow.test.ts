@@ -382,7 +382,9 @@ async function aBucketSite(
       Key === undefined || Size === 0 ? [] : [Key],
     );
     // A server that starts writes a probe in the background, and deletes it again.
-    return stored.filter((key) => !key.startsWith(`${prefix}probe-`));
+    return stored.filter(
+      (key) => !key.startsWith(`${prefix}probe-`) && key !== `${prefix}owner.json`,
+    );
   };
   const parts = async (): Promise<unknown> => {
     const [counts] = await db.query(sql`

@@ -107,7 +107,16 @@ async function lead(host: Host, { link, socket }: Election): Promise<void> {
   if (databaseUrl === undefined) return serve(host);
   const shareSettings = async (): Promise<boolean> =>
     (await import("../../startup/share-settings.ts")).shareSettings(config, logger);
-  const replica = new Replica({ ...host, databaseUrl, shareSettings, preload: importServer });
+  const { openSecretKeys } = await import("../../config/secret-keys.ts");
+  const secretKeys = await openSecretKeys(config, undefined, logger);
+  const keyIds = async (): Promise<readonly string[]> => (await secretKeys()).map(({ id }) => id);
+  const replica = new Replica({
+    ...host,
+    databaseUrl,
+    shareSettings,
+    keyIds,
+    preload: importServer,
+  });
   await replica.awaitSeat(() => onReady(databaseUrl, replica.outboxProof));
   const ended = new AbortController();
   void replica.keepSeat(ended.signal);
@@ -134,7 +143,14 @@ async function serve(host: Host, replica?: Replica): Promise<void> {
   const [{ startServer }, { endHard, stopServer }] = await importServer();
   signal.throwIfAborted();
   boundHeap();
-  const server = await startServer({ config, logger, signal, sockets, seat: replica });
+  const server = await startServer({
+    config,
+    logger,
+    signal,
+    sockets,
+    seat: replica,
+    foreignGuests: replica?.foreignGuests,
+  });
   const systemWorker = config.hasSystemWorker
     ? startSystemWorker(server, logger, process.stderr.fd)
     : undefined;

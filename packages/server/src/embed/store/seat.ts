@@ -11,8 +11,12 @@ export const SEAT_TIMEOUT_MS = 20_000;
 // "bato" in ASCII.
 const LOCK_CLASS = 0x62_61_74_6f;
 const UNDEFINED_TABLE = "42P01";
+const UNDEFINED_COLUMN = "42703";
+/** Only of this database: a copy in the same cluster has the rows of its original's servers, and must not connect to them. */
 const pidsOf = (lockClass: number): Statement =>
-  sql`select pid from pg_locks where locktype = 'advisory' and classid = ${lockClass} and granted`;
+  sql`select pid from pg_locks
+       where locktype = 'advisory' and classid = ${lockClass} and granted
+         and database = (select oid from pg_database where datname = current_database())`;
 
 /** An embedded server, as other replicas reach it. */
 export interface Peer {
@@ -83,15 +87,20 @@ export async function peerPut(session: pg.Client, { publicKey, host, port }: Pee
   );
 }
 
-/** The servers that have seats and are ready, in random order. None while the first one migrates. */
-export function peerList(session: pg.Client, release = 0): Promise<readonly Peer[]> {
+/** The servers that have seats and are ready, in random order, but first those with one of these secrets keys. None while the first one migrates. */
+export function peerList(
+  session: pg.Client,
+  release: number,
+  keyIds: readonly string[],
+): Promise<readonly Peer[]> {
   return run<Peer>(
     session,
     sql`
     select public_key as "publicKey", host, port
       from baton.embedded_peer
      where backend_pid in (${pidsOf(LOCK_CLASS + release)})
-     order by random()`,
+     -- Through JSON, because the schema of an earlier release lacks the column.
+     order by (to_jsonb(embedded_peer)->'key_ids' ?| ${keyIds}::text[]) is true desc, random()`,
   ).catch((error: unknown) => {
     if (errorCode(error) !== UNDEFINED_TABLE) throw error;
     return [];
@@ -106,13 +115,32 @@ export async function ticketPut(session: pg.Client, publicKey: string): Promise<
   );
 }
 
-/** @returns whether there was one */
-export async function ticketRedeem(session: pg.Client, publicKey: string): Promise<boolean> {
-  const rows = await run(
+/** Adds the fingerprints of a replica's secrets keys to its row. Does nothing in the schema of an earlier release. */
+export async function peerKeysPut(
+  session: pg.Client,
+  publicKey: string,
+  keyIds: readonly string[],
+): Promise<void> {
+  await run(
     session,
-    sql`delete from baton.embedded_peer where public_key = ${publicKey} and backend_pid is null returning 1`,
+    sql`update baton.embedded_peer set key_ids = ${keyIds}::text[] where public_key = ${publicKey}`,
+  ).catch((error: unknown) => {
+    if (errorCode(error) !== UNDEFINED_COLUMN) throw error;
+  });
+}
+
+/** @returns the fingerprints of the guest's secrets keys, or undefined if it has no ticket */
+export async function ticketRedeem(
+  session: pg.Client,
+  publicKey: string,
+): Promise<readonly string[] | undefined> {
+  const [row] = await run<{ keyIds: string[] }>(
+    session,
+    sql`
+    delete from baton.embedded_peer where public_key = ${publicKey} and backend_pid is null
+    returning coalesce(key_ids, '{}') as "keyIds"`,
   );
-  return rows.length > 0;
+  return row?.keyIds;
 }
 
 async function run<Row extends object>(

@@ -120,6 +120,12 @@ const RULES = {
     remedy: "Start a server once with this setting.",
     needs: ["servers:read"],
   },
+  bucket_not_owned: {
+    what: "This database may be a copy of the one that owns the bucket, so Baton deletes no large values there",
+    remedy:
+      "If no other database uses this bucket and prefix, as after a restore, run `select baton.claim_bucket()` in this database. If this is a copy, first give it a copy of the objects under a BATON_VALUE_STORE of its own.",
+    needs: ["servers:read"],
+  },
   server_lost: {
     what: "Servers lost their lease. One that was killed may have lost its last half second of audit records",
     remedy: "Look for the cause in the server's log. Stop servers with SIGTERM.",

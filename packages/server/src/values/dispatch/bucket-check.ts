@@ -5,7 +5,7 @@
 import { LOWEST_ID } from "../../base/job-id.ts";
 import type { Db } from "../../db/db.ts";
 import * as store from "../store/bucket-value.ts";
-import type { Bucket } from "./bucket.ts";
+import type { GuardedBucket } from "./bucket-ownership.ts";
 import { objectKey } from "./value-store.ts";
 
 /** A check lists the whole bucket, at one request for 1,000 objects. */
@@ -15,7 +15,7 @@ const PAGE_VALUES = 1_000;
 /** @returns a pass that checks at its first call, which follows every restore, and then seldom while all is well */
 export function bucketCheck(
   db: Db,
-  bucket: Bucket | undefined,
+  bucket: GuardedBucket | undefined,
   stopping: AbortSignal,
 ): () => Promise<void> {
   let dueAtMs = 0;
@@ -51,7 +51,7 @@ export function bucketCheck(
 
 /** Within a namespace, keys have the order of the ids. */
 async function listedKeys(
-  bucket: Bucket | undefined,
+  bucket: GuardedBucket | undefined,
   values: readonly store.BucketValue[],
 ): Promise<ReadonlySet<string>> {
   const keys = new Set<string>();
@@ -72,16 +72,18 @@ async function listedKeys(
 /** @returns false if an object has no version left */
 async function revive(
   db: Db,
-  bucket: Bucket,
+  bucket: GuardedBucket,
   id: string,
   keys: readonly string[],
 ): Promise<boolean> {
+  const mayWrite = await bucket.ownership.mayWrite();
   for (const key of keys) {
     const data = await bucket.get(key);
     if (data === undefined) return false;
-    await bucket.put(key, data);
+    if (mayWrite) await bucket.put(key, data);
   }
   // Another server's sweep may have deleted them on purpose.
-  if (!(await store.bucketValueIsKept(db, id))) await bucket.delete(keys);
+  if (!(await store.bucketValueIsKept(db, id)) && (await bucket.ownership.mayDelete()))
+    await bucket.delete(keys);
   return true;
 }

@@ -8,7 +8,7 @@ import { withRetry } from "../../db/retry.ts";
 import { quotaExceeded } from "../../engine/dispatch/submit/quotas.ts";
 import { hasServerWithoutMessages } from "../../engine/store/old-server.ts";
 import * as store from "../store/stored-value.ts";
-import type { Bucket } from "./bucket.ts";
+import type { GuardedBucket } from "./bucket-ownership.ts";
 
 /** Leaves the other connections to jobs. */
 const STATEMENTS_MAX = 2;
@@ -21,13 +21,13 @@ const BUCKET_REST_MS = 30_000;
 
 export class ValueStore {
   readonly #db: Database;
-  readonly #bucket: Bucket | undefined;
+  readonly #bucket: GuardedBucket | undefined;
   readonly #onError: (error: unknown) => void;
   readonly #parts = new Semaphore(PARTS_MAX);
   readonly #statements = new Semaphore(STATEMENTS_MAX);
   #restsUntilMs = 0;
 
-  constructor(db: Database, bucket: Bucket | undefined, onError: (error: unknown) => void) {
+  constructor(db: Database, bucket: GuardedBucket | undefined, onError: (error: unknown) => void) {
     this.#db = db;
     this.#bucket = bucket;
     this.#onError = onError;
@@ -41,7 +41,10 @@ export class ValueStore {
   put(key: store.CallersPart, data: Uint8Array, jobId: string | undefined): Promise<void> {
     return this.#inTurn(async () => {
       const bytes = key.index * PART_BYTES + data.length;
-      const upload = { jobId, bytes, isForBucket: this.#bucket !== undefined };
+      const ownership = this.#bucket?.ownership;
+      const isForBucket =
+        ownership !== undefined && (await this.#query(() => ownership.mayWrite()));
+      const upload = { jobId, bytes, isForBucket };
       const bytesMax = await this.#query((db) => store.valueQuotaExceeded(db, key, upload));
       if (bytesMax !== undefined) {
         await this.#discard(key);
@@ -50,7 +53,7 @@ export class ValueStore {
       const begun = await this.#query((db) => store.partBegin(db, key, upload));
       if (begun?.isStored === true) return;
       if (begun?.isOpen !== true) throw valueNotFound(key.id);
-      const isInBucket = await this.#putObject(key, data, begun.hasOwner);
+      const isInBucket = isForBucket && (await this.#putObject(key, data, begun.hasOwner));
       await this.#query((db) => store.partInsert(db, key, isInBucket ? null : data));
     });
   }
@@ -66,7 +69,7 @@ export class ValueStore {
     });
   }
 
-  /** Deletes the values that have no owner. */
+  /** Deletes the values that have no owner. Those with objects stay listed until this database owns the bucket. */
   async sweep(): Promise<void> {
     let bucketError: unknown;
     for (let afterId: string | undefined = LOWEST_ID; afterId !== undefined;) {
@@ -75,11 +78,17 @@ export class ValueStore {
         const locked = await store.valueLock(tx, from, SWEEP_VALUES);
         return { ids: locked, abandoned: await store.valueAbandon(tx, locked) };
       });
+      let mayDelete: boolean | undefined;
       for (const { objectCount: length, ...value } of abandoned) {
         if (length > 0 && bucketError !== undefined) continue;
         const keys = Array.from({ length }, (_, index) => objectKey({ ...value, index }));
         try {
-          if (length > 0) await this.#requireBucket().delete(keys);
+          if (length > 0) {
+            const bucket = this.#requireBucket();
+            mayDelete ??= await bucket.ownership.mayDelete();
+            if (!mayDelete) continue;
+            await bucket.delete(keys);
+          }
         } catch (error) {
           bucketError = error;
           continue;
@@ -95,7 +104,12 @@ export class ValueStore {
   async #discard(key: store.PartKey): Promise<void> {
     const length = await this.#query((db) => db.transaction((tx) => store.valueDiscard(tx, key)));
     const keys = Array.from({ length }, (_, index) => objectKey({ ...key, index }));
-    if (length > 0) await this.#bucket?.delete(keys).catch(this.#onError);
+    try {
+      if (length > 0 && (await this.#bucket?.ownership.mayDelete()))
+        await this.#bucket?.delete(keys);
+    } catch (error) {
+      this.#onError(error);
+    }
   }
 
   /** A result goes to PostgreSQL while the bucket fails: its attempt could time out, and the work would be repeated. */
@@ -113,7 +127,7 @@ export class ValueStore {
     }
   }
 
-  #requireBucket(): Bucket {
+  #requireBucket(): GuardedBucket {
     if (this.#bucket !== undefined) return this.#bucket;
     const message = "A stored value is in a bucket. Set BATON_VALUE_STORE on every server.";
     throw new AppError("unavailable", message);
