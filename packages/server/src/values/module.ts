@@ -8,7 +8,7 @@ import { openBucket, type BucketSettings } from "./dispatch/bucket.ts";
 import { ValueStore } from "./dispatch/value-store.ts";
 import type { ServerFacts } from "./domain/succession.ts";
 import { VALUES } from "./operations/values.ts";
-import { ownershipDeny, ownershipRefusals } from "./store/bucket-ownership.ts";
+import { ownershipRefusals } from "./store/bucket-ownership.ts";
 
 export interface ValueOptions {
   /** @default 0: none are stored */
@@ -49,7 +49,7 @@ export async function valueModule(
       },
     ],
     prune: () => ({
-      bucket_ownership: () => bucket?.ownership.checkOnce() ?? ownershipDeny(db, null),
+      ...(bucket && { bucket_ownership: () => bucket.ownership.checkOnce() }),
       stored_value: () => values.sweep(),
       bucket_check: check,
     }),

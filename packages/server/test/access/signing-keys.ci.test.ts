@@ -68,7 +68,7 @@ describe("removing a signing key", () => {
     ]);
 
     assert.match(String(error), /UNAUTHENTICATED: The token is not signed/);
-    await until(async () => (await client.workers.list()).every(({ state }) => state !== "active"));
+    await until(async () => (await client.workers()).every(({ state }) => state !== "active"));
     const job = await client.enqueue("who", null);
     await work({ apiKey: kept.token, tasks: [aTask("who", { run: () => "kept" })] });
     assert.equal(await job.result(), "kept");

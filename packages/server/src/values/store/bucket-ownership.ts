@@ -53,7 +53,11 @@ export async function ownershipRequestSent(db: Db): Promise<void> {
   await db.query(sql`update baton.bucket_ownership set requested_at = baton.clock() where is_only`);
 }
 
+/** None once the installation has given up its bucket, because no server checks the ownership then. */
 export function ownershipRefusals(db: Db): Promise<readonly { name: string; since: Date }[]> {
   return db.query(sql`
-    select refused_store as name, refused_at as since from baton.bucket_ownership where refused_store is not null`);
+    select refused_store as name, refused_at as since
+      from baton.bucket_ownership
+     where refused_store is not null
+       and not exists (select from baton.setting where name = 'BATON_VALUE_STORE' and value = 'postgresql')`);
 }

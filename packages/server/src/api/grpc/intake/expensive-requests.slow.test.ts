@@ -1,6 +1,7 @@
 /** The methods and their fields come from the descriptors, so a new one is tested without a change here. */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
 import { before, describe, it } from "node:test";
 
 import { createClient, task, type Client as Baton } from "@baton/sdk";
@@ -148,6 +149,41 @@ describe("gRPC on a server with a heap of 512 MiB", () => {
       answers.filter((answer) => TOO_MANY.test(answer)),
       [],
     );
+  });
+
+  it("survives many checks of manifests with the most declarations", LONG, async () => {
+    const request = Buffer.concat([
+      nested([1, 1], Buffer.from("t")),
+      nested([2], emptyItems(6, 50_000)),
+    ]);
+    const check = () => send("/baton.v1.DeploymentService/Check", [request]);
+
+    const answers = await Promise.all(Array.from({ length: 10 }, check));
+
+    assert.ok(
+      answers.some((answer) => answer.startsWith("OK")),
+      answers[0],
+    );
+  });
+
+  it("survives many workers that stay connected after an expensive message", LONG, async (t) => {
+    const chunks = Array<Buffer>(250_000).fill(Buffer.from("0"));
+    const value = { appends: [{ jobId: randomUUID(), writer: 1, chunks }] };
+    const message = WorkerMessage.fromPartial({ message: { $case: "streamAppends", value } });
+    const bytes = Buffer.from(WorkerMessage.encode(message).finish());
+    const metadata = Metadata.fromHttp2Headers({ authorization: ADMIN_KEY });
+
+    for (let count = 0; count < 30; count += 1) {
+      const call = clients.directly.makeBidiStreamRequest(CONNECT, asBuffer, asBuffer, metadata);
+      t.after(() => call.cancel());
+      call.on("error", () => undefined);
+      for (const one of [aHello(), bytes]) {
+        call.write(one);
+        await once(call, "data");
+      }
+    }
+
+    assert.match(await send("/baton.v1.WorkerService/List", [Buffer.alloc(0)]), /^OK/);
   });
 
   it("accepts a bulk with the most jobs and tags, and 50 MB of inputs", LONG, async () => {
