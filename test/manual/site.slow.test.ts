@@ -96,7 +96,7 @@ describe("the manual at /docs/", { skip: whyNoBrowser() }, () => {
     const tabs = page.locator(".vp-code-group").first();
 
     await tabs.getByText("Python", { exact: true }).click();
-    assert.match(await tabs.innerText(), /from batonq import/);
+    assert.match(await tabs.innerText(), /from batonq\.v2 import/);
     assert.doesNotMatch(await tabs.innerText(), /@baton\/sdk/);
     await page.locator("html.dark").waitFor();
     await page.getByRole("switch").click();
