@@ -2,7 +2,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 
-import { build } from "esbuild";
+import { build, type Plugin } from "esbuild";
 
 import sdk from "../../packages/sdk/package.json" with { type: "json" };
 import { licensesOf } from "./notices.ts";
@@ -37,6 +37,7 @@ export async function writeSdkEntries(dist: string): Promise<void> {
         outfile: join(dist, basename(entry.module)),
         bundle: true,
         external: ["react"],
+        plugins: [sharingEntries(".bundler.mjs")],
         platform: "neutral",
         target: "es2022",
         metafile: true,
@@ -53,6 +54,20 @@ export async function writeSdkEntries(dist: string): Promise<void> {
   if (notices !== "") await writeFile(join(dist, "LICENSES.txt"), notices);
 }
 
+/** Makes a versioned entry import its original entry. A second copy would count for the size of the light install. */
+export function sharingEntries(extension: string): Plugin {
+  return {
+    name: "shared entries",
+    setup(bundler) {
+      bundler.onResolve({ filter: /^\.\/(index|testing|fetch)\.[jt]s$/ }, ({ path, importer }) =>
+        /^v2(-\w+)?\.[jt]s$/.test(basename(importer))
+          ? { path: path.replace(/\.[jt]s$/, extension), external: true }
+          : undefined,
+      );
+    },
+  };
+}
+
 /** An entry of `@baton/server` for programs that load only CommonJS, such as Jest. */
 export async function writeServerEntry(dist: string, name: string): Promise<void> {
   await build({
@@ -60,6 +75,7 @@ export async function writeServerEntry(dist: string, name: string): Promise<void
     outfile: join(dist, `${name}.cjs`),
     bundle: true,
     packages: "external",
+    plugins: [sharingEntries(".cjs")],
     platform: "node",
     // It derives the extension of the server's program from its own name.
     banner: { js: '"use strict";\nconst moduleFile = __filename.replace(/cjs$/, "js");' },

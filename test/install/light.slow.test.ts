@@ -56,10 +56,10 @@ describe("the light install", () => {
       });
 
       it("is small, also when installed from the lock file", async (t) => {
-        const size = await run(project, "du", "-sm", "node_modules");
+        const size = await run(project, "du", "-sk", "node_modules");
         t.diagnostic(size);
 
-        assert(Number.parseInt(size) <= MEBIBYTES_MAX, size);
+        assert(Number.parseInt(size) <= MEBIBYTES_MAX * 1024, `KiB: ${size}`);
       });
 
       it("runs jobs, workflows, the dashboard and the command", async () => {
