@@ -7,6 +7,12 @@ import { isStartOption, type StartOptions } from "./start-options.ts";
 
 /** Its filter and its templates can name `payload`, `event.id` and `event.name`. */
 export interface StartOn extends StartOptions {
+  /**
+   * Only for a task. If true, a full limit treats the event's job as its `whenFull` says, and so may drop it. If false, the job waits.
+   *
+   * @default false, except for a subscription that release 0.4 has created
+   */
+  readonly applyWhenFull?: boolean | undefined;
   readonly event: string;
   /** A condition, such as `payload.total > 100`. */
   readonly filter?: string | undefined;

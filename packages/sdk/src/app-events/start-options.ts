@@ -6,11 +6,19 @@ import { readOptions } from "../time/time-options.ts";
 
 const { inputContentType: _payloadsAreJson, ...OF_JOBS } = JOB_OPTIONS;
 
+const APPLY_WHEN_FULL = {
+  kind: "boolean",
+  about:
+    "If true, a full limit drops, refuses or replaces as its whenFull says. If false, the event's job waits.",
+} as const;
+
 /** By the kind of subscriber. */
 export const START_OPTIONS: {
-  readonly task: Omit<typeof JOB_OPTIONS, "inputContentType">;
+  readonly task: Omit<typeof JOB_OPTIONS, "inputContentType"> & {
+    readonly applyWhenFull: typeof APPLY_WHEN_FULL;
+  };
   readonly workflow: typeof RUN_OPTIONS;
-} = { task: OF_JOBS, workflow: RUN_OPTIONS };
+} = { task: { ...OF_JOBS, applyWhenFull: APPLY_WHEN_FULL }, workflow: RUN_OPTIONS };
 
 /** Those of jobs for a task, and those of runs for a workflow. Keys, tags and `runAt` can be templates. */
 export type StartOptions = Omit<JobOptions, "inputContentType"> & RunOptions;

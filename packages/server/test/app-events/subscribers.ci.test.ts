@@ -96,7 +96,7 @@ describe("subscribers", () => {
 
   it("replace no later job when an earlier event is retried", async () => {
     const { appEvents } = baton.client;
-    const on = { event: "pushed", delay: "1h" } as const;
+    const on = { event: "pushed", delay: "1h", applyWhenFull: true } as const;
     const limits = [{ count: 1, whenFull: "replace" }] as const;
     await baton.worker({
       tasks: [

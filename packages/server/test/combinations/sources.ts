@@ -100,6 +100,7 @@ export const SOURCES: Readonly<Record<string, Source>> = {
       client.appEvents.subscribe({
         event: trial.name,
         task: trial.name,
+        applyWhenFull: true,
         ...trial.options("${payload.n}"),
       }),
     send: ({ client }, trial) => oneByOne(trial, (n) => client.emit(trial.name, trial.input(n))),

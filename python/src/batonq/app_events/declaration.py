@@ -17,6 +17,11 @@ from ..options import read_options
 class StartOptions(JobOptions, RunOptions, total=False):
     """Of a task's jobs, or a workflow's runs. Keys, tags and `run_at` can be templates."""
 
+    apply_when_full: bool
+    """Only for a task. If true, a full limit treats the event's job as its `when_full` says, and so
+    may drop it. If false, the job waits. Default: false, unless 0.4 has created the subscription.
+    """
+
 
 class On(StartOptions, total=False):
     """An app event that starts a job or run."""

@@ -43,12 +43,13 @@ export async function createStarts(
     });
   }
   const jobs = starts.flatMap(({ job }) => job ?? []);
+  const waiting = new Set(starts.filter((one) => one.alwaysWaits).map(({ job }) => job));
   for (const group of groupsOf(inRounds(jobs, keysOf), ({ input }) => input)) {
     await valuesOwn(tx, group);
     const verdictsOf = await parts.placement.admit(
       tx,
-      group.map((job) => entrantOf(job, tasksOf(job))),
-      { source: starts.some(({ isLate }) => isLate) ? "retried_event" : "event" },
+      group.map((job) => ({ ...entrantOf(job, tasksOf(job)), alwaysWaits: waiting.has(job) })),
+      { source: "event" },
     );
     const verdicts = verdictsOf();
     group.forEach((job, index) => {

@@ -105,6 +105,7 @@ async function planStarts(
     definition: { task, workflow = "", options, input: template = WHOLE_PAYLOAD },
     template: hash,
     workflowVersion,
+    appliesWhenFull,
   }: Plan["subscriptions"][number]): Promise<Partial<Start<CheckedJob>>> => {
     const mapping: Mapping | undefined =
       hash === undefined
@@ -131,13 +132,18 @@ async function planStarts(
         ),
       };
     }
-    const own = fillStartOptions(START_OPTIONS.task, options, values);
+    const { applyWhenFull = appliesWhenFull, ...own } = fillStartOptions(
+      START_OPTIONS.task,
+      options,
+      values,
+    );
     const [job] = await parts.check.admit(
       namespaceId,
       [{ task, input, mapping, traceParent, ...own, ...late, tags: startTags(event, own) }],
       [],
     );
-    return { job, isLate, orderedKeys: job?.extra?.orderedKeys };
+    const alwaysWaits = isLate === true || applyWhenFull !== true;
+    return { job, alwaysWaits, orderedKeys: job?.extra?.orderedKeys };
   };
   const starts: Start<CheckedJob>[] = [];
   for (const subscriber of subscriptions) {

@@ -22,6 +22,8 @@ export interface Subscription {
   /** Of what its source has declared, the latest last. */
   readonly hashes: readonly string[];
   readonly isUndeclared: boolean;
+  /** The default of its option `applyWhenFull`: true if release 0.4 has created it. Later changes of the subscription leave it as it is. */
+  readonly appliesWhenFull?: boolean | undefined;
 }
 
 /** What a worker's code says. */

@@ -17,6 +17,7 @@ import {
   type Manifest,
 } from "../../engine/domain/manifests/manifest.ts";
 import type { EngineParts } from "../../engine/operations/context.ts";
+import { fullLimitWarning } from "../dispatch/full-limit-warning.ts";
 import type { SubscriptionSpec } from "../domain/app-event.ts";
 import {
   hashOf,
@@ -43,7 +44,7 @@ export function subscriptionPart(
   parts: EngineParts,
   bytesMax: number,
 ): ManifestPart<SubscriptionSpec, Subscription> {
-  const { db } = parts;
+  const { db, lanes } = parts;
   return {
     operation: "appSubscriptionApply",
     permission: "app_events:change",
@@ -83,6 +84,14 @@ export function subscriptionPart(
               event: definition.event,
             },
       ),
+    warnings: async (namespaceId, targets) => {
+      // Every connection of a worker asks, and most namespaces have no such limit.
+      if (!lanes.limits.all(namespaceId).some(({ whenFull }) => whenFull)) return [];
+      const warnings = (await withRetry(db, () => subscriptionList(db, namespaceId)))
+        .filter(({ definition }) => targets.includes(targetOf(definition)))
+        .flatMap((one) => fullLimitWarning(lanes, namespaceId, one) ?? []);
+      return [...new Set(warnings)];
+    },
     fill: async (on, template, uuid, isForJob) => {
       const event = await eventByUuid(on, uuid);
       return event && fillInput(template, valuesOf(event), { bytesMax, isForJob });
@@ -143,9 +152,13 @@ function decide(
     tasks: manifest.targets,
     workflows: manifest.targets.flatMap((target) => workflowOfTarget(target) ?? []),
   };
+  const appliesWhenFull = manifest.origin === "whole" && manifest.isAfter04 !== true;
   return {
     put: put
-      .map(({ name, old, definition }) => withDeclared(old, name, definition, manifest))
+      .map(({ name, old, definition }): Subscription => ({
+        ...withDeclared(old, name, definition, manifest),
+        appliesWhenFull,
+      }))
       .concat(returning),
     deleted: deleted.map(({ id }) => id),
     edited,

@@ -16,6 +16,7 @@ import { queueOf } from "../../engine/domain/new-job.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { systemJobNeeds } from "../../engine/operations/job-policy.ts";
 import { requireStartOptions } from "../../engine/store/old-server.ts";
+import { fullLimitWarning } from "../dispatch/full-limit-warning.ts";
 import { fillStartOptions, isDebounced } from "../domain/start-options.ts";
 import type { SubscriptionSpec, SubscriptionView } from "../domain/app-event.ts";
 import {
@@ -83,6 +84,10 @@ export const APP_SUBSCRIPTIONS = {
         })),
       );
       assert(saved !== undefined);
+      const message = fullLimitWarning(context.lanes, namespaceId, saved);
+      // Only for the server's log: strict servers have always accepted such a subscription.
+      if (message !== undefined)
+        context.untidy.accepts(subscriptionText(definition), { field: "applyWhenFull", message });
       await context.manifests.noteChange(
         context,
         { kind: "subscription", name: id, fields: saved },

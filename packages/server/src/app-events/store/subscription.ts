@@ -20,14 +20,18 @@ export function subscriptionList(db: Db, namespaceId: number): Promise<readonly 
   return queryViews(
     db,
     sql`
-    select id, definition, source, source_version as version, source_hashes as hashes, is_undeclared as "isUndeclared"
+    select id, definition, source, source_version as version, source_hashes as hashes, is_undeclared as "isUndeclared",
+           applies_when_full as "appliesWhenFull"
       from baton.app_subscription
      where namespace_id = ${namespaceId}
      ${byTarget}`,
   );
 }
 
-interface Subscriber extends Pick<Subscription, "id" | "definition" | "hashes"> {
+interface Subscriber extends Pick<
+  Subscription,
+  "id" | "definition" | "hashes" | "appliesWhenFull"
+> {
   /** Of its workflow. It is read with the template, because a deployment can come between two reads. */
   readonly workflowVersion: number | null;
   /** See {@link declaredTemplate}. */
@@ -51,7 +55,8 @@ export async function subscribersOf(
      where workflow.namespace_id = app_subscription.namespace_id and name = app_subscription.definition ->> 'workflow'))`;
   const [row] = await db.query<Subscribers>(
     sql`
-    select coalesce(json_agg(json_build_object('id', id, 'definition', definition, 'hashes', source_hashes, 'workflowVersion', ${version}) ${byTarget}), '[]') as subscriptions,
+    select coalesce(json_agg(json_build_object('id', id, 'definition', definition, 'hashes', source_hashes,
+                                               'appliesWhenFull', applies_when_full, 'workflowVersion', ${version}) ${byTarget}), '[]') as subscriptions,
            exists (select from baton.run_rule where ${isOwn} and ${isInUse}) as "hasRules"
       from baton.app_subscription
      where ${isOwn}`,
@@ -70,10 +75,10 @@ export async function subscriptionPut(
   rows: readonly Subscription[],
 ): Promise<void> {
   await tx.query(sql`
-    insert into baton.app_subscription (id, namespace_id, event, definition, source, source_version, source_hashes, is_undeclared)
-    select id, ${namespaceId}, definition ->> 'event', definition, source, version, hashes, "isUndeclared"
+    insert into baton.app_subscription (id, namespace_id, event, definition, source, source_version, source_hashes, is_undeclared, applies_when_full)
+    select id, ${namespaceId}, definition ->> 'event', definition, source, version, hashes, "isUndeclared", "appliesWhenFull" is true
       from json_to_recordset(${JSON.stringify(rows)}::json)
-           as given(id uuid, definition json, source text, version text, hashes text[], "isUndeclared" boolean)
+           as given(id uuid, definition json, source text, version text, hashes text[], "isUndeclared" boolean, "appliesWhenFull" boolean)
         on conflict (id) do update
        set definition = excluded.definition, source = excluded.source, source_version = excluded.source_version, source_hashes = excluded.source_hashes,
            is_undeclared = excluded.is_undeclared, bound_version = null`);

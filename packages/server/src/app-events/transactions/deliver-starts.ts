@@ -12,8 +12,8 @@ export interface Start<Job> {
   readonly delivery: Delivery;
   readonly job?: Job | undefined;
   readonly run?: KeyedRun | undefined;
-  /** It is retried, and so created alone. */
-  readonly isLate?: boolean | undefined;
+  /** Its job waits at a full limit, whatever `whenFull` says. */
+  readonly alwaysWaits?: boolean | undefined;
   /** In which its job takes a turn, or would have. */
   readonly orderedKeys?: readonly string[] | undefined;
 }

@@ -226,6 +226,13 @@ export class JobLimits {
     return found;
   }
 
+  /** Whether a full limit can keep out or replace the jobs of a queue and a task. */
+  hasWhenFull(namespaceId: number, queue: string, task: string): boolean {
+    return this.all(namespaceId).some(
+      (limit) => (limit.whenFull ?? "wait") !== "wait" && covers(limit, queue, task),
+    );
+  }
+
   /** Caches nothing, so the names may be unchecked. */
   isOrdered(
     namespaceId: number,

@@ -22,6 +22,8 @@ export interface Submitter {
   readonly task?: string | undefined;
   /** The tasks that the caller is restricted to. Absent: all. */
   readonly callerTasks?: ReadonlySet<string> | undefined;
+  /** The job waits at a full limit, whatever `whenFull` says. It still counts against later jobs. */
+  readonly alwaysWaits?: boolean | undefined;
 }
 
 /** An unfinished job with a key. */
@@ -69,8 +71,8 @@ export function decideCaps(
   const refused = new Map<string, ReachedCap>();
   const dropped = new Map<string, ReachedCap>();
   const replaced = new Map<string, ReachedCap & { readonly byJobId: string }>();
-  for (const { id, caps, task, callerTasks } of jobs) {
-    const reached = caps.flatMap((cap) => tallies.reachedBy(cap) ?? []);
+  for (const { id, caps, task, callerTasks, alwaysWaits } of jobs) {
+    const reached = alwaysWaits === true ? [] : caps.flatMap((cap) => tallies.reachedBy(cap) ?? []);
     const refusal = reached.find(({ whenFull }) => whenFull === "refuse");
     const drop = reached.find(({ whenFull }) => whenFull === "drop");
     if (refusal !== undefined) refused.set(id, refusal);

@@ -72,6 +72,8 @@ export interface ManifestPart<Definition = unknown, Fields = object> {
     templates: readonly Template[],
     bound: { readonly workflow: string; readonly version: number | undefined },
   ): Promise<void>;
+  /** For the log of each worker that connects with these targets. */
+  warnings?(namespaceId: number, targets: readonly string[]): Promise<readonly string[]>;
   /** Called at each connection, once the worker has its row. */
   connected?(scope: Scope, definition: Definition): Promise<void>;
 }

@@ -29,6 +29,7 @@ import {
 } from "./task-part.ts";
 
 const WARNINGS_MAX = 50;
+const SDK_OF_04 = /^(?:baton-sdk-js|batonq)\/0\.4\./;
 
 /** What a worker learns about its manifest. */
 export interface Registration {
@@ -67,7 +68,8 @@ export async function registerWorker(
   await requireTaskRoom(parts, namespaceId, hello.tasks);
   if (hello.isPolling === true || (hello.keepsDefinitions === true && hello.manifest === undefined))
     return standAside();
-  const checked = await checkManifest(manifests.handlers, scope, manifestOf(hello, disputed), {
+  const sent = { ...manifestOf(hello, disputed), isAfter04: !SDK_OF_04.test(hello.sdk) };
+  const checked = await checkManifest(manifests.handlers, scope, sent, {
     isKnown: (outline) => withRetry(db, () => manifestIsKnown(db, namespaceId, outline)),
   });
   for (const { kind, name, code = "" } of checked.refusals)
@@ -106,10 +108,15 @@ export async function registerWorker(
         concerns(note, checked.outline, scope) &&
         !failures.some((one) => one.message === note.message),
     );
-    const warnings = [...(settled.warnings?.get(id) ?? []), ...notes.map(noteText)].slice(
-      0,
-      WARNINGS_MAX,
+    const ofParts = await Array.fromAsync(
+      isHolding ? [] : Object.values(manifests.handlers),
+      (handler) => handler.warnings?.(namespaceId, checked.outline.targets) ?? [],
     );
+    const warnings = [
+      ...(settled.warnings?.get(id) ?? []),
+      ...ofParts.flat(),
+      ...notes.map(noteText),
+    ].slice(0, WARNINGS_MAX);
     return {
       registration: hello.manifest && { refusals: [...checked.refusals, ...failures], warnings },
       end,

@@ -43,6 +43,8 @@ export interface ManifestHead {
   readonly codeVersion: string;
   /** A released SDK sends its tasks in its `hello`, and each other part in a `call`. */
   readonly origin: "whole" | "hello" | "call";
+  /** Of a whole manifest: both the SDK that first sent it and the server that stored it were later than release 0.4. */
+  readonly isAfter04?: boolean | undefined;
   /** The parts of which it has all that its application declares. */
   readonly prunes: readonly Part[];
   /** Of an embedding application: where its own tables are. */

@@ -29,6 +29,8 @@ export function liveManifests(namespaceId: Statement): Statement {
 function hashesOf({
   sender,
   parts: _parts,
+  // A worker must keep its manifest when it moves to a server of 0.4, which does not know this field.
+  isAfter04: _isAfter04,
   ...content
 }: Outline): Readonly<Record<"code" | "content" | "sender", string>> {
   const own = hashText(JSON.stringify(content));

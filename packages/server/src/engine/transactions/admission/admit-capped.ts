@@ -32,10 +32,10 @@ export async function decideCapped(
   tx: Transaction,
   items: readonly Entrant[],
 ): Promise<CapDecision> {
-  const capped = items.flatMap(({ job: { id, extra }, task, callerTasks }) =>
-    extra?.caps ? [{ id, caps: extra.caps, task, callerTasks }] : [],
+  const capped = items.flatMap(({ job: { id, extra }, task, callerTasks, alwaysWaits }) =>
+    extra?.caps ? [{ id, caps: extra.caps, task, callerTasks, alwaysWaits }] : [],
   );
-  if (capped.length === 0) return ALL_WAIT;
+  if (capped.every(({ alwaysWaits }) => alwaysWaits)) return ALL_WAIT;
   const keys = [...new Set(capped.flatMap(({ caps }) => caps.map(({ key }) => key)))];
   // Sent behind the locks: it sees what was written under them.
   const [, members, limits] = await Promise.all([

@@ -41,8 +41,6 @@ interface Exemptions {
 const EXEMPTIONS = {
   call: { alwaysWaits: false, takesNoPermits: false },
   event: { alwaysWaits: false, takesNoPermits: true },
-  // It would replace the job of a later event.
-  retried_event: { alwaysWaits: true, takesNoPermits: true },
   owner: { alwaysWaits: true, takesNoPermits: true },
 } as const satisfies Readonly<Record<string, Exemptions>>;
 
