@@ -263,7 +263,7 @@ describe("one URL", { skip: lacksPython() || lacksNginx() }, () => {
         BATON_GRPC_PORT: "",
         BATON_METRICS_PORT: "off",
       };
-      servers.push(startCli(t, ["server"], { env }).child);
+      servers.push(startCli(t, ["server", "--platform-port"], { env }).child);
       // The clients also wait through the start.
       for (const address of [
         `${BATON_HOST}:${port}`,

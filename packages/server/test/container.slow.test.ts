@@ -25,7 +25,7 @@ async function aServerProcess(t: TestContext, database: pg.ClientConfig, env = {
 /** On its own loopback address, where the usual ports are free. */
 async function aServerAtPort(t: TestContext, database: pg.ClientConfig) {
   const [BATON_HOST, PORT] = ["127.0.0.84", String(await freePorts(1))];
-  const server = startCli(t, ["server"], {
+  const server = startCli(t, ["server", "--platform-port"], {
     env: { DATABASE_URL: databaseUrl(database), BATON_METRICS_PORT: "off", BATON_HOST, PORT },
   });
   const address = `http://${BATON_HOST}:${PORT}`;

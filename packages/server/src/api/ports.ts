@@ -54,27 +54,3 @@ async function requireFree(
 export function hostInAddress(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
-
-/**
- * Adds the port that a platform names. PORT can also be meant for another program, so the usual ports stay while they are free.
- *
- * @param text the variable PORT
- */
-export async function withPlatformPort(
-  config: Config,
-  text: string | undefined,
-  warn: (message: string) => void,
-): Promise<Config> {
-  if (!text) return config;
-  const port = /^\d+$/.test(text.trim()) ? Number(text) : 0;
-  const only = { ...config, httpPort: port, grpcPort: port };
-  const areFree = (ports: Config): Promise<boolean> =>
-    requireFreePorts(ports).then(
-      () => true,
-      () => false,
-    );
-  if (port !== 0 && (await areFree(only)))
-    return (await areFree(config)) ? { ...config, platformPort: port } : only;
-  warn(`PORT is ignored, because ${JSON.stringify(text)} is no free port.`);
-  return config;
-}

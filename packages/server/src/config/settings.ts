@@ -315,8 +315,7 @@ const SETTINGS = {
     .default(8080)
     .meta({ description: "HTTP port. 0 picks a free port.", otherKeys: ["cluster.http_port"] }),
   BATON_GRPC_PORT: port.default(9000).meta({
-    description:
-      "gRPC port, which may be the HTTP port. 0 picks a free port. Without either setting, baton server also listens on PORT.",
+    description: "gRPC port, which may be the HTTP port. 0 picks a free port.",
     otherKeys: ["grpc.master_port"],
   }),
   BATON_METRICS_PORT: port

@@ -15,6 +15,9 @@ const START = String.raw`^([ \t]*(?:export[ \t]+)?[\w.-]+[ \t]*=)[ \t]*`;
 const EMPTY = new RegExp(`${START}$`, "gm");
 const QUOTED = new RegExp(String.raw`${START}"((?:[^"\\\n]|\\.)*)"(?=[ \t]*(?:#.*)?$)`, "gm");
 
+/** What the files of `--env-file` have said. */
+let loaded: NodeJS.ProcessEnv = {};
+
 /**
  * Sets the variables of each `--env-file`, before any option is read. The environment wins, and then the last file.
  *
@@ -38,7 +41,23 @@ export function loadEnvFiles(argv: readonly string[]): readonly string[] {
     }
   }
   for (const [name, value] of Object.entries(variables)) process.env[name] ??= value;
+  loaded = variables;
   return rest;
+}
+
+/** Whether a variable has the value of an `--env-file`, or of `.env`, which a shell or a process manager may have loaded. */
+export function isFromEnvFile(name: string): boolean {
+  const value = process.env[name];
+  return value !== undefined && (loaded[name] === value || defaultFileVariables()[name] === value);
+}
+
+/** Those of `.env`. Nobody has asked for this file, so it may be missing or invalid. */
+function defaultFileVariables(): NodeJS.ProcessEnv {
+  try {
+    return variablesOf(".env");
+  } catch {
+    return {};
+  }
 }
 
 export function variablesOf(file: string, onDoubt?: (message: string) => void): NodeJS.ProcessEnv {
@@ -86,12 +105,7 @@ function mendedForNode(text: string): string {
 
 /** A warning if `.env` has variables that are not set. @param which all, or only Baton's settings */
 export function ignoredEnvFile(which: "all" | "settings"): string | undefined {
-  let names: readonly string[];
-  try {
-    names = Object.keys(variablesOf(".env"));
-  } catch {
-    return undefined;
-  }
+  const names = Object.keys(defaultFileVariables());
   const isMissed = (name: string): boolean =>
     process.env[name] === undefined && (which === "all" || SETTING.test(name));
   return names.some(isMissed)

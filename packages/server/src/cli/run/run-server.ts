@@ -4,7 +4,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Logger } from "pino";
 
-import { withPlatformPort } from "../../api/ports.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import type { AppError } from "../../base/errors.ts";
 import type { Config } from "../../config/config.ts";
@@ -15,10 +14,12 @@ import { isOutage } from "../../db/errors.ts";
 import { startServer, type RunningServer } from "../../main.ts";
 import { explainingDatabaseErrors } from "../database-error.ts";
 import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { isFromEnvFile } from "../input/env-file.ts";
 import { note } from "../output/output.ts";
 import { boundHeap } from "./bound-heap.ts";
 import { firstKeyText } from "./first-key-text.ts";
 import { endsWithin, openLifetime } from "./lifetime.ts";
+import { withPlatformPort } from "./platform-port.ts";
 import { outliveRejections } from "./stray-errors.ts";
 import { startSystemWorker, type SystemWorker } from "./system-worker.ts";
 
@@ -31,19 +32,28 @@ const RESTART_PAUSE_MS = 1_000;
  * reads the settings again.
  *
  * @param load reads the settings
+ * @param wantsPlatformPort whether to listen on the variable PORT, if the user has said so
  * @returns the exit code
  * @throws AppError when it cannot start
  */
 export async function runServer(
   load: () => LoadedConfig,
   makeLogger: (level: string) => Logger,
+  wantsPlatformPort: boolean | undefined,
 ): Promise<ExitCode> {
   let loaded = load();
   const logger = makeLogger(loaded.config.logLevel);
   const hasOwnPort = loaded.given.has("BATON_HTTP_PORT") || loaded.given.has("BATON_GRPC_PORT");
-  const config = hasOwnPort
-    ? loaded.config
-    : await withPlatformPort(loaded.config, process.env["PORT"], (text) => logger.warn(text));
+  const config = await withPlatformPort(
+    loaded.config,
+    {
+      text: process.env["PORT"],
+      isWanted: wantsPlatformPort,
+      isFromEnvFile: isFromEnvFile("PORT"),
+      hasOwnPort,
+    },
+    (text) => logger.warn(text),
+  );
   for (const warning of loaded.warnings) logger.warn(warning);
   boundHeap();
   const ignoreRejections = outliveRejections(logger);
