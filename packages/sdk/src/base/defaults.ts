@@ -16,6 +16,8 @@ export interface Defaults {
   readonly hasOlderFunctions: boolean;
   /** For a task that sets no `maxAttempts`. Undefined leaves the number to the server. */
   readonly taskMaxAttempts: number | undefined;
+  /** A retry needs a decision about every step that its plan asks about, also where the server would otherwise only warn. */
+  readonly asksBeforeRetry: boolean;
 }
 
 export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
@@ -25,6 +27,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     refusesUntidy: false,
     hasOlderFunctions: true,
     taskMaxAttempts: undefined,
+    asksBeforeRetry: false,
   },
   v2: {
     version: 2,
@@ -33,6 +36,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     hasOlderFunctions: false,
     // The nine delays add up to at most 511 s, and to half of that on average, which outlasts a restart or a failover.
     taskMaxAttempts: 10,
+    asksBeforeRetry: true,
   },
 };
 

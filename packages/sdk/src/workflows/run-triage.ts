@@ -7,7 +7,6 @@ import type * as wire from "../gen/baton/v1/workflow.ts";
 import { refuseEmpty } from "../jobs/filter.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
-import type { ClientValues } from "../values/client-values.ts";
 import { toWireRunFilter, type RunFilter } from "./run-filter.ts";
 import { toWireDecisions, type RetryOptions } from "./step-decisions.ts";
 import { toStepDetails } from "./workflow-message.ts";
@@ -85,10 +84,12 @@ export interface RunTriage {
   moveMany(filter: RunFilter, options: MoveOptions): Promise<readonly RunChange[]>;
 }
 
-export function makeRunTriage(
-  { services: { runs, parseJson }, ask, once }: Pick<Calls, "services" | "ask" | "once">,
-  values: Pick<ClientValues, "send">,
-): RunTriage {
+export function makeRunTriage({
+  services,
+  ask,
+  once,
+}: Pick<Calls, "services" | "ask" | "once">): RunTriage {
+  const { runs, parseJson } = services;
   const moveAll = (filter: wire.RunFilter, options: MoveOptions): Promise<readonly RunChange[]> => {
     checkOptionNames(options, ["to", "isDryRun"]);
     const { to, isDryRun = false } = options;
@@ -105,7 +106,7 @@ export function makeRunTriage(
     step: async (runId, step) => toStepDetails(await ask(runs.getStep, { runId, step }), parseJson),
     planRetry: async (runId, options) =>
       toView(
-        await ask(runs.planRetry, { runId, decisions: await toWireDecisions(values, options) }),
+        await ask(runs.planRetry, { runId, decisions: await toWireDecisions(services, options) }),
       ),
     undo: async (runId, step) => void (await once(runs.undo, { runId, step })),
     dismiss: async (runId, step) => void (await once(runs.dismiss, { runId, step })),
@@ -129,7 +130,7 @@ export function makeRunTriage(
     changeMany: async (kind, given, options = {}) => {
       checkOptionNames(options, ["reason", "isDryRun", "decisions"]);
       const { reason = "", isDryRun = false } = options;
-      const decisions = await toWireDecisions(values, { decisions: options.decisions });
+      const decisions = await toWireDecisions(services, { decisions: options.decisions });
       const request = { kind, filter: strictFilter(given), reason, isDryRun, limit: undefined };
       const plain = given.pinnedVersion === undefined ? runs.changeMany : runs.changePinned;
       const method = decisions === undefined ? plain : runs.changeDecided;

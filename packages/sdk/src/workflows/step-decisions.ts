@@ -1,11 +1,12 @@
 /** What an operator decides about steps in a retry. */
+import { defaultsOf } from "../base/defaults.ts";
 import { refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import type * as wire from "../gen/baton/v1/workflow.ts";
 import { ANSWERS } from "../portable/retry-dangers.ts";
-import type { ClientValues } from "../values/client-values.ts";
+import type { Services } from "../transport/services.ts";
 
 export interface RetryDecision {
   /** As `planRetry` names it. A name that ends with `*` stands for all undecided steps that begin so. */
@@ -17,17 +18,19 @@ export interface RetryDecision {
 }
 
 export interface RetryOptions {
-  /** About the steps whose effects the retry could repeat or lose. Without them, it is refused. */
+  /** About the steps whose effects the retry could repeat or lose. Without them, it is refused, or in some cases warns: see docs/troubleshooting.md#retry. */
   readonly decisions?: readonly RetryDecision[] | undefined;
 }
 
 /** Their results are sealed as other payloads are. @throws BatonError invalid_argument */
 export async function toWireDecisions(
-  values: Pick<ClientValues, "send">,
+  { values, connection }: Pick<Services, "values" | "connection">,
   options: RetryOptions = {},
 ): Promise<wire.RetryDecisions | undefined> {
+  // An empty list tells the server that this caller can answer its questions.
+  const none = defaultsOf(connection).asksBeforeRetry ? { items: [] } : undefined;
   // `ids.map(runs.retry)` passes an index.
-  if (typeof options !== "object") return undefined;
+  if (typeof options !== "object") return none;
   checkOptionNames(options, ["decisions"]);
   const { decisions = [] } = options;
   if (!Array.isArray(decisions)) refuse(`decisions must be a list, got ${shown(decisions)}`);
@@ -46,5 +49,5 @@ export async function toWireDecisions(
       return { step, answer, result: sealed?.payload ?? "" };
     }),
   );
-  return items.length === 0 ? undefined : { items };
+  return items.length === 0 ? none : { items };
 }

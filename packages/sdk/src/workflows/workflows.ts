@@ -293,7 +293,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     return started.map((run) => handle(run));
   }
   const all: Runs = {
-    ...makeRunTriage({ services, ask, once }, values),
+    ...makeRunTriage({ services, ask, once }),
     ...makeRunMessages(services, limits, { startRequest: requestOf, withWorkflow }),
     handle: (runId) => handle({ runId, isDuplicate: false }),
     start,
@@ -346,7 +346,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       });
     },
     retry: async (runId: string, options?: RetryOptions) => {
-      const decisions = await toWireDecisions(values, options);
+      const decisions = await toWireDecisions(services, options);
       await once(decisions === undefined ? runs.retry : runs.retryDecided, { runId, decisions });
     },
     rerun: async (runId, step, input) => {

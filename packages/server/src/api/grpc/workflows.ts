@@ -213,8 +213,8 @@ function retry({ runId, decisions }: RetryRunRequest, operations: Operations): P
   return operations.runRetry(runId, decisionsOf(decisions));
 }
 
-function decisionsOf(given: RetryRunRequest["decisions"]): readonly GivenDecision[] {
-  return (given?.items ?? []).map(({ result, ...one }) => ({
+function decisionsOf(given: RetryRunRequest["decisions"]): readonly GivenDecision[] | undefined {
+  return given?.items.map(({ result, ...one }) => ({
     ...one,
     result: result === "" ? undefined : checkedJson("result", result, MESSAGE_BYTES_MAX).text,
   }));

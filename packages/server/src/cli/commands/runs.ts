@@ -340,6 +340,8 @@ async function repair(
   const ofStep = named === undefined ? "" : `; step ${printable(named.name)}: ${named.state}`;
   const state = after === undefined ? "" : ` State: ${after.state}${ofStep}.`;
   await writeLine(`Run ${printable(run)} accepted the ${command}.${state}`);
+  for (const text of new Set(after?.warnings).difference(new Set(before?.warnings)))
+    note(`warning: ${printable(text)}`);
   if (endedMs === undefined && after?.finishedAt === undefined) {
     await writeLine(
       `${REPAIR_RULES[command]} If the run is ending, the ${command} can take effect later.`,

@@ -223,8 +223,9 @@ export const RUN_CHANGES = {
 /** @throws AppError invalid_argument, value_not_found */
 export async function retryOf(
   context: WorkflowContext,
-  given: readonly GivenDecision[] = [],
+  given: readonly GivenDecision[] | undefined,
 ): Promise<Retry> {
+  if (given === undefined) return { kind: "retried", isPlain: true };
   if (given.length === 0) return { kind: "retried" };
   const decisions = readDecisions(given);
   await requireValues(

@@ -6,6 +6,7 @@ import { BatchColumns, nameFor } from "../../db/batch-columns.ts";
 import { ms } from "../../db/clock.ts";
 import type { Db } from "../../db/db.ts";
 import { readableJson, sql, type Statement } from "../../db/sql.ts";
+import { FUNCTION_TASK_PREFIX } from "../../engine/domain/job.ts";
 import type { Checkpoint } from "../domain/functions/checkpoint.ts";
 import {
   HISTORY_BYTES_MAX,
@@ -36,6 +37,7 @@ interface RecordRow {
   readonly head: RecordHead;
   readonly output: string | null;
   readonly output_bytes?: number | null;
+  readonly output_start?: string;
 }
 
 const columns = sql`run_id, revision, number, ${ms(sql`at`)} as at_ms, head::json as head`;
@@ -46,8 +48,10 @@ function toRecord({
   head,
   output,
   output_bytes: outputBytes,
+  output_start: outputStart,
 }: RecordRow): StepRecord {
-  if (typeof outputBytes === "number") return { ...head, number, atMs, outputBytes };
+  if (typeof outputBytes === "number")
+    return { ...head, number, atMs, outputBytes, ...(outputStart && { outputStart }) };
   return output === null ? { ...head, number, atMs } : { ...head, number, atMs, output };
 }
 
@@ -316,7 +320,8 @@ export async function recordListForDecider(db: Db, runId: string): Promise<reado
   const rows = await db.query<RecordRow>(
     sql`
     select ${columns}, case when head ~ '"name":"[(]|"kind":"(signal|random|uuid)"' then output end as output,
-           case when head ~ '"kind":"(step|task)"' and head !~ '"name":"[(]' and output <> 'null' then octet_length(output) end as output_bytes
+           case when head ~ '"kind":"(step|task)"' and head !~ '"name":"[(]' and output <> 'null' then octet_length(output) end as output_bytes,
+           coalesce(substr(output, 1, 16), '') as output_start
       from baton.function_record
      where run_id = ${runId}
      order by revision, number`,
@@ -345,6 +350,23 @@ export async function isSameDeployment(db: Db, jobId: string): Promise<boolean> 
               order by id desc limit 1) as newest
      where job.id = ${jobId} and newest.id = job.worker_id and not newest.is_draining and newest.detached_at is null`);
   return rows.length > 0;
+}
+
+/**
+ * Whether the workers of a function pause before new work that would pass an effect which a retry has left open. SDKs before 0.4 do so
+ * only after a change of the code. While no worker runs, the last one stands for those to come.
+ */
+export async function areEffectsGuarded(
+  db: Db,
+  namespaceId: number,
+  workflow: string,
+): Promise<boolean> {
+  const [row] = await db.query<{ readonly is_guarded: boolean | null }>(sql`
+    select bool_and(sdk !~ '^(baton-sdk-js|batonq)/0[.][0-3][.]') as is_guarded
+      from (select sdk, gone_at, id = max(id) over () as is_last from baton.worker
+             where namespace_id = ${namespaceId} and ${FUNCTION_TASK_PREFIX + workflow} = any(tasks)) as worker
+     where gone_at is null or is_last`);
+  return row?.is_guarded === true;
 }
 
 /** The others are found by their own timers. */

@@ -16,7 +16,8 @@ const Decision = closed({
 
 export const decisions = Type.Optional(
   Type.Array(Decision, {
-    description: "About the steps whose action in the plan of a retry is decide.",
+    description:
+      "About the steps whose action in the plan of a retry is decide. Without this list, even an empty one, a retry only warns of some of these steps.",
   }),
 );
 
@@ -25,10 +26,10 @@ export function decisionsOf(
   request: WithPayloads & {
     readonly body: { readonly decisions?: readonly Static<typeof Decision>[] };
   },
-): readonly GivenDecision[] {
+): readonly GivenDecision[] | undefined {
   const { body, bodyText } = request;
   const exact = body.decisions && memberOf(exactJson(body, bodyText), "decisions");
-  return (body.decisions ?? []).map(({ step, answer }, index) => {
+  return body.decisions?.map(({ step, answer }, index) => {
     const result = memberOf(Array.isArray(exact) ? exact[index] : undefined, "result");
     return {
       step,

@@ -36,7 +36,7 @@ export interface FunctionState {
   /** Decisions that hold when a retry makes the same request again. */
   decisions?: KeptDecision[] | undefined;
   /** From the retry of a run above it, until its parent continues it. */
-  fromParent?: Pick<Retry, "decisions" | "hasOuterReaction"> | undefined;
+  fromParent?: Pick<Retry, "decisions" | "hasOuterReaction" | "isPlain"> | undefined;
   /** Of the buffered signals, by name. See `ReceivedSignal`. */
   arrivals?: Record<string, number[]> | undefined;
   lastArrival?: number | undefined;

@@ -133,6 +133,8 @@ export interface StepRecord extends NewRecord {
   readonly atMs: number;
   /** Of an output that was too large to be read with it. */
   readonly outputBytes?: number | undefined;
+  /** The first characters of such an output, from which the decider tells its JSON type. */
+  readonly outputStart?: string | undefined;
 }
 
 /** A step as its records leave it. `number` and `atMs` are those of the last one. */

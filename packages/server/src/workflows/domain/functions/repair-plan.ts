@@ -1,6 +1,6 @@
 /**
  * The one rule of repairs: none silently discards or repeats an effect that was not undone, or gives its key to other work. Such a step
- * runs again under its key only where declarations make that harmless. Otherwise an operator decides.
+ * runs again under its key only where declarations make that harmless. Otherwise an operator decides, or a plain retry warns.
  */
 import { baseOf, type Danger } from "@baton/sdk/internal";
 
@@ -25,6 +25,7 @@ import {
   unreachedEffects,
   type RecordedStep,
 } from "./history.ts";
+import { tolerate, type PlainRetry, type Tolerance } from "./plain-retry.ts";
 import { ReplayOrder } from "./replay-order.ts";
 
 export interface RepairRequest {
@@ -38,6 +39,9 @@ export interface RepairRequest {
   readonly hasSucceeded?: boolean;
   readonly hasLostSignal?: (step: RecordedStep) => boolean;
   readonly decisionFor: DecisionFor;
+  readonly plain?: PlainRetry | undefined;
+  /** The plan of one run lists even the questions that a plain retry would not ask: programs of 0.4 and the dashboard answer them. */
+  readonly listsAll?: boolean | undefined;
 }
 
 export class RepairPlan {
@@ -48,6 +52,8 @@ export class RepairPlan {
   readonly decisions = new Map<RecordedStep, RetryDecision>();
   /** Their records go, and they run if the function comes to them. */
   readonly discarded: ReadonlySet<RecordedStep>;
+  /** Present if a plain retry goes through in spite of dangers. */
+  readonly tolerance: Tolerance | undefined;
   /** Whether one of its steps may have reversed others. */
   hasReaction = false;
   readonly #history: Pick<FunctionFacts, "steps" | "resets">;
@@ -75,6 +81,8 @@ export class RepairPlan {
       this.#affected = this.#findAffected();
       this.#ask();
     } while (this.decisions.size > decidedCount);
+    this.tolerance = this.#tolerate();
+    if (this.tolerance !== undefined && request.listsAll !== true) this.dangers.clear();
     this.discarded = this.#affected.all.difference(this.#kept());
   }
 
@@ -84,6 +92,11 @@ export class RepairPlan {
 
   /** Dangers that need no decision: the operator has named a rerun, or steps are declared harmless to repeat. */
   *warnings(): Generator<string> {
+    if (this.tolerance !== undefined)
+      yield (
+        (this.dangers.size > 0 ? "A retry without decisions goes through. " : "") +
+        this.tolerance.warning
+      );
     const order = this.#order;
     const effects = this.steps.filter((step) => this.#hasEffect(step));
     const reaction = effects.find((one) => this.#affected.reactions.has(one) && this.isRerun(one));
@@ -196,6 +209,25 @@ export class RepairPlan {
       this.decisions.set(step, decision);
       if (isDone(step) && decision.answer !== "happened") this.#renewedNames.add(baseOf(step.name));
     }
+  }
+
+  #tolerate(): Tolerance | undefined {
+    const { plain, hasOuterReaction, isAll } = this.#request;
+    if (plain === undefined || this.dangers.size === 0 || hasOuterReaction || isAll)
+      return undefined;
+    const { steps, resets } = this.#history;
+    const laterEffect = this.#followerAmong(this.steps.filter((one) => this.#hasEffect(one)));
+    return tolerate(
+      {
+        steps: this.steps,
+        dangers: this.dangers,
+        affected: this.#affected,
+        hasUnreachedSteps: resets.values().some((one) => isAction(one) && !steps.has(one.name)),
+        isNumbered: (step) => this.#isNumbered(step),
+        hasLaterEffect: (step) => laterEffect(step) !== undefined,
+      },
+      plain,
+    );
   }
 
   /** Whether an operator has given its result, and no step has succeeded with it. */

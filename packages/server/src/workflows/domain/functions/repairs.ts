@@ -64,7 +64,7 @@ export function repair(run: FunctionDraft, command: Repair): void {
   else
     planAndReset(
       run,
-      { ...requestOf(command, named), hasSucceeded: ending === undefined },
+      { ...requestOf(command, named, run.own), hasSucceeded: ending === undefined },
       command.kind === "retried" && command.isDryRun,
     );
   if (command.kind === "retried") requireProgress(run, steps, ending?.error?.code);
@@ -78,11 +78,16 @@ export function repair(run: FunctionDraft, command: Repair): void {
 export function requestOf(
   command: Repair,
   named: RecordedStep | undefined,
+  own: { readonly isDurable?: boolean | undefined } | undefined,
   childId?: string,
 ): RepairRequest {
+  const retry: Omit<Retry, "kind"> = command.kind === "retried" ? command : {};
+  const canPause = retry.canPause === true && childId === undefined;
   return {
     ...(command.kind === "rerun" ? { rerun: named } : { skipped: named }),
-    decisionFor: decisionsOf(command.kind === "retried" ? command : {}, childId),
+    decisionFor: decisionsOf(retry, childId),
+    plain: retry.isPlain ? { canPause, isDurable: own?.isDurable === true } : undefined,
+    listsAll: retry.isDryRun === true && retry.isBulk !== true,
     hasOuterReaction: command.hasOuterReaction,
   };
 }
@@ -97,14 +102,18 @@ export function retryForParent(run: FunctionDraft, isAll: boolean): void {
   }
   if (isClosed !== true || (ending === undefined && !isAll)) return;
   const { signals } = run.state;
-  const { decisions, hasOuterReaction } = run.own.fromParent ?? {};
-  const decisionFor = decisionsOf({ decisions }, run.facts.id);
+  const request = requestOf(
+    { kind: "retried", ...run.own.fromParent },
+    undefined,
+    run.own,
+    run.facts.id,
+  );
   try {
     const leftovers = leftoversOf(run.facts);
     if (leftovers.length === 0) requireRepairable(run);
     revive(run);
     if (leftovers.length > 0) finishCompensations(run, leftovers, { kind: "retried" }, undefined);
-    else planAndReset(run, { decisionFor, hasOuterReaction });
+    else planAndReset(run, request);
   } catch (error) {
     if (!(error instanceof RefusedChange)) throw error;
     [run.records.length, run.state.signals, run.held] = [0, signals, []];

@@ -81,6 +81,7 @@ export function resetSteps(
         : undefined,
     });
   }
+  for (const { name } of plan.tolerance?.accepted ?? []) accept(run, name);
   for (const text of plan.warnings()) warn(run.state, text);
   // They were undone before the function came back to them.
   for (const { name, compensates = "", state, isDismissed } of discarded) {

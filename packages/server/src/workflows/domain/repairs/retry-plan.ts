@@ -42,6 +42,10 @@ export interface OuterReaction {
 export interface Retry extends OuterReaction {
   readonly kind: "retried";
   readonly decisions?: readonly RetryDecision[] | undefined;
+  /** It has no list of decisions, as the calls of 0.3. It then only warns of some dangers: see plain-retry.ts. */
+  readonly isPlain?: boolean | undefined;
+  /** Of a plain retry: the run has no parent, and its workers pause before new work that would pass a remaining effect. */
+  readonly canPause?: boolean | undefined;
   /** The decisions are for many runs, so they count only where a plan asks. Otherwise they could mark a declined charge as paid. */
   readonly isBulk?: boolean | undefined;
   /** It lists undecided steps in place of a refusal. The caller discards the changes. */

@@ -18,7 +18,7 @@ import type { PlannedStep, Retry, RetryDecision } from "../../domain/repairs/ret
 import { warn } from "../../domain/repairs/unresolved.ts";
 import { unpackStep } from "../../domain/program.ts";
 import { StepStates, type Repair } from "../../domain/run-state.ts";
-import { recordListForDecider } from "../../store/function-record.ts";
+import { areEffectsGuarded, recordListForDecider } from "../../store/function-record.ts";
 import { runIsSuperseded } from "../../store/run-command.ts";
 import { runFull } from "../../store/run-read.ts";
 import { runFinishedStateSet, runFunctionsBelow } from "../../store/run-tree.ts";
@@ -33,6 +33,8 @@ type Row = Pick<RunRow, "id" | "state" | "generation">;
 /** What is needed of a plan. The histories of all children would not fit in memory. */
 interface Summary {
   readonly hasReaction: boolean;
+  /** It goes on only because the retry is a plain one. */
+  readonly isPlain: boolean;
   readonly questions: readonly PlannedStep[];
   readonly decisions: readonly RetryDecision[];
   /** By the child runs of its discarded calls, whether they go on. */
@@ -54,10 +56,15 @@ interface Relative extends Summary {
 export async function planRelatives(
   tx: Transaction,
   top: RunRow,
-  repair: Repair,
+  given: Repair,
 ): Promise<{ readonly questions: readonly PlannedStep[]; readonly repair: Repair }> {
   const isGraph = top.state.function === undefined;
-  if (!(await continuesWork(tx, top, repair))) return { questions: [], repair };
+  if (!(await continuesWork(tx, top, given))) return { questions: [], repair: given };
+  // A child cannot pause before the next step of its parent.
+  const repair =
+    given.kind === "retried" && given.isPlain === true && !isGraph && top.parent_id === null
+      ? { ...given, canPause: await areEffectsGuarded(tx, top.namespace_id, top.workflow) }
+      : given;
   const isBelowReaction = await hasReactionAbove(tx, top);
   const runs = await functionsBelow(tx, top, repair);
   const reacted = [...runs.values()].filter((one) => one.hasReaction);
@@ -80,7 +87,7 @@ export async function planRelatives(
       ? await summaryOf(tx, one.row, { ...forChildren(repair), hasOuterReaction }, id)
       : one;
     questions.push(plan.questions);
-    await handDown(tx, one.row, plan.decisions, hasOuterReaction);
+    await handDown(tx, one.row, plan, hasOuterReaction);
   }
   if (repair.kind === "retried") requireTaken(repair, runs);
   const isExposed = !isGraph && (isBelowReaction || aboveReaction.has(top.id));
@@ -197,7 +204,7 @@ async function summaryOf(
   const history = await historyOf(tx, id);
   const named = "name" in repair ? history.steps.get(repair.name ?? "") : undefined;
   const plan = new RepairPlan(history, {
-    ...requestOf(repair, named, childId),
+    ...requestOf(repair, named, state.function, childId),
     isAll: state.function?.isOutdated,
   });
   if (childId !== undefined) plan.requireConsistent();
@@ -211,6 +218,7 @@ async function summaryOf(
   const asked = questionsOf(plan, (name, round) => stepKeyOf(id, generation, name, round));
   return {
     hasReaction: plan.hasReaction,
+    isPlain: plan.tolerance !== undefined,
     questions: asked.map((one) => ({ ...one, step: nameInChild(one.step, id) })),
     decisions: [...new Set(plan.decisions.values())],
     calls,
@@ -220,14 +228,14 @@ async function summaryOf(
 async function handDown(
   tx: Transaction,
   { id, state }: Row,
-  decisions: readonly RetryDecision[],
+  { decisions, isPlain }: Summary,
   hasOuterReaction: boolean,
 ): Promise<void> {
-  if (decisions.length === 0) return;
+  if (decisions.length === 0 && !isPlain) return;
   await valuesOwn(
     tx,
     decisions.map(({ result: input }) => ({ id, input })),
   );
-  const own = { ...state.function, fromParent: { decisions, hasOuterReaction } };
+  const own = { ...state.function, fromParent: { decisions, hasOuterReaction, isPlain } };
   await runFinishedStateSet(tx, id, JSON.stringify({ ...state, function: own }));
 }

@@ -1,0 +1,89 @@
+/**
+ * Which dangers a retry without a list of decisions only warns of. Clients of 0.3 cannot send decisions, and their retries ran every
+ * discarded step again under its old key. That stays so, unless the records show that it could give a wrong result.
+ *
+ * The records cannot tell an alert in `catch` from a refund. So a reaction is tolerated only if it has followed no effect that is known
+ * to remain. If the failed step itself is in doubt, the run goes on, but pauses before any work that would build on that step.
+ */
+import type { Danger } from "@baton/sdk/internal";
+
+import { stepsText } from "../repairs/unresolved.ts";
+import type { Affected } from "./affected-steps.ts";
+import { isDone, isMarker, type RecordedStep } from "./history.ts";
+
+export interface PlainRetry {
+  /** See `Retry.canPause`. */
+  readonly canPause: boolean;
+  /** The older form does not pause for a step that its code will reach later, such as the unlock in `finally`. */
+  readonly isDurable: boolean;
+}
+
+export interface Tolerance {
+  /** The reactions that the function may pass by without a pause. */
+  readonly accepted: readonly RecordedStep[];
+  readonly warning: string;
+}
+
+interface PlanFacts {
+  readonly steps: readonly RecordedStep[];
+  /** Not empty. */
+  readonly dangers: ReadonlyMap<RecordedStep, Danger>;
+  readonly affected: Affected;
+  /** An earlier pass had come further than the last one. Workers do not pause before steps that had begun then. */
+  readonly hasUnreachedSteps: boolean;
+  readonly isNumbered: (step: RecordedStep) => boolean;
+  readonly hasLaterEffect: (step: RecordedStep) => boolean;
+}
+
+/** @returns undefined if the retry needs decisions */
+export function tolerate(plan: PlanFacts, retry: PlainRetry): Tolerance | undefined {
+  const steps = [...plan.dangers.keys()];
+  if (steps.some((one) => one.isIdempotent === false || plan.isNumbered(one))) return undefined;
+  // A shorter list would give the keys of later steps to other items.
+  if (steps.some((one) => mayBeList(one) && plan.hasLaterEffect(one))) return undefined;
+  if (plan.dangers.values().some((danger) => danger !== "outdated"))
+    return tolerateReactions(plan, retry);
+  return {
+    accepted: [],
+    warning: `These steps had succeeded, and run again under their old idempotency keys: ${namesOf(steps)}. If a service ignores the key, the effect is repeated. Declare such a step with idempotent: false, and a retry asks first.`,
+  };
+}
+
+function tolerateReactions(
+  { steps, dangers, affected, hasUnreachedSteps }: PlanFacts,
+  { canPause, isDurable }: PlainRetry,
+): Tolerance | undefined {
+  const { reactions = [], exposed = [] } = Object.groupBy(dangers.keys(), (one) =>
+    dangers.get(one) === "reaction" ? "reactions" : "exposed",
+  );
+  if (affected.hasThrown || exposed.some(isDone) || exposed.length > 1) return undefined;
+  // A step that has only begun late, in a branch of its own, is ordinary work, and no release has repeated it.
+  const discarded = new Set(affected.all.values().map(({ number }) => number));
+  if (reactions.some((one) => !discarded.has(one.after ?? 0) && one.isIdempotent !== true))
+    return undefined;
+  const kept = `These steps had reacted to the failure, and keep their idempotency keys, so a service may ignore them when they run again: ${namesOf(reactions)}.`;
+  // If the failed step takes a lock this time, the old key of its unlock would never release it.
+  const hasCleanUp = reactions.some(({ isCleanUp }) => isCleanUp);
+  if (exposed.length === 0 && !hasCleanUp) return { accepted: reactions, warning: kept };
+
+  // Workers pause only for a reaction that began after all other work had ended.
+  const { number: workEnd = 0 } =
+    steps.findLast(
+      (one) => !affected.reactions.has(one) && !isMarker(one.name) && !one.compensates,
+    ) ?? {};
+  const isGuarded = !hasUnreachedSteps && reactions.every(({ after = 0 }) => after >= workEnd);
+  if (!canPause || !isGuarded || (hasCleanUp && !isDurable)) return undefined;
+  return {
+    accepted: [],
+    warning: `${kept} If they reverse the failed step, as a refund or an unlock does, its effect may be missing. So the run pauses before further work. In that case, cancel and restart it.`,
+  };
+}
+
+/** A result that is large or encrypted cannot be read here. */
+function mayBeList({ output = "", outputStart = output }: RecordedStep): boolean {
+  return /^\s*(?:\[|\{"\$baton)/.test(outputStart);
+}
+
+function namesOf(steps: readonly RecordedStep[]): string {
+  return stepsText(steps.map(({ name }) => ({ step: name })));
+}
