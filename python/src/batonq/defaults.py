@@ -23,6 +23,10 @@ class Defaults(NamedTuple):
     """For a task that sets no `max_attempts`. None leaves the number to the server."""
     prunes_fully: bool
     """The flag `--prune` means `prune=True`, as in TypeScript, and not `prune_schedules=True`."""
+    refuses_wider_results: bool
+    """A task's result is refused if it is a subclass with fields that its annotation lacks."""
+    warns_of_patches: bool
+    """The sender of a closed model is told that releases disagree about its unset fields."""
 
 
 V1 = Defaults(
@@ -32,6 +36,8 @@ V1 = Defaults(
     absent_names={},
     task_max_attempts=None,
     prunes_fully=False,
+    refuses_wider_results=False,
+    warns_of_patches=True,
 )
 V2 = Defaults(
     version=2,
@@ -40,6 +46,8 @@ V2 = Defaults(
     absent_names={"workflow": "durable"},
     task_max_attempts=10,
     prunes_fully=True,
+    refuses_wider_results=True,
+    warns_of_patches=False,
 )
 
 

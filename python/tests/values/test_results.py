@@ -1,4 +1,4 @@
-"""A result has only the fields of its annotation, and a sender learns what is not sent."""
+"""A result changes its class only on request, and a sender learns what is not sent."""
 
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
@@ -6,7 +6,7 @@ from dataclasses import dataclass
 import pytest
 from pydantic import BaseModel, SecretStr, SerializeAsAny
 
-from batonq import BatonError, durable, task, workflow
+from batonq import BatonError, Worker, durable, task, v2, workflow
 from batonq.testing import MemoryRun
 from batonq.typed.shape import shape_of
 from batonq.untidy import warn_once
@@ -101,7 +101,10 @@ def stored_and_read(annotation, value):
         (Yes | No, Fraud("a", "4242"), No("a")),
     ],
 )
-def test_a_result_stores_no_field_of_a_subclass(annotation, value, expected, caplog):
+def test_a_result_of_0_4_stores_no_field_of_a_subclass(
+    annotation, value, expected, caplog, monkeypatch
+):
+    monkeypatch.setenv("BATON_PYTHON_RESULTS", "0.4")
     text, read = stored_and_read(annotation, value)
 
     assert (b"4242" in text, read) == (False, expected)
@@ -118,24 +121,83 @@ def test_a_result_stores_no_field_of_a_subclass(annotation, value, expected, cap
         (Method, Debit(holder="a", number="1")),
     ],
 )
-def test_a_subclass_stays_if_its_annotation_hides_nothing(annotation, value):
+def test_a_subclass_stays_if_its_annotation_hides_nothing(annotation, value, monkeypatch):
+    monkeypatch.setenv("BATON_PYTHON_RESULTS", "0.4")
+
     assert stored_and_read(annotation, value)[1] == value
 
 
-def test_a_strict_worker_fails_the_reader_of_a_subclass(monkeypatch):
+@pytest.mark.parametrize("strict", ["true", "false"])
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [
+        (Card, FULL),
+        (list[Card], [FULL, CARD]),
+        (Wallet, Wallet(cards={"a": [FULL]})),
+        (Yes | No, Fraud("a", "1")),
+    ],
+)
+def test_a_result_keeps_its_class(annotation, value, strict, monkeypatch):
+    monkeypatch.setenv("BATON_STRICT", strict)
+
+    assert stored_and_read(annotation, value)[1] == value
+
+
+def test_a_subclass_that_cannot_be_stored_fails_its_reader():
+    with pytest.raises(BatonError):
+        stored_and_read(Card, PinCard(holder="a", number="4242", pin="1"))
+
+
+def find_card() -> Card:
+    return FULL
+
+
+def test_the_current_defaults_neither_store_nor_narrow_a_subclass(baton):
+    find = v2.task(name="find-v2")(find_card)
+    baton.worker([find])
+    job = find.enqueue()
+
+    with pytest.raises(BatonError, match="FullCard has fields") as refusal:
+        job.result(120)
+    assert "4242" not in str(refusal.value.details["result"])
+
+
+@pytest.mark.parametrize(("release", "count"), [("", 2), ("0.3", 0), ("0.4", 0)])
+def test_a_worker_names_the_results_that_can_be_subclasses(release, count, caplog, monkeypatch):
+    monkeypatch.setenv("BATON_PYTHON_RESULTS", release)
+
+    @task
+    def explicit() -> No | Fraud: ...
+
+    @workflow
+    async def pay(ctx):
+        await ctx.step("find", find_card)
+
+    Worker([task(find_card), explicit, pay])
+
+    assert ["returns a FullCard" in one for one in caplog.messages] == [True] * count
+
+
+def test_a_strict_worker_of_0_4_fails_the_reader_of_a_subclass(monkeypatch):
+    monkeypatch.setenv("BATON_PYTHON_RESULTS", "0.4")
     monkeypatch.setenv("BATON_STRICT", "true")
 
     with pytest.raises(BatonError, match="FullCard has fields"):
         stored_and_read(Card, FULL)
 
 
-@pytest.mark.parametrize(("form", "expected"), [(workflow, "Card"), (durable, "FullCard")])
-def test_only_a_durable_function_computes_with_subclasses(form, expected, baton):
-    @task(name=f"find-{expected}")
+@pytest.mark.parametrize(
+    ("form", "release", "expected"),
+    [(workflow, "", "FullCard"), (workflow, "0.4", "Card"), (durable, "0.4", "FullCard")],
+)
+def test_a_function_computes_with_subclasses(form, release, expected, baton, monkeypatch):
+    monkeypatch.setenv("BATON_PYTHON_RESULTS", release)
+
+    @task(name=f"find-{expected}{release}")
     def find() -> Card:
         return FULL
 
-    @form(name=f"pay-{expected}")
+    @form(name=f"pay-{expected}{release}")
     async def pay(ctx):
         cards = [await ctx.step("step", find.function), await ctx.call("call", find.prepare())]
         return [type(card).__name__ for card in cards]

@@ -62,7 +62,8 @@ export async function comparePython({
           PYTHONPATH: path.join(tree, "python/src"),
           BATON_ADDRESS: server.address,
           BATON_URL: server.origin,
-          BATON_PYTHON_RESULTS: results,
+          // The SDK of 0.4 refuses its own number.
+          BATON_PYTHON_RESULTS: tree === TODAY ? results : "",
         },
       });
     const run = async (tree: string, keys: string, results = ""): Promise<Observed> =>

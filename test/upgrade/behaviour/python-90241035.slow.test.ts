@@ -9,5 +9,6 @@ await comparePython({
     [/^union as stored result$/, /^\{'note': 'no'\}$/],
     [/^subclass as (argument|bulk|input|message)$/, /^FullCard\(/],
   ],
-  bySetting: /^(scalars as bare call|dictionary as stored result)$/,
+  bySetting:
+    /^(scalars as bare call|dictionary as stored result|subclass as (result|stored result|step|call)|(closed|nested) as bare message)$/,
 });

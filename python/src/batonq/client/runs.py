@@ -39,8 +39,12 @@ class Message(NamedTuple):
         return Payload("payload", text, self.id is not None, earlier=self._earlier)
 
     def _earlier(self) -> list[bytes]:
-        """Of 0.3, and of 0.2."""
-        forms = [with_classes(self.payload, "omit"), self.payload]
+        """Of 0.4, 0.3 and 0.2."""
+        forms = [
+            with_classes(self.payload, "message"),
+            with_classes(self.payload, "omit"),
+            self.payload,
+        ]
         return [to_json("payload", one) for one in forms]
 
 

@@ -1,4 +1,8 @@
-"""A result with only the fields of its annotation. A subclass may hold a password's hash."""
+"""A result that is a subclass of its annotation, and has more fields.
+
+If it is kept, a password's hash may be stored. If it is narrowed to its annotation, a declined
+payment arrives as a payment. So it is narrowed only for a program that asks for this.
+"""
 
 import copy
 from collections import deque
@@ -6,9 +10,11 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
+from ..defaults import defaults_in_force
 from ..untidy import is_strict, warn_once
 from .difference import Changed
 from .drafts import Codec
+from .earlier import results_like
 from .marking import Layout, Marking
 from .records import fields_of, is_model, is_record, without_iterators
 
@@ -19,13 +25,15 @@ _DEPTH_MAX = 8
 def declared_result(
     layout_of: Callable[[type], Layout], codec: Codec, value: object, *, keeps_subclasses: bool
 ) -> object:
-    """The result to store. Under `BATON_STRICT`, raises `Changed` in place of narrowing it."""
+    """The result to store. Raises `Changed` if it may be neither kept nor narrowed."""
+    refuses = defaults_in_force().refuses_wider_results
+    keeps_subclasses = keeps_subclasses or not (refuses or results_like() in ("0.2", "0.4"))
     source, wider = _wider_records(layout_of, codec, value)
     for own, base in {(kind.__name__, base.__name__) for kind, base in wider.values()}:
         fact = f"{own} has fields that the annotation {base} lacks"
         if keeps_subclasses:
             warn_once(f"{fact}, and a result stores them; to hide them, return a {base}")
-        elif is_strict():
+        elif refuses or is_strict():
             raise Changed("result", f"{fact}; annotate it, or return a {base}")
         else:
             warn_once(f"{fact}, so a result arrives as {base}; annotate {own} to keep it")

@@ -14,8 +14,8 @@ _VARIABLE = "BATON_PYTHON_RESULTS"
 def results_like() -> str:
     """The release whose results a program needs, where the releases disagree. Usually empty."""
     release = os.environ.get(_VARIABLE, "").strip()
-    if release not in ("", "0.2", "0.3"):
-        refuse(f"{_VARIABLE} must be 0.2 or 0.3, got {shown(release)}")
+    if release not in ("", "0.2", "0.3", "0.4"):
+        refuse(f"{_VARIABLE} must be 0.2, 0.3 or 0.4, got {shown(release)}")
     return release
 
 

@@ -9,14 +9,16 @@ from typing import Any, Literal, Protocol, get_origin
 
 from ..marks import MARK
 from .difference import Leeway
+from .patches import SEPARATOR
 from .records import fields_of, is_model, is_record, key_of, name_of, reads_unknown_members
 from .restoring import SCALAR_NAMES
 
 Node = Mapping[str, Any]
 Path = tuple[str | int, ...]
-Level = Literal["public", "omit", "omit none", "set", "message", "mark", "types"]
+Level = Literal["public", "omit", "omit none", "set", "message", "patch", "mark", "types"]
 """How much JSON says. `public` nothing of unset fields, `mark` all, and `types` also the classes.
 `message` is `mark` in a form that a server removes for workers that would refuse it.
+`patch` is `message`, and also names the fields that a reader without the class must not merge.
 
 The others put no mark into a model in which an older worker would see it: they omit its unset
 fields, only those that are None, or none of them.
@@ -169,16 +171,21 @@ class Marking:
                     plain[key] = self._visit(one, plain[key], inner, own, (key,), where)
             for key, one in (getattr(value, "__pydantic_extra__", None) or {}).items():
                 self._visit(one, plain.get(key), [_ANY], own, (key,), f"{place}.{key}")
-            if self._level not in ("message", "mark", "types") and reads_unknown_members(value):
+            is_closed, is_message = (
+                reads_unknown_members(value),
+                self._level in ("message", "patch"),
+            )
+            hidden = _hide(value, plain, unset) if is_closed and self._level == "patch" else []
+            if is_closed and not is_message and self._level not in ("mark", "types"):
                 self._omit(value, plain, unset)
                 unset = []
             own += [[(), *names]] * is_named
-            unset = [name for name in unset if key_of(value, name) in plain]
+            unset = [name for name in unset if key_of(value, name) in plain] + hidden
             mark: dict[str, Any] = {
                 **({"unset": unset} if unset else {}),
                 **({"types": own} if own else {}),
             }
-            if mark and self._level == "message" and reads_unknown_members(value):
+            if mark and is_message and is_closed:
                 mark["like"] = ""
             return {**plain, MARK: mark} if mark else plain
         types += [[path, *names]] * is_named
@@ -187,9 +194,8 @@ class Marking:
     def _omit(self, model: Any, plain: dict[str, Any], unset: list[str]) -> None:
         self._all_set.add(id(model))
         for name in unset:
-            # The tag of a union must stay.
-            kind, key = type(model).model_fields[name].annotation, key_of(model, name)
-            if key not in plain or (get_origin(kind) is Literal and len(kind.__args__) == 1):
+            key = key_of(model, name)
+            if key not in plain or _is_tag(model, name):
                 continue
             may_omit = self._level == "omit" or (self._level == "omit none" and plain[key] is None)
             if may_omit and _is_default(model, name):
@@ -282,6 +288,27 @@ def _member(node: Node, key: str) -> Node | None:
     if node["type"] == "typed-dict":
         return node["fields"].get(key, {}).get("schema", _ANY)  # type: ignore[no-any-return]
     return node.get("values_schema", _ANY) if node["type"] in ("any", "dict") else None
+
+
+def _hide(model: Any, plain: dict[str, Any], unset: list[str]) -> list[str]:
+    """The end of the mark's `unset` list for a `Patch`: the keys that the level `omit` removes."""
+    keys = []
+    for name in unset:
+        key = key_of(model, name)
+        if key not in plain or _is_tag(model, name) or not _is_default(model, name):
+            continue
+        # Servers expect identifiers in that list, and readers take each for the name of a field.
+        if key.isidentifier() and key not in model.model_fields_set:
+            keys.append(key)
+        else:
+            del plain[key]
+    return [SEPARATOR, *keys] if keys else []
+
+
+def _is_tag(model: Any, name: str) -> bool:
+    """Whether the field can tell the members of a union apart. It must be sent even if unset."""
+    kind = type(model).model_fields[name].annotation
+    return get_origin(kind) is Literal and len(kind.__args__) == 1
 
 
 def _is_default(model: Any, name: str) -> bool:

@@ -8,6 +8,7 @@ from typing import Any, Protocol
 from ..json_text import to_json
 from ..marks import MARK
 from ..untidy import tolerate
+from .patches import as_patch
 from .records import fields_of, is_model, is_record, key_of, name_of
 
 SCALAR_NAMES = {
@@ -101,7 +102,9 @@ def without_marks(marked: Any) -> Any:
     """For a reader that has no annotation."""
     if isinstance(marked, list):
         return [without_marks(one) for one in marked]
-    return _unmarked(marked, without_marks) if isinstance(marked, dict) else marked
+    if not isinstance(marked, dict):
+        return marked
+    return as_patch(_unmarked(marked, without_marks), _mark_of(marked))
 
 
 def unset_fields(value: Any, marked: Any) -> None:

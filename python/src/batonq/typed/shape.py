@@ -15,6 +15,7 @@ from .drafts import best_draft, write_json
 from .earlier import results_like
 from .forwarded import load_forwarded
 from .marking import Level, Marking, is_binary, wrap
+from .patches import with_patches
 from .private_attributes import warn_of_private_attributes
 from .records import replaced, without_iterators
 from .restoring import SCALAR_NAMES, Restoring, unset_fields, without_marks
@@ -30,7 +31,7 @@ CONFIG: "ConfigDict" = {
 EXACT_TAG = "batonq:exact"
 """Of a job whose result Python reads by its annotation. Other readers may not expect marks."""
 DECLARED_TAG = "batonq:declared"
-"""Of a job that a `@workflow` calls. Unlike `@durable`, it gets only the annotated fields."""
+"""Of a job that a `@workflow` calls. Unlike `@durable`, it may get only the annotated fields."""
 OWN_TAGS = (EXACT_TAG, DECLARED_TAG)
 _ISSUES_SHOWN_MAX = 5
 _SCALARS = (type(None), bool, int, float, str)
@@ -170,7 +171,7 @@ class Shape:
             else:
                 value = self._validate(name, tagged_json(name, value))
             unset_fields(value, marked)
-            return value
+            return with_patches(value, marked)
         except (BatonError, LookupError, TypeError, ValueError, AttributeError) as error:
             if hints and b'"like"' in text:
                 return self._restore(name, text, hints=False)

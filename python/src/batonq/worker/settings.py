@@ -35,6 +35,7 @@ from .code_version import code_version, project_version
 from .host import Around
 from .isolation import module_of, setup_of
 from .registration import schedule_message, task_message
+from .wider_results import warn_of_wider_results
 
 _OF_CODE = {"around", "around_step", "fatal"}
 
@@ -159,6 +160,7 @@ class Settings:
         found = self._found = _by_name(given, self._found)
         self.tasks = {name: one for name, one in found.items() if isinstance(one, Task)}
         self.functions = {name: one for name, one in found.items() if not isinstance(one, Task)}
+        warn_of_wider_results(self.tasks.values(), self.functions.values())
         self.modules = {name: module_of(one) for name, one in self.tasks.items() if one.is_isolated}
         if self.modules:
             self.isolation.update(

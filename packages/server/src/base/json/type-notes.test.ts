@@ -27,3 +27,14 @@ it("gives earlier workers the names of data, unless they would obey it", () => {
     "$batonq~",
   ]);
 });
+
+it("gives only workers of 0.3 a closed model without its unset fields", () => {
+  const patch = '{"id":1,"email":null,"$batonq":{"unset":["id","email","","email"],"like":""}}';
+  const namesFor = (sdk: string) => Object.keys(JSON.parse(readableBy(sdk, patch))).join();
+
+  assert.deepEqual(["batonq/0.3.0", "baton-sdk-js/0.3.0", "baton-sdk-js/0.4.0"].map(namesFor), [
+    "id,$batonq",
+    "id",
+    "id,email",
+  ]);
+});

@@ -5,6 +5,8 @@ import { isJsonObject, readJson } from "./exact-json.ts";
 
 /** A note that does not change the meaning of its object. The SDK of 0.2 sent the same call without it. */
 const HINT = /(?:,|(?<=\{))"\$batonq":\{(?:"unset":\[[\w",]*\])?,?(?:"like":"[\w.:<>]*")?\}/g;
+/** An empty name in `unset` is followed by the keys that the SDK of 0.3 did not send. */
+const PATCH = /"\$batonq":\{"unset":\[[\p{ID_Continue}",]*,"",/u;
 
 /** The name under which a payload has a member of users' data. */
 export function storedName<Name>(name: Name): Name | string {
@@ -19,7 +21,12 @@ export function withoutHints(payload: string): string {
 }
 
 /** A payload with the name of notes, as a worker can read it. @param sdk as in its `Hello` */
-export function readableBy(sdk: string, payload: string): string {
+export function readableBy(sdk: string, stored: string): string {
+  // Programs of this release merge a closed model into their records, where the default of an unset field would erase a value.
+  const payload =
+    sdk.includes("/0.3.") && PATCH.test(stored)
+      ? withoutFields(stored, (unset) => (unset.includes("") ? unset.slice(unset.indexOf("") + 1) : []))
+      : stored;
   // This release obeys any object of that name, however it is spelled. With its tilde, that stays data.
   if (sdk.startsWith("batonq/0.3."))
     return payload.replaceAll(/[{,]"\$batonq~":(?!\s*\{)/g, (name) => unescapeNames(name));
@@ -37,11 +44,15 @@ export function areOtherClasses(one: string, other: string): boolean {
 
 /** A message as the SDK of 0.3 could send it: without the fields that its sender has not set. */
 export function withoutUnsetFields(payload: string): string {
-  if (!payload.includes(NOTE_NAME)) return payload;
+  return payload.includes(NOTE_NAME) ? withoutFields(payload, (unset) => unset) : payload;
+}
+
+/** @param choose gets the `unset` list of each note, and returns the members to remove from its object */
+function withoutFields(payload: string, choose: (unset: unknown[]) => unknown[]): string {
   return JSON.stringify(readJson(payload), (_name, value: unknown) => {
     if (!isJsonObject(value) || !isJsonObject(value[NOTE_NAME])) return value;
     const { unset } = value[NOTE_NAME];
-    const names = new Set<unknown>(Array.isArray(unset) ? unset : []);
+    const names = new Set<unknown>(Array.isArray(unset) ? choose(unset) : []);
     return Object.fromEntries(Object.entries(value).filter(([name]) => !names.has(name)));
   });
 }
