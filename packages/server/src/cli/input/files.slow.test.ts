@@ -59,7 +59,8 @@ describe("files", () => {
 
   it("give tasks and options from columns", async (t) => {
     const baton = inFolder(t, {
-      "jobs.csv": 'task,input.n,priority,tags,idempotencyKey,delay\necho,1,5,"a, b",1.10,5m\n',
+      "jobs.csv":
+        'task,input.n,priority,tags,idempotencyKey,delay,idempotent\necho,1,5,"a, b",1.10,5m,FALSE\n',
     });
 
     const { stdout } = await baton("submit --file jobs.csv --dry-run");
@@ -71,6 +72,7 @@ describe("files", () => {
       tags: ["a", "b"],
       idempotencyKey: "1.10",
       delayMs: 300_000,
+      idempotent: false,
     });
   });
 

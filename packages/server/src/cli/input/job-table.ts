@@ -211,6 +211,8 @@ function jsonOf(text: string | null, type: string): unknown {
 function memberOf(name: string, text: string, line: number): unknown {
   const schema = JOB_SCHEMA.properties?.[name];
   if (typeof schema !== "object" || schema.type === "string") return text;
+  // Spreadsheets write TRUE and FALSE.
+  if (schema.type === "boolean" && /^\s*(?:true|false)\s*$/i.test(text)) return /true/i.test(text);
   if (schema.type === "array" && !text.startsWith("["))
     return text.split(",").map((item) => item.trim());
   try {
