@@ -114,6 +114,7 @@ export async function loadOutboxDelivery() {
   const { deliverDue } = await import("./outbox/delivery.ts");
   return deliverDue;
 }
+export { isResultAwaited } from "./base/timeout.ts";
 export { START_OPTIONS } from "./app-events/start-options.ts";
 export { subscriptionsOf } from "./app-events/subscriptions-of.ts";
 export { isAction as isActionKind } from "./functions/core/step.ts";

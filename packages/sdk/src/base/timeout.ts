@@ -44,8 +44,15 @@ export function checkedTimeoutMs(given: unknown): number {
   throw new BatonError("invalid_argument", message, { option: "timeoutMs" });
 }
 
+let waitCount = 0;
+
+/** Whether any client in this process waits for a job, a run or a reply. An embedded worker must then not stay paused. */
+export function isResultAwaited(): boolean {
+  return waitCount > 0;
+}
+
 /**
- * Waits within a caller's timeout and signal.
+ * Waits for a job, a run or a reply, within a caller's timeout and signal.
  *
  * @param wait resolves to undefined when the signal that it gets aborts
  * @returns undefined after the timeout
@@ -60,11 +67,13 @@ export async function withTimeout<Result>(
   signal?.throwIfAborted();
   const late = new AbortController();
   const cancel = delayMs === undefined ? undefined : startTimer(delayMs, () => late.abort());
+  waitCount += 1;
   try {
     const result = await wait(signal ? AbortSignal.any([signal, late.signal]) : late.signal);
     if (result === undefined) signal?.throwIfAborted();
     return result;
   } finally {
+    waitCount -= 1;
     cancel?.();
   }
 }

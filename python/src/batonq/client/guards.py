@@ -26,15 +26,19 @@ class Waiter(Protocol):
 
 WORKER_LOOPS: WeakSet[object] = WeakSet()
 WAITER: ContextVar[Waiter | None] = ContextVar("baton_waiter", default=None)
+OPEN_WAITS: set[object] = set()
+"""Has a member for each wait of this process for a job, a run or a reply."""
 
 
 @contextmanager
 def waiting_for(subject: str) -> Iterator[None]:
     if waiter := WAITER.get():
         waiter.note(subject, 1)
+    OPEN_WAITS.add(wait := object())
     try:
         yield
     finally:
+        OPEN_WAITS.discard(wait)
         if waiter:
             waiter.note(subject, -1)
 

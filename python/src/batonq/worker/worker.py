@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 from typing_extensions import Self, Unpack
 
 from ..client.defaults import follow_worker
+from ..client.guards import OPEN_WAITS
 from ..defaults import V1
 from ..duration import Duration
 from ..errors import BatonError, refuse
@@ -33,6 +34,9 @@ if TYPE_CHECKING:
     from .monitoring import Monitoring
 
 _logger = logging.getLogger("batonq.worker")
+
+# The job of an open request starts up to this much later during a shutdown.
+_PAUSE_CHECK_SECONDS = 0.05
 
 
 class Worker:
@@ -86,10 +90,26 @@ class Worker:
         self.drain()
 
     def _pause(self, seconds: float) -> None:
-        """Drains for this time, and does not stop. A signal handler may call it."""
-        if runner := self._runner:
-            with suppress(RuntimeError):
-                runner.loop.call_soon_threadsafe(runner.pipe.send, "pause", seconds)
+        """Drains for this time, and does not stop. A signal handler may call it.
+
+        The pause ends early if this process waits for a result: that may be an open request, which
+        the shutdown in turn waits for.
+        """
+        if (runner := self._runner) is None:
+            return
+        ends_at = runner.loop.time() + seconds
+
+        def check() -> None:
+            if self._runner is not runner or runner.loop.time() >= ends_at:
+                return
+            if OPEN_WAITS:
+                runner.pipe.send("pause", 0)
+            else:
+                runner.loop.call_later(_PAUSE_CHECK_SECONDS, check)
+
+        with suppress(RuntimeError):
+            runner.loop.call_soon_threadsafe(runner.pipe.send, "pause", seconds)
+            runner.loop.call_soon_threadsafe(runner.loop.call_later, _PAUSE_CHECK_SECONDS, check)
 
     def __enter__(self) -> Self:
         try:

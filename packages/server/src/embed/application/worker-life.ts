@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { WorkerLogger } from "@baton/sdk";
-import type { GuestWorker } from "@baton/sdk/internal";
+import { isResultAwaited, type GuestWorker } from "@baton/sdk/internal";
 
 import { reasonOf } from "../../base/error-reason.ts";
 
@@ -13,6 +13,8 @@ const PAUSE_MS = 5_000;
 /** How long the last outcomes wait for a server, or for its database. */
 const OUTCOMES_MS_MAX = 10_000;
 const CHECK_MS = 250;
+/** The job of an open request starts up to this much later during a shutdown. */
+const PAUSE_CHECK_MS = 50;
 
 /** @throws BatonError a refusal that comes in time. A later one is logged */
 export async function awaitStart(started: Promise<void>, logger: WorkerLogger): Promise<void> {
@@ -24,13 +26,18 @@ export async function awaitStart(started: Promise<void>, logger: WorkerLogger): 
 }
 
 /**
- * Begins to drain, and takes that back unless the application stops its worker soon. It may outlive the signal, or wait for a
- * request that waits for a job, and would then never end.
+ * Begins to drain, and takes that back unless the application stops its worker soon. The application may outlive the signal.
+ * The pause ends early if this process waits for a result: that may be an open request, which the shutdown in turn waits for.
  */
-export async function drainTentatively(worker: GuestWorker): Promise<void> {
+export async function drainTentatively(
+  worker: Pick<GuestWorker, "pause" | "resume">,
+  pauseMs: number = PAUSE_MS,
+): Promise<void> {
   worker.pause();
-  await sleep(PAUSE_MS, undefined, { ref: false });
-  while (!worker.resume()) await sleep(CHECK_MS, undefined, { ref: false });
+  const endsAtMs = performance.now() + pauseMs;
+  const isOver = (): boolean => isResultAwaited() || performance.now() >= endsAtMs;
+  do await sleep(PAUSE_CHECK_MS, undefined, { ref: false });
+  while (!isOver() || !worker.resume());
 }
 
 /** Makes its `drain` wait for handlers, which their timeouts and the lease bound, and then only briefly for their outcomes. */
