@@ -4,7 +4,6 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { isStrict } from "@baton/sdk/internal";
 import type { V1Pod } from "@kubernetes/client-node";
 
 import { fatal } from "../../faults.ts";
@@ -128,7 +127,7 @@ class JobContainer implements Container {
     if (bytes.length > bytesMax) throw resultTooLarge(bytesMax);
     // The program may have written this very character, so the result is not known to be wrong.
     if (bytes.includes("\uFFFD")) {
-      if (isStrict()) throw fatal("result_unreadable", REPLACED_BYTES);
+      if (this.#options.strictResults === true) throw fatal("result_unreadable", REPLACED_BYTES);
       this.#output.warn(REPLACED_BYTES);
     }
     return bytes;
