@@ -57,6 +57,7 @@ export {
   payloadFields,
   markedFields,
   openFields,
+  setField,
   unescapeFields,
 } from "./values/message-payloads.ts";
 export {

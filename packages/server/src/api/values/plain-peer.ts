@@ -6,6 +6,7 @@ import {
   opaqueValuesIn,
   openerFor,
   openFields,
+  setField,
   storedBytesOf,
   unescapeFields,
   unescapeNames,
@@ -15,6 +16,7 @@ import {
 
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
+import { writtenBy } from "../../base/json/type-notes.ts";
 import { busyWithValues } from "../../values/dispatch/value-store.ts";
 import { partsOf, throwAsOwn } from "./value-calls.ts";
 import type { Decoded } from "../grpc/decode.ts";
@@ -29,12 +31,20 @@ export function isPlainPeer({ metadata }: Pick<IncomingCall, "metadata">): boole
   return metadata.get(VALUES_HEADER).length === 0;
 }
 
-/** What such a peer sends is data, whatever it looks like. */
+/** What such a peer sends is data, whatever it looks like. @param sdk of a worker, whose release may not escape all names */
 export function fromPeer<Request>(
   call: Pick<IncomingCall, "metadata">,
   request: Decoded<Request>,
+  sdk?: string,
 ): Decoded<Request> {
-  if (request.kind === "ok" && request.isMarked && isPlainPeer(call)) escapeFields(request.message);
+  if (request.kind !== "ok" || !request.isMarked) return request;
+  if (isPlainPeer(call)) escapeFields(request.message);
+  else if (sdk !== undefined)
+    for (const field of markedFields(request.message)) {
+      const text = String(field.content);
+      const escaped = writtenBy(sdk, text);
+      if (escaped !== text) setField(field, escaped);
+    }
   return request;
 }
 

@@ -20,16 +20,39 @@ export function withoutHints(payload: string): string {
   );
 }
 
+const WITH_TILDE = /[{,]\s*"\$batonq~+"(?=\s*:)/g;
+/** Python's SDK of 0.3 obeys any object with the name of notes, however it is spelled. So objects keep their tildes, in both directions. */
+const WITH_TILDE_UNLESS_OBJECT = /[{,]\s*"\$batonq~+":(?!\s*\{)/g;
+
+/** @param sdk as in a worker's `Hello`, or a client's user agent */
+export function isPython03(sdk: string = ""): boolean {
+  return sdk.startsWith("batonq/0.3.");
+}
+
+export function withNamesForPython03(payload: string): string {
+  return payload.replaceAll(WITH_TILDE_UNLESS_OBJECT, (name) => unescapeNames(name));
+}
+
+/**
+ * Adds the tilde that an SDK before 0.4 does not add: its member `$batonq~` would otherwise arrive as `$batonq`. TypeScript clients do not
+ * name their release, so theirs cannot be told from an escaped name.
+ */
+export function writtenBy(sdk: string | undefined, json: string): string {
+  if (!/^(?:baton-sdk-js|batonq)\/0\.[23]\./.test(sdk ?? "")) return json;
+  const names = isPython03(sdk) ? WITH_TILDE_UNLESS_OBJECT : WITH_TILDE;
+  return json.replaceAll(names, (name) => name.replace("~", "~~"));
+}
+
 /** A payload with the name of notes, as a worker can read it. @param sdk as in its `Hello` */
 export function readableBy(sdk: string, stored: string): string {
   // Programs of this release merge a closed model into their records, where the default of an unset field would erase a value.
   const payload =
     sdk.includes("/0.3.") && PATCH.test(stored)
-      ? withoutFields(stored, (unset) => (unset.includes("") ? unset.slice(unset.indexOf("") + 1) : []))
+      ? withoutFields(stored, (unset) =>
+          unset.includes("") ? unset.slice(unset.indexOf("") + 1) : [],
+        )
       : stored;
-  // This release obeys any object of that name, however it is spelled. With its tilde, that stays data.
-  if (sdk.startsWith("batonq/0.3."))
-    return payload.replaceAll(/[{,]"\$batonq~":(?!\s*\{)/g, (name) => unescapeNames(name));
+  if (isPython03(sdk)) return withNamesForPython03(payload);
   if (sdk.startsWith("batonq/0.2.")) return unescapeNames(payload.replaceAll(MESSAGE_NOTE, ""));
   return sdk.startsWith("batonq/") ? payload : unescapeNames(withoutClosedNotes(payload));
 }

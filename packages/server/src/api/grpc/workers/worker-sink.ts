@@ -36,7 +36,7 @@ export class WorkerStreamSink implements WorkerSink {
   readonly isPlain: boolean;
   /** See `Hello`. */
   readonly knowsRules: boolean;
-  readonly #sdk: string;
+  readonly sdk: string;
   readonly #call: Down;
   readonly #onRelief: () => void;
   readonly #mergesAcks: boolean;
@@ -50,7 +50,7 @@ export class WorkerStreamSink implements WorkerSink {
   constructor(call: Down, onRelief: () => void, hello: Hello, isPlain: boolean = false) {
     this.isPlain = isPlain;
     this.knowsRules = hello.knowsRules === true;
-    this.#sdk = hello.sdk;
+    this.sdk = hello.sdk;
     this.#mergesAcks = hello.automaticPrefetch !== undefined;
     this.#graceMsMax = hello.sdk === "baton-sdk-js/0.1.0" ? 2 ** 31 - 1 : Infinity;
     this.#call = call;
@@ -109,7 +109,7 @@ export class WorkerStreamSink implements WorkerSink {
 
   /** A payload with the name of type notes, as a worker of any release and language can read it. */
   readable(payload: string): string {
-    return readableBy(this.#sdk, payload);
+    return readableBy(this.sdk, payload);
   }
 
   jobs(jobs: readonly JobDelivery[]): void {

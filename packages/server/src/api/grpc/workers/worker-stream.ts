@@ -162,7 +162,10 @@ async function follow(following: Following): Promise<void> {
     await (sink.relief() ?? connection.room());
     const next = await messages.next();
     if (next.done === true) break;
-    const { message, lentSlots } = messageOf(fromPeer(following.call, next.value.take()), PATH);
+    const { message, lentSlots } = messageOf(
+      fromPeer(following.call, next.value.take(), sink.sdk),
+      PATH,
+    );
     if (lentSlots !== undefined) connection.lend(lentSlots);
     switch (message?.$case) {
       case "outcomes": {
