@@ -657,6 +657,7 @@ create table baton.app_subscription (
   source_version text not null,
   source_hashes text[] not null,
   bound_version integer,
+  applies_when_full boolean default false not null,
   constraint app_subscription_pkey PRIMARY KEY (id)
 );
 CREATE INDEX app_subscription_event ON baton.app_subscription USING btree (namespace_id, event);
