@@ -16,8 +16,15 @@ export const RELEASES = [
   { commit: "3ab34cf7", lastMigration: 121 },
   { commit: "90241035", lastMigration: 139 },
   { commit: "5405dd86", lastMigration: 156 },
+  { commit: "60945079", lastMigration: 177 },
 ] as const;
 export type ReleaseCommit = (typeof RELEASES)[number]["commit"];
+
+/** Whether a release is `first` or a later one, and so has the features of `first`. */
+export function isAtLeast(release: ReleaseCommit, first: ReleaseCommit): boolean {
+  const commits = RELEASES.map(({ commit }) => commit);
+  return commits.indexOf(release) >= commits.indexOf(first);
+}
 
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 const execute = promisify(execFile);

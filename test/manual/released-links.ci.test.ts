@@ -9,7 +9,7 @@ import { readMarkdown } from "../../scripts/docs/markdown.ts";
 import { extractTree, missingHistory } from "../../scripts/revisions.ts";
 import { ROOT } from "../deploy/documented.ts";
 
-for (const commit of ["90241035", "5405dd86"]) {
+for (const commit of ["90241035", "5405dd86", "60945079"]) {
   const skip = await missingHistory(ROOT, commit);
   it(`keeps every link into the manual of ${commit} working`, { skip }, async () => {
     await using released = await mkdtempDisposable(join(tmpdir(), "baton-manual-"));

@@ -4,12 +4,16 @@ import { it } from "node:test";
 
 import { randomOf } from "../../packages/server/src/torture/random.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
+import type { ReleaseCommit } from "../../scripts/revisions.ts";
 import { Provider } from "../chat/providers.ts";
 import { Story, type Release } from "../chat/story.ts";
 import { releaseTree } from "./release-tree.ts";
 
-it("conversations of 5405dd86 go on after an upgrade at any moment", async () => {
-  const source = `${await releaseTree("5405dd86")}/packages/sdk/src`;
+for (const commit of ["5405dd86", "60945079"] as const)
+  it(`conversations of ${commit} go on after an upgrade at any moment`, () => converse(commit));
+
+async function converse(commit: ReleaseCommit): Promise<void> {
+  const source = `${await releaseTree(commit)}/packages/sdk/src`;
   const release: Release = {
     ...(await import(`${source}/ai.ts`)),
     ...(await import(`${source}/chat.ts`)),
@@ -26,4 +30,4 @@ it("conversations of 5405dd86 go on after an upgrade at any moment", async () =>
     ).play();
     assert.deepEqual({ number, faults }, { number, faults: [] });
   }
-});
+}

@@ -41,6 +41,11 @@ export function programIn(tree: string, name: string): string {
   return path.join(tree, PROGRAMS, name);
 }
 
+/** The source file of a tree's entry point, such as `@baton/sdk/ai`. */
+export function entryOf(tree: string, specifier: string): string {
+  return entryPointsOf(tree).get(specifier) ?? assert.fail(specifier);
+}
+
 export class Release {
   readonly directory: string;
   /** For the logs, calls and data of this instance. */
@@ -56,9 +61,7 @@ export class Release {
     // As root, PostgreSQL's account must be able to pass.
     await chmod(folder, 0o711);
     writeFileSync(path.join(folder, "calls.jsonl"), "");
-    const sdk: typeof Sdk = await import(
-      entryPointsOf(directory).get("@baton/sdk") ?? assert.fail()
-    );
+    const sdk: typeof Sdk = await import(entryOf(directory, "@baton/sdk"));
     return new Release(stage, { directory, folder }, sdk);
   }
 

@@ -5,9 +5,15 @@ import { it, type TestContext } from "node:test";
 import type { Client, StepDefinition } from "@baton/sdk";
 
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
-import { missingHistory, type ReleaseCommit } from "../../scripts/revisions.ts";
+import {
+  isAtLeast,
+  missingHistory,
+  RELEASES,
+  type ReleaseCommit,
+} from "../../scripts/revisions.ts";
 import { aStage } from "../stage.ts";
 import { beginStories } from "./behaviour/play-stories.ts";
+import { beginRollout } from "./behaviour/rollout.ts";
 import { programIn, Release, TODAY, WAIT } from "./release.ts";
 import { eventually } from "./upgrade.ts";
 
@@ -36,7 +42,8 @@ const ORDER_CALLS = ["slow", "a", "b", "c", "d", "e"];
 
 const FUNCTION_CALLS = ["f1", "f2", "f3"];
 
-for (const commit of ["7599a007", "3ab34cf7", "90241035", "5405dd86"] as const) {
+// The servers of the first release must all stop before an upgrade.
+for (const { commit } of RELEASES.slice(1)) {
   const skip = await missingHistory(TODAY, commit);
   it(`a rolling upgrade from ${commit} loses and doubles no job, step or tick`, { skip }, (t) =>
     roll(t, commit),
@@ -105,7 +112,7 @@ async function roll(t: TestContext, commit: ReleaseCommit): Promise<void> {
   };
 
   const begin = async (prefix: string) =>
-    commit === "5405dd86"
+    isAtLeast(commit, "5405dd86")
       ? beginStories(t, { address: one.address, tree: release.directory }, { prefix, caseCount: 2 })
       : undefined;
   const reference = await (
@@ -121,7 +128,12 @@ async function roll(t: TestContext, commit: ReleaseCommit): Promise<void> {
     [one, TODAY],
   ] as const) {
     const finish = await begin(`round-${roundCount}`);
+    const shop = { url: server.origin, namespace: `shop-${roundCount}`, tree: release.directory };
+    const finishRollout = isAtLeast(commit, "60945079")
+      ? await beginRollout(stage, "TypeScript", shop)
+      : undefined;
     await server.replace(tree);
+    await finishRollout?.(tree);
     assert.deepEqual(await finish?.({ address: server.address, tree }), reference);
     await phase();
   }

@@ -26,6 +26,7 @@ const FEATURES: Readonly<Record<ReleaseCommit, Features>> = {
   "3ab34cf7": ALL,
   "90241035": ALL,
   "5405dd86": { ...ALL, hasDurable: true },
+  "60945079": { ...ALL, hasDurable: true },
 };
 
 const originals = new Map<ReleaseCommit, readonly Observation[]>();

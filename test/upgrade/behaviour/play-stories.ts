@@ -1,5 +1,4 @@
 /** Plays the stories with the packages of any tree. */
-import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 
 import type * as Sdk from "@baton/sdk";
@@ -9,9 +8,8 @@ import { aModel } from "../../../packages/sdk/test/agent-fixture.ts";
 import { randomOf } from "../../../packages/server/src/torture/random.ts";
 import { SEED, sized } from "../../../packages/server/test/seed.ts";
 import { logger } from "../../../packages/server/test/values/a-site.ts";
-import { entryPointsOf } from "../../../scripts/revisions.ts";
 import type { Stage } from "../../stage.ts";
-import { WAIT, WAIT_MS } from "../release.ts";
+import { entryOf, WAIT, WAIT_MS } from "../release.ts";
 import { STORIES, type Packages, type Story } from "./stories.ts";
 
 /** A server, and the tree whose SDK uses it. */
@@ -83,8 +81,4 @@ async function deployed(
     await Promise.all(workers.map((worker) => worker.drain()));
     client.close();
   }
-}
-
-function entryOf(tree: string, specifier: string): string {
-  return entryPointsOf(tree).get(specifier) ?? assert.fail(specifier);
 }

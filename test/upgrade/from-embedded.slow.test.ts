@@ -1,23 +1,27 @@
 /** An application with an embedded server is upgraded. Its open work has twins, which the release has finished. */
 import assert from "node:assert/strict";
-import { it } from "node:test";
+import { it, type TestContext } from "node:test";
 
 import { aPool } from "../../packages/server/test/a-pool.ts";
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
-import { missingHistory } from "../../scripts/revisions.ts";
+import { missingHistory, type ReleaseCommit } from "../../scripts/revisions.ts";
 import { aStage } from "../stage.ts";
 import { beginStories, embed } from "./behaviour/play-stories.ts";
 import { releaseTree } from "./release-tree.ts";
 import { TODAY, WAIT } from "./release.ts";
 
-const commit = "5405dd86";
 const ECHO = {
   name: "echo",
   steps: { said: { wait: { signal: "say" } } },
   output: ["${input}", "${said.output}"],
 };
 
-it(`an upgrade from ${commit}`, { skip: await missingHistory(TODAY, commit) }, async (t) => {
+for (const commit of ["5405dd86", "60945079"] as const) {
+  const skip = await missingHistory(TODAY, commit);
+  it(`an upgrade of an embedded server from ${commit}`, { skip }, (t) => upgrade(t, commit));
+}
+
+async function upgrade(t: TestContext, commit: ReleaseCommit): Promise<void> {
   const stage = aStage(t);
   const tree = await releaseTree(commit);
   const connection = await anEmptyDatabaseConnection(stage);
@@ -49,4 +53,4 @@ it(`an upgrade from ${commit}`, { skip: await missingHistory(TODAY, commit) }, a
   assert.deepEqual(expected["outbox entries"], ["started", 1]);
   for (const [title, end] of Object.entries(expected))
     await t.test(`continues ${title}`, () => assert.deepEqual(ends.get(title), end));
-});
+}
