@@ -248,6 +248,17 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
+    name: "harmless programs",
+    tests: ["test/upgrade/harmless/*.slow.test.ts"],
+    inputs: [
+      "docs/upgrading/**",
+      `{${SDK}/functions,${SERVER}/workflows,${SERVER}/app-events}/**`,
+      `${SERVER}/engine/*/manifests/**`,
+      "test/upgrade/harmless/**",
+      MIGRATIONS,
+    ],
+  },
+  {
     name: "upgrades of features",
     tests: ["test/upgrade/{streams,values}.slow.test.ts"],
     inputs: [`{${SERVER},${SERVER}/api,${SDK}}/{streams,values}/**`, MIGRATIONS, "proto/**"],

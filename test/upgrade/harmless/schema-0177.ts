@@ -1,0 +1,156 @@
+import { generateKeyPairSync, sign } from "node:crypto";
+
+import { aSeaweedfs, BUCKET, REGION } from "../../../packages/server/test/values/a-seaweedfs.ts";
+import { embed } from "./embed.ts";
+import { same } from "./jobs.ts";
+import type { HarmlessPrograms } from "./program.ts";
+import { aToken } from "./token.ts";
+
+/** A key of an identity provider, with a token that it has signed. */
+function aSigningKey(kid: string) {
+  const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
+  const claims = { roles: ["admin"], namespaces: ["*"] };
+  return {
+    jwk: { ...publicKey.export({ format: "jwk" }), kid },
+    token: aToken({ alg: "RS256", kid }, claims, (text) => sign("sha256", text, privateKey)),
+  };
+}
+
+export const SCHEMA_0177: HarmlessPrograms = {
+  "a server that has only adopted the bucket of its predecessor stores a large value there": {
+    rows: ["Any database that names an S3 bucket"],
+    needs: "SeaweedFS",
+    isUnmixed: true,
+    outcome: { hasArrived: true, isInBucket: true },
+    async run(shared) {
+      const { endpoint, s3 } = await aSeaweedfs(shared.stage);
+      // These are the test's credentials. They also turn off the search for other ones.
+      const variables = Object.entries(process.env).flatMap(([name, value = ""]) =>
+        name.startsWith("AWS_") ? [[name, value] as const] : [],
+      );
+      const aws = {
+        ...Object.fromEntries(variables),
+        AWS_REGION: REGION,
+        AWS_ENDPOINT_URL: endpoint,
+      };
+      const { server } = await shared.withOwnServer({
+        ...aws,
+        BATON_S3_ENDPOINT: endpoint,
+        BATON_VALUE_STORE: `s3://${BUCKET}/baton`,
+      });
+      await server.stop();
+      const site = await shared.withOwnServer({ ...aws, DATABASE_URL: server.databaseUrl });
+      await site.work({ tasks: [same(site)] });
+      const input = "x".repeat(1_500_000);
+      const hasArrived = (await site.endOfJob(site.client.enqueue("same", input))) === input;
+      const { Contents = [] } = await s3.listObjectsV2({ Bucket: BUCKET, Prefix: "baton" });
+      return { hasArrived, isInBucket: Contents.some(({ Key }) => !Key?.endsWith("owner.json")) };
+    },
+  },
+  "a replica that already has the next secrets key sets a secret through a server with the present one":
+    {
+      rows: ["A replica sets secrets"],
+      isUnmixed: true,
+      outcome: true,
+      async run(site) {
+        const common = {
+          databaseUrl: (await site.database()).url,
+          serversMax: 1,
+          peerAddress: "127.0.0.1",
+        };
+        const [present, next] = ["1".repeat(64), "2".repeat(64)];
+        await embed(site, { ...common, settings: { BATON_SECRETS_KEY: present } });
+        const tasks = [
+          same(site, { name: "log-in", run: (text: string) => text === "open sesame" }),
+        ];
+        const replica = await embed(site, {
+          ...common,
+          tasks,
+          settings: { BATON_SECRETS_KEY: `${next},${present}` },
+        });
+        await replica.secrets.set("bank", "open sesame");
+        return (await replica.enqueue("log-in", site.sdk.secret("bank"))).result();
+      },
+    },
+  "a pruning worker without tasks:change renames a subscriber, and each event starts one job": {
+    rows: ["Any worker with `prune`"],
+    outcome: { subscriberCount: 1 },
+    async run(site) {
+      const apiKey = await site.key("worker", {
+        roles: ["worker", "submitter", "subscriber@baton"],
+      });
+      for (const [version, name] of Object.entries({ 1: "mail", 2: "welcome" }))
+        await site.deploy({
+          apiKey,
+          source: "shop",
+          version,
+          prune: true,
+          tasks: [same(site, { name, on: "signup" })],
+        });
+      const { subscriberCount } = await site.client.emit("signup", "ada");
+      return { subscriberCount };
+    },
+  },
+  "a client whose token was refused goes on with a new one": {
+    rows: ["A gRPC message is decoded before"],
+    outcome: [Array(5).fill("unauthenticated"), Array(5).fill("queued")],
+    async run(site) {
+      const { apiKey, ...connection } = site.connection;
+      let token = "expired";
+      const client = site.sdk.createClient({ ...connection, token: () => token });
+      site.stage.after(() => client.close());
+      const submit = () =>
+        client.enqueue("idle").then(
+          ({ state }) => state,
+          ({ code }: { code: string }) => code,
+        );
+      const refused = await Promise.all(Array.from({ length: 5 }, submit));
+      token = apiKey;
+      return [refused, await Promise.all(Array.from({ length: 5 }, submit))];
+    },
+  },
+  "a client sends the largest bulk of jobs, with tags, and a workflow of 5,000 steps": {
+    rows: ["A gRPC message is limited only"],
+    outcome: { jobCount: 10_000, version: 1 },
+    async run({ client }) {
+      const numbers = Array.from({ length: 10_000 }, (_, number) => number);
+      const jobs = await client.enqueueMany("idle", numbers, {
+        tags: ["a", "b", "c"],
+        delay: "1d",
+      });
+      const steps = Object.fromEntries(
+        numbers.slice(0, 5_000).map((input) => [`step${input}`, { task: "idle", input }]),
+      );
+      const { version } = await client.workflows.put({ name: "import", steps });
+      return { jobCount: jobs.length, version };
+    },
+  },
+  "a running job outlasts the rotation of a signing key that its worker does not use": {
+    rows: ["Streams stay open"],
+    isUnmixed: true,
+    outcome: { attempt: 1 },
+    async run(shared) {
+      const [retired, used, next] = [
+        aSigningKey("retired"),
+        aSigningKey("used"),
+        aSigningKey("next"),
+      ];
+      const publish = (...keys: readonly object[]) =>
+        shared.file("keys.json", JSON.stringify({ keys }));
+      const site = await shared.withOwnServer({
+        BATON_JWT_KEY_FILE: publish(retired.jwk, used.jwk),
+      });
+      const run = async (_input: unknown, { job }: { job: { attempt: number } }) => {
+        publish(used.jwk, next.jwk);
+        const headers = { authorization: `Bearer ${next.token}` };
+        await site.until(
+          "the new key",
+          async () => (await site.http("GET /api/v1/tasks", undefined, headers)).status === 200,
+        );
+        return { attempt: job.attempt };
+      };
+      await site.work({ apiKey: undefined, token: used.token, tasks: [same(site, { run })] });
+      return site.endOfJob(site.client.enqueue("same"));
+    },
+  },
+};
