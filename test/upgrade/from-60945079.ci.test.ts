@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
+import { sized } from "../../packages/server/test/seed.ts";
 import { missingHistory } from "../../scripts/revisions.ts";
 import { lacksPython } from "../python-environment.ts";
 import { aStage } from "../stage.ts";
@@ -49,6 +50,11 @@ it(`two installations of ${commit}`, { skip }, async (t) => {
     await Promise.all(shops.map((finish) => finish(trees[1])));
   };
 
+  // The four stages below take too long for each CI run, which plays the story once instead.
+  if (sized({ usual: 1, full: 4 }) === 1) {
+    await play("upgrade", [old, TODAY], () => west.replace(TODAY));
+    return;
+  }
   await t.test("serve the shops on that release", () => play("released", [old, old]));
   await t.test("serve the release's SDKs across an upgrade of the shops' home", () =>
     play("home", [old, old], () => west.replace(TODAY)),
