@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { before, describe, it } from "node:test";
 
-import { createWorker, task, workflow, type Worker } from "@baton/sdk";
+import { createWorker, Fatal, task, workflow, type Worker } from "@baton/sdk";
 import type { Page } from "playwright-core";
 
 import { suiteCleanup } from "../../server/test/suite.ts";
@@ -197,5 +197,30 @@ describe("on call", { skip: whyNoBrowser() }, () => {
 
     assert.deepEqual((await runs.get(one.id)).output, { id: "ch_1" });
     assert.deepEqual([(await runs.wait(other.id)).state, chargeCount], ["succeeded", 2]);
+  });
+
+  it("asks before a retry of many runs repeats a finished step", async (test) => {
+    let wireCount = 0;
+    const payOut = workflow({
+      name: "pay-out",
+      run: async (_: unknown, ctx) => {
+        await ctx.step("reserve", () => null, { compensate: () => null });
+        await ctx.step("wire", () => void (wireCount += 1));
+        await ctx.step("mail", () => Promise.reject(new Fatal("No such address.")));
+      },
+    });
+    const payer = createWorker({ address: site.address, apiKey: site.apiKey, workflows: [payOut] });
+    test.after(() => payer.stop());
+    await payer.start();
+    const { runs } = site.client;
+    await runs.wait((await runs.start(payOut, null)).id);
+
+    const page = await site.visit(test, "runs?workflow=pay-out&state=failed");
+    await page.getByRole("button", { name: "Retry all failed ones" }).click();
+    await page.getByLabel("Decision about wire").waitFor();
+    await page.getByRole("button", { name: "Retry them" }).click();
+
+    await page.getByText("0 changed, 1 refused.").waitFor();
+    assert.equal(wireCount, 1);
   });
 });

@@ -4,7 +4,12 @@ import type { Answer } from "../../../sdk/src/portable/retry-dangers.ts";
 /** By step. A result is JSON text, or empty. */
 export type Decisions = ReadonlyMap<string, { readonly answer: Answer; readonly result: string }>;
 
-/** Results stay text, so that their numbers stay exact. @throws Error for one that is not JSON */
+/**
+ * The body of a retry. It has the list even if that is empty, because the server would otherwise repeat some finished steps without asking.
+ * Results stay text, so that their numbers stay exact.
+ *
+ * @throws Error for a result that is not JSON
+ */
 export function bodyWithDecisions(body: object, decisions: Decisions = new Map()): string {
   const items = [...decisions].map(([step, { answer, result }]) => {
     if (result.trim() === "") return JSON.stringify({ step, answer });
@@ -15,9 +20,7 @@ export function bodyWithDecisions(body: object, decisions: Decisions = new Map()
     }
     return withMember({ step, answer }, "result", result);
   });
-  return items.length === 0
-    ? JSON.stringify(body)
-    : withMember(body, "decisions", `[${items.join()}]`);
+  return withMember(body, "decisions", `[${items.join()}]`);
 }
 
 function withMember(object: object, name: string, json: string): string {

@@ -84,9 +84,9 @@ export interface RunsChange {
 
 /** Changes one page of runs. */
 export async function changeRuns(change: RunsChange, decisions?: Decisions): Promise<RunChanges> {
-  return parse<RunChanges>(
-    await call("POST", "runs/changes", { body: bodyWithDecisions(change, decisions) }),
-  );
+  const body =
+    change.kind === "retry" ? bodyWithDecisions(change, decisions) : JSON.stringify(change);
+  return parse<RunChanges>(await call("POST", "runs/changes", { body }));
 }
 
 export type ListedStep = UnresolvedPage["items"][number];
