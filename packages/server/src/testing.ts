@@ -111,7 +111,11 @@ export function standIns(
 
 function workerOf(options: StartBatonOptions, address: string): Worker | undefined {
   const isNeeded = options.tasks !== undefined || hasFunctions(options);
-  return isNeeded ? createWorker({ ...options, tasks: options.tasks ?? [], address }) : undefined;
+  if (isNeeded) return createWorker({ ...options, tasks: options.tasks ?? [], address });
+  // This worker never starts, and only checks the options. With `task` in place of `tasks`, a test would wait for its job forever.
+  if (defaultsOf(options).refusesUntidy)
+    createWorker({ ...options, tasks: standIns({ unused: () => null }), address });
+  return undefined;
 }
 
 function hasFunctions({ workflows = [] }: StartBatonOptions): boolean {

@@ -107,6 +107,15 @@ test("v2 refuses unknown options, and the same options still work without it", (
   v1.createClient(connection).close();
 });
 
+test("startBaton refuses an unknown option, also when it starts no worker", async () => {
+  const misspelt = { namespace: undefined, task: [newTask] };
+
+  await assert.rejects(
+    startBaton(misspelt).then((started) => started.stop()),
+    /unknown option "task"/,
+  );
+});
+
 test("v2 clients refuse a value that JSON would lose, also after an await", async () => {
   await using embedded = await embedBaton({ address: baton.address });
   const { client } = baton;
