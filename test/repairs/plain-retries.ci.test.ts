@@ -112,6 +112,12 @@ describe("a retry without decisions", () => {
     "a payment may have been refunded": [
       inTurn(act("pay"), orElse(declined("ship"), act("refund"))),
     ],
+    "a payment may have been refunded, and both steps are idempotent": [
+      inTurn(
+        act("pay", { idempotent: true }),
+        orElse(declined("ship"), act("refund", { idempotent: true })),
+      ),
+    ],
     "a step is not idempotent": [
       inTurn(charge, act("wire", { idempotent: false }), declined("ship")),
     ],
