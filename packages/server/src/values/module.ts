@@ -33,6 +33,9 @@ export async function valueModule(
     .mayWrite()
     .then((mayWrite) => (mayWrite ? bucket.check() : undefined))
     .catch(onError);
+  // A short-lived server stops before the first pass of the prune loop. Its bucket would have no owner, and a copy could take it.
+  // That loop repeats a check that fails here, and reports the error.
+  const firstCheck = valueBucket?.isStated && bucket?.ownership.checkOnce().catch(() => undefined);
   const values = new ValueStore(db, bucket, onError);
   const check = bucketCheck(db, bucket, stopping.signal);
   return {
@@ -53,7 +56,10 @@ export async function valueModule(
       stored_value: () => values.sweep(),
       bucket_check: check,
     }),
-    close: async () => bucket?.close(),
+    close: async () => {
+      await firstCheck;
+      bucket?.close();
+    },
   };
 }
 
