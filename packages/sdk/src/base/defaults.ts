@@ -18,6 +18,8 @@ export interface Defaults {
   readonly taskMaxAttempts: number | undefined;
   /** A retry needs a decision about every step that its plan asks about, also where the server would otherwise only warn. */
   readonly asksBeforeRetry: boolean;
+  /** For a task or function that does not set `abortOnLeaseExpiry`. */
+  readonly abortsOnLeaseExpiry: boolean;
 }
 
 export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
@@ -28,6 +30,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     hasOlderFunctions: true,
     taskMaxAttempts: undefined,
     asksBeforeRetry: false,
+    abortsOnLeaseExpiry: true,
   },
   v2: {
     version: 2,
@@ -37,6 +40,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     // The nine delays add up to at most 511 s, and to half of that on average, which outlasts a restart or a failover.
     taskMaxAttempts: 10,
     asksBeforeRetry: true,
+    abortsOnLeaseExpiry: false,
   },
 };
 

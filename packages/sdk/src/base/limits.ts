@@ -81,8 +81,16 @@ export const WORKER_PREFETCH_MAX = 10_000;
 export const WORKER_LEASE_MS_DEFAULT = 7_000;
 export const WORKER_LEASE_MS_MIN = 2_000;
 export const WORKER_LEASE_MS_MAX = 600_000;
-/** How long to wait for Welcome after the server has accepted the stream. */
+/** How long to wait for a server's first sign of life on a new stream. Servers before 0.5 give none until their Welcome. */
 export const WELCOME_TIMEOUT_MS = 10_000;
+/** The same for the first try after a server that gives such a sign. Behind a load balancer, the next try may reach a healthy server. */
+export const QUICK_WELCOME_TIMEOUT_MS = 3_000;
+/** How long to wait for Welcome from a server that has queued the hello. A new hello would only queue again. */
+export const QUEUED_WELCOME_TIMEOUT_MS = 60_000;
+/** A worker that no server has answered for this long aborts all its handlers. No timeout or cancel could reach them. */
+export const ORPHANED_MS = 5 * 60_000;
+/** An event loop that is blocked for this many leases counts as hung. No timeout would end the jobs of its durable functions. */
+export const BLOCKED_LEASES_MAX = 100;
 /** Number of unanswered heartbeats in a row after which the stream counts as dead. A quarter of the lease is left then. */
 export const SILENT_HEARTBEATS_MAX = 2;
 /** Up to this lease, heartbeats notice a dead connection about as early as pings, so no pings are sent. */

@@ -9,6 +9,7 @@ import { isStandardSchema } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
 import type { OptionsAt } from "../jobs/enqueue-options.ts";
 import { optionsAt } from "../jobs/option-table.ts";
+import type { TaskSettings } from "../jobs/task.ts";
 import { pickOptions } from "../jobs/option.ts";
 import { readOptions } from "../time/time-options.ts";
 import type { WORKFLOW, Workflow } from "../workflows/typed-workflow.ts";
@@ -26,6 +27,7 @@ export interface DurableSettings
       "name" | "description" | "timeout" | "timeoutMs" | "limit" | "notify" | "onFailure" | "pin"
     >,
     EventSettings,
+    Pick<TaskSettings, "abortOnLeaseExpiry">,
     OptionsAt<"function"> {
   /** New names of steps by their old names. Runs that began earlier keep the old names and keys. A final `*` in both matches any rest. */
   readonly renamed?: Readonly<Record<string, string>> | undefined;
@@ -82,7 +84,7 @@ const OPTION_NAMES = optionNames<LooseFunctionOptions>({
   ...{ name: true, input: true, run: true },
   ...DEFINITION_FIELDS,
   ...JOB_ROWS,
-  ...{ strict: true, renamed: true, removed: true },
+  ...{ strict: true, renamed: true, removed: true, abortOnLeaseExpiry: true },
   ...{ on: true, cancelOn: true, signalOn: true },
 });
 
@@ -106,6 +108,7 @@ export function defineFunction(
     strict: isStrict = false,
     renamed = {},
     removed = [],
+    abortOnLeaseExpiry,
     ...settings
   } = readOptions(given, OPTION_NAMES);
   const { name } = settings;
@@ -134,7 +137,10 @@ export function defineFunction(
   const code: DurableFunction = { name, schema, run, rules, renamed, removed };
   withDefaults(defaultsOf(given), code);
   const ofJobs = { cancelGraceMs: CANCEL_GRACE_MS, ...pickOptions(JOB_ROWS, settings) };
-  const task = functionTask(code, pickOptions(optionsAt("task"), ofJobs));
+  const task = functionTask(code, {
+    ...pickOptions(optionsAt("task"), ofJobs),
+    abortOnLeaseExpiry,
+  });
   // Runs can start before a worker has defined the task.
   const job = { task: task.name, ...ofJobs };
   const declared = readDeclared("workflow", settings);

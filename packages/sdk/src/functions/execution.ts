@@ -8,7 +8,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import type { NewStepRecord } from "../gen/baton/v1/function.ts";
 import type { TaskLog } from "../jobs/context.ts";
-import { Cancelled } from "../jobs/control-errors.ts";
+import { Cancelled, LeaseLost } from "../jobs/control-errors.ts";
 import type { Activation } from "../worker/checkpoints.ts";
 import { mismatchOf, STRAY_MS } from "./check-function.ts";
 import { Scheduler, type Intent, type StepCommand } from "./core/scheduler.ts";
@@ -95,21 +95,24 @@ export class Execution {
 
   /** Runs the function until it ends or only waits. @param isKept from an earlier job @throws LeaseLost */
   async activate(isKept = false): Promise<ActivationEnd> {
-    const { signal } = this.host;
+    const { signal, expiry } = this.host;
     const { waiter } = this.#options;
     const abort = (): void => {
       for (const attempt of this.#attempts.values()) attempt.abort(signal.reason);
       waiter.wake();
     };
     signal.addEventListener("abort", abort);
+    if (expiry) expiry.onExpired = () => this.#attempts.forEach((attempt) => attempt.expire());
     this.#suspendedAt = undefined;
     try {
       if (isKept) await this.#exchange();
       return await this.#drive();
     } catch (error) {
       for (const attempt of this.#attempts.values()) attempt.abort(error);
-      // Permits end with this job.
-      while ([...this.#attempts.keys()].some(isLimited) && (await waiter.wait(OVERDUE_MS_MAX)));
+      // Permits end with this job. And after a lost lease, the worker holds the run's next job back until this one has returned.
+      const mustWait = (step: Step): boolean =>
+        isLimited(step) || signal.reason instanceof LeaseLost;
+      while ([...this.#attempts.keys()].some(mustWait) && (await waiter.wait(OVERDUE_MS_MAX)));
       throw error;
     } finally {
       signal.removeEventListener("abort", abort);
@@ -222,6 +225,8 @@ export class Execution {
         this.#attempts.delete(step);
         if (hasPermits) scheduler.note(permitRelease(step, attempts, attempt.closesLimitsMs));
         if (!this.#hasLease()) attempt.keepResult();
+        // A step that was aborted for an expired lease is repeated by the next job, like one whose worker has stopped.
+        this.#isHeld ||= attempt.isVoid;
         scheduler.attempted(step, record);
         waiter.wake();
       },

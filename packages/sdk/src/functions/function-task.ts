@@ -67,13 +67,14 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
         code: "invalid_input",
       });
     const { runId, worker } = activation;
-    const { signal, log, job } = context;
+    const { log, job } = context;
+    const signal = activation.signal ?? context.signal;
     const checkpoint: ExecutionHost["checkpoint"] = async (revision, records, isIdle, ...more) => {
       const ack = await activation.checkpoint(revision, records, isIdle, ...more);
       messages.admit(ack.records, isIdle === true);
       return ack;
     };
-    const host = { signal, log, lingerMs: given.lingerMs ?? 0, ...activation, checkpoint };
+    const host = { log, lingerMs: given.lingerMs ?? 0, ...activation, signal, checkpoint };
     const cache = kept.get(worker) ?? new KeptExecutions();
     kept.set(worker, cache);
     await activation.registered;

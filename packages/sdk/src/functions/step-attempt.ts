@@ -7,13 +7,13 @@ import { startStepSpan, type StepSpan } from "../base/tracing.ts";
 import type { NewStepRecord } from "../gen/baton/v1/function.ts";
 import type { JobError } from "../gen/baton/v1/job.ts";
 import type { TaskLog } from "../jobs/context.ts";
-import { controlOf, TimedOut } from "../jobs/control-errors.ts";
+import { controlOf, LeaseLost, TimedOut } from "../jobs/control-errors.ts";
 import { retryDelayMs } from "../jobs/retry-delay.ts";
 import { aroundStep } from "../middleware/around-step.ts";
 import { ChunkSource } from "../streams/chunk-source.ts";
 import { encodeProgress } from "../worker/attempt-context.ts";
 import type { Activation } from "../worker/checkpoints.ts";
-import type { Ending } from "../worker/attempt.ts";
+import { LEASE_EXPIRED_MESSAGE, type Ending } from "../worker/attempt.ts";
 import { classifyOutcome } from "../worker/classify-outcome.ts";
 import { afterChunks, returned, threw, type Settlement } from "../worker/execute.ts";
 import { ownCodeOf, wireError } from "../worker/job-error.ts";
@@ -45,6 +45,8 @@ export class StepAttempt {
   isNoted = false;
   /** It has thrown `RateLimited` with this time. */
   closesLimitsMs = 0;
+  /** It was aborted for an expired lease, and its code may have returned with half of its work done. */
+  isVoid = false;
   readonly #step: Step;
   readonly #code: StepCode;
   readonly #facts: AttemptFacts;
@@ -54,6 +56,8 @@ export class StepAttempt {
   #span: StepSpan | undefined;
   #chunks: ChunkSource | undefined;
   #isOver = false;
+  /** Its code has asked for the signal. */
+  #isWatched = false;
   /** Middleware has passed the attempt on to the code. */
   #hasRun = false;
   /** The code has thrown a fatal error, which middleware may have wrapped. */
@@ -78,7 +82,7 @@ export class StepAttempt {
       stream: (stream) => this.#openChunks().writer(stream),
       progress: (value) => this.#openChunks().progress(encodeProgress(value)),
     };
-    const context = withSignal(members, () => (this.#controller ??= new AbortController()).signal);
+    const context = withSignal(members, () => this.#watchSignal());
     const step = this.#step;
     const isOfUser = step.spec.kind === "step" && !isMarker(step.name);
     if (isOfUser && host.hasStreams?.() === true) this.#openChunks().announce();
@@ -101,6 +105,19 @@ export class StepAttempt {
         this.#settle(last, settlement.kind === "returned");
       });
     });
+  }
+
+  #watchSignal(): AbortSignal {
+    this.#isWatched = true;
+    if (this.#facts.host.expiry?.isExpired === true) this.expire();
+    return (this.#controller ??= new AbortController()).signal;
+  }
+
+  /** The worker's lease has expired. Only code that has asked for its signal can rely on an abort, so other code goes on. */
+  expire(): void {
+    if (!this.#isWatched || this.isVoid || this.#isOver) return;
+    this.isVoid = true;
+    this.abort(new LeaseLost(LEASE_EXPIRED_MESSAGE));
   }
 
   async #watch(code: () => unknown): Promise<unknown> {
@@ -145,7 +162,7 @@ export class StepAttempt {
   /** @param hasReturned the code has had its effect, even if its chunks have failed */
   #settle(settlement: Settlement, hasReturned = false): void {
     if (this.#timeout !== undefined) return this.#end(this.#timeout, true);
-    if (settlement.kind === "threw" && this.#controller?.signal.aborted === true)
+    if (this.isVoid || (settlement.kind === "threw" && this.#controller?.signal.aborted === true))
       return this.#end(undefined, true);
     const ending = this.#classify(settlement);
     const { isIdempotent, mustSettle, undo } = this.#step.spec;

@@ -50,6 +50,13 @@ export interface TaskSettings extends OptionsAt<"task">, Pick<EventSettings, "on
   readonly isolate?: string | undefined;
   /** Errors that count like `Fatal`: they had no effect, and the job gets no further attempt. */
   readonly fatal?: FatalErrors | undefined;
+  /**
+   * Aborts `ctx.signal` as soon as no server confirms the worker's lease, which is before another worker can start the job. Set it if two
+   * attempts must never overlap. The price is that an outage of the database repeats the job.
+   *
+   * @default false with `@baton/sdk/v2`, and true with the original import
+   */
+  readonly abortOnLeaseExpiry?: boolean | undefined;
 }
 
 /** A task with a validator: the input's type flows from it. */
@@ -157,6 +164,7 @@ function defineTask(given: LooseTaskOptions): Task {
   const options = readKnownOptions(withoutStrayBatch(given), OPTION_NAMES);
   checkOrderDeclared(given);
   checkOptions(options);
+  checkAbortOnLeaseExpiry(options.abortOnLeaseExpiry);
   const { input: schema, run, batch, ...settings } = options;
   const handleBatch = batch === undefined ? undefined : run;
   const handle = batch === undefined ? run : alone(run);
@@ -208,6 +216,12 @@ function defineTask(given: LooseTaskOptions): Task {
   return made;
 }
 
+function checkAbortOnLeaseExpiry(given: unknown): void {
+  if (given === undefined || typeof given === "boolean") return;
+  const message = `abortOnLeaseExpiry must be true or false, got ${shown(given)}`;
+  throw new BatonError("invalid_argument", message, { option: "abortOnLeaseExpiry" });
+}
+
 /** Global, so that it works across two copies of this package. */
 const COLLECTED: unique symbol = Symbol.for("@baton/sdk isolated tasks");
 const shared: typeof globalThis & { [COLLECTED]?: Map<string, Task> } = globalThis;
@@ -253,6 +267,7 @@ const OPTION_NAMES = optionNames<LooseTaskOptions>({
   limits: true,
   isolate: true,
   fatal: true,
+  abortOnLeaseExpiry: true,
   batch: true,
   on: true,
 });

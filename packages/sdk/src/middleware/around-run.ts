@@ -10,6 +10,8 @@ import { handled } from "./around-enqueue.ts";
 import type { RunMiddleware } from "./middleware.ts";
 
 export interface Handler {
+  /** The same as `ctx.signal`, whose first use would count as the handler's. */
+  readonly signal?: AbortSignal;
   readonly contextOf: (job: LeasedJob) => HandlerContext;
   readonly run: (job: LeasedJob) => Promise<Settlement>;
 }
@@ -30,7 +32,7 @@ export async function aroundRun(
   const next = async (changed: unknown): Promise<unknown> => {
     if (isOver || called !== undefined)
       throw fault("must call next at most once, before it returns");
-    ctx.signal.throwIfAborted();
+    (handler.signal ?? ctx.signal).throwIfAborted();
     called = aroundRun(inner, withInput(job, changed), handler);
     const seen = seenByMiddleware(await called, job);
     ended = seen.kind === "threw" ? seen : {};

@@ -84,7 +84,7 @@ export class AttemptContext implements HandlerContext {
   }
 
   get signal(): AbortSignal {
-    return this.#attempt.signal;
+    return this.#attempt.watchSignal();
   }
 
   get progress(): (value: unknown) => void {

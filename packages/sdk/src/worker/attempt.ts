@@ -37,10 +37,12 @@ export type Ending =
   | { readonly kind: "cancelled" | "timed_out" | "lost"; readonly error: JobError };
 
 /**
- * ready: waits for a slot. running: its handler was called. reported: its outcome waits for its acknowledgement. lost:
- * the same, but this worker does not claim it any more. over: nobody's business.
+ * ready: waits for a slot. running: its handler was called. reported: its outcome waits for its acknowledgement.
+ * over: the worker does not hold it any more.
  */
-export type AttemptPhase = "ready" | "running" | "reported" | "lost" | "over";
+export type AttemptPhase = "ready" | "running" | "reported" | "over";
+
+export const LEASE_EXPIRED_MESSAGE = "no server has confirmed the worker's lease in time";
 
 /** One attempt that this worker holds. */
 export class Attempt {
@@ -53,7 +55,7 @@ export class Attempt {
   /** When it began to wait for its slots, which a function does after each checkpoint. */
   readyAt = 0;
   hasSlots = false;
-  /** The first reason to stop; later ones change nothing, except that a lost lease ends the attempt. */
+  /** The first reason to stop; later ones change nothing. */
   stopReason: StopReason | undefined;
   /** Takes the grace timer back. */
   cancelGrace: (() => void) | undefined;
@@ -67,12 +69,21 @@ export class Attempt {
   hasStreams: boolean;
   /** Made for its first opaque value. */
   transfers: Transfers | undefined;
+  /** Its handler has returned or thrown. */
+  hasReturned = false;
   /** Its handler has returned, and the result is being stored. */
   isSealing = false;
   /** Its handler has outlived the grace period, and keeps its permits. */
   isOverdue = false;
   /** The batch that it is an item of. */
   batch: { readonly size: number } | undefined;
+  /** Its handler was aborted for an expired lease, and may have returned with half of its work done. So no result of it counts. */
+  isVoid = false;
+  /** The lease has expired and is not confirmed again, and its task wants handlers aborted for that. */
+  isExpired = false;
+  /** Of a function, which aborts single steps when {@link isExpired} becomes true. */
+  onExpired: (() => void) | undefined;
+  #isWatched = false;
   #controller: AbortController | undefined;
   #abortReason: Error | undefined;
 
@@ -91,6 +102,22 @@ export class Attempt {
     return this.#controller.signal;
   }
 
+  /** The signal for users' code. Only a handler that has asked for it can rely on an abort, so no other is aborted for an expired lease. */
+  watchSignal(): AbortSignal {
+    this.#isWatched = true;
+    if (this.isExpired) this.expire();
+    return this.signal;
+  }
+
+  /** The lease has expired. The attempt goes on, and keeps its slots, until its handler ends. */
+  expire(): void {
+    this.isExpired = true;
+    this.onExpired?.();
+    if (!this.#isWatched || this.phase !== "running") return;
+    this.isVoid = true;
+    this.stop("lease_lost", LEASE_EXPIRED_MESSAGE);
+  }
+
   /** Asks the handler to stop. */
   stop(reason: StopReason, message: string): void {
     this.stopReason ??= reason;
@@ -99,7 +126,7 @@ export class Attempt {
   }
 
   /** From here on nothing that the handler does counts. */
-  end(phase: "reported" | "lost" | "over"): void {
+  end(phase: "reported" | "over"): void {
     this.phase = phase;
     void this.chunks?.close();
     this.cancelGrace?.();

@@ -1,6 +1,7 @@
 /** The attempts that this worker holds: which wait, which run, which are told to stop, and how each ended. */
 import { defaultsOf } from "../base/defaults.ts";
 import {
+  BLOCKED_LEASES_MAX,
   OUTCOME_BYTES_WAITING_MAX,
   OUTCOMES_WAITING_MAX,
   OVERDUE_MS_MAX,
@@ -17,13 +18,14 @@ import type {
   Outcome,
   StopAttempt,
 } from "../gen/baton/v1/worker.ts";
-import { FUNCTION_TASK_PREFIX } from "../functions/function-task.ts";
+import { codeOf, FUNCTION_TASK_PREFIX } from "../functions/function-task.ts";
 import { controlOf } from "../jobs/control-errors.ts";
 import { aroundRun } from "../middleware/around-run.ts";
 import { Unreadable, type AttemptValues } from "../values/attempt-values.ts";
 import { afterTransfers, Transfers } from "../values/transfers.ts";
 import { AttemptContext, toJobInfo, type ReportSink } from "./attempt-context.ts";
-import { Attempt, type Ending, type StopReason } from "./attempt.ts";
+import { AbandonedHandlers } from "./abandoned-handlers.ts";
+import { Attempt, LEASE_EXPIRED_MESSAGE, type Ending, type StopReason } from "./attempt.ts";
 import { BlockWatch } from "./block-watch.ts";
 import { classifyOutcome, endingOfStop } from "./classify-outcome.ts";
 import type { Clock } from "./clock.ts";
@@ -31,6 +33,7 @@ import { afterChunks, execute, type Settlement } from "./execute.ts";
 import type { FailureLog } from "./failure-log.ts";
 import { runIsolated } from "./isolate/run-isolated.ts";
 import { messageOf, wireError } from "./job-error.ts";
+import type { LeaseKeeper } from "./lease/lease-keeper.ts";
 import type { WorkerSettings } from "./options.ts";
 import type { Outbox } from "./outbox.ts";
 import { Slots } from "./slots.ts";
@@ -44,10 +47,8 @@ export interface AttemptsOptions {
   readonly values: AttemptValues;
   readonly failures: FailureLog;
   readonly figures: WorkerFigures;
-  /** Whether the worker may believe that what it was given is its own. Nothing starts without. */
-  readonly hasLease: () => boolean;
-  /** The duration of a whole lease. */
-  readonly leaseMs: () => number;
+  /** Nothing starts without a valid lease. */
+  readonly lease: Pick<LeaseKeeper, "isValid" | "leaseMs" | "coverBlockUntil">;
   /** The acknowledgement that a connected server owes for the attempt's checkpoint. */
   readonly pendingCommit: (attempt: Attempt) => Promise<unknown> | undefined;
   /** Called before waiting jobs start. */
@@ -60,14 +61,16 @@ export class Attempts {
   readonly slots: Slots;
   readonly #options: AttemptsOptions;
   readonly #byJob = new Map<string, Attempt>();
-  /** What arrived while a lost attempt of its job was unacknowledged. After a restore of the database, that can be a new attempt. */
-  readonly #ignored = new WeakMap<Attempt, LeasedJob>();
+  readonly #abandoned: AbandonedHandlers;
   readonly #batches: HeldBatches;
   readonly #knownTasks: readonly string[];
   readonly #blocks = new BlockWatch(() => {
     this.#noteBlock();
+    this.#coverBlocks();
     return this.#runningCount > 0;
   });
+  /** Until when a block of the event loop keeps the lease. */
+  #coveredUntil = 0;
   #runningCount = 0;
   /** Handlers in this process that have not ended, abandoned ones included. */
   #handlerCount = 0;
@@ -78,7 +81,8 @@ export class Attempts {
     this.#options = options;
     this.#batches = new HeldBatches(options.settings.tasks);
     this.#knownTasks = [...options.settings.tasks.keys()];
-    const { settings, clock, outbox, hasLease, values, sink } = options;
+    const { settings, clock, outbox, lease, values, sink } = options;
+    this.#abandoned = new AbandonedHandlers(clock);
     values.transfer = (attempt, work) =>
       (attempt.transfers ??= new Transfers(clock, () => sink.progress(attempt, undefined))).run(
         work,
@@ -87,7 +91,7 @@ export class Attempts {
       settings,
       clock,
       mayStart: () =>
-        hasLease() &&
+        lease.isValid &&
         outbox.count < OUTCOMES_WAITING_MAX &&
         outbox.bytes < OUTCOME_BYTES_WAITING_MAX,
       start: (attempt) => {
@@ -101,14 +105,6 @@ export class Attempts {
 
   get runningCount(): number {
     return this.#runningCount;
-  }
-
-  /** Those that end with the lease. A result that is only being sent is kept like an outcome, unless the worker is shutting down. */
-  needingLease(): readonly Attempt[] {
-    return [...this.#byJob.values()].filter(
-      ({ phase, isSealing, chunks }) =>
-        phase === "running" && !(this.#isTaking && (isSealing || chunks?.isClosed === true)),
-    );
   }
 
   /** Whether nothing is held: nothing waits or runs, and every outcome is acknowledged. */
@@ -131,21 +127,14 @@ export class Attempts {
   held(): HeldAttempt[] {
     const now = this.#options.clock.now();
     for (const { transfers } of this.#byJob.values()) transfers?.restart();
-    return [...this.#byJob.values()]
-      .filter((attempt) => attempt.phase !== "lost")
-      .map(({ job, phase, startedAt, transfers }) => ({
-        jobId: job.jobId,
-        attempt: job.attempt,
-        runningMs:
-          phase === "running"
-            ? Math.round(Math.max(0, now - (transfers?.endsAt ?? startedAt)))
-            : undefined,
-      }));
-  }
-
-  /** Those that were given up with the lease, until that is acknowledged. */
-  lost(): AttemptRef[] {
-    return [...this.#byJob.values()].filter(({ phase }) => phase === "lost").map(({ job }) => job);
+    return [...this.#byJob.values()].map(({ job, phase, startedAt, transfers }) => ({
+      jobId: job.jobId,
+      attempt: job.attempt,
+      runningMs:
+        phase === "running"
+          ? Math.round(Math.max(0, now - (transfers?.endsAt ?? startedAt)))
+          : undefined,
+    }));
   }
 
   get resultBytesMax(): number {
@@ -162,15 +151,13 @@ export class Attempts {
     const items: Attempt[] = [];
     for (const job of jobs) {
       const known = this.#byJob.get(job.jobId);
-      if (known !== undefined && known.job.attempt >= job.attempt) {
-        if (known.phase === "lost") this.#ignored.set(known, job);
-        continue;
-      }
+      if (known !== undefined && known.job.attempt >= job.attempt) continue;
       if (known !== undefined)
         this.#abandon(known, `attempt ${job.attempt} of the job has arrived`);
       const attempt = new Attempt(job, connection.namespace);
       this.#byJob.set(job.jobId, attempt);
-      if (job.batchId === undefined) this.#admit(attempt);
+      if (this.#abandoned.isRunning(job.jobId)) this.#report(attempt, POSTPONED);
+      else if (job.batchId === undefined) this.#admit(attempt);
       else items.push(attempt);
     }
     if (items.length > 0) for (const holder of this.#batches.group(items)) this.#admit(holder);
@@ -228,13 +215,8 @@ export class Attempts {
     for (const { jobId, attempt: number } of outcomes) {
       const attempt = this.#byJob.get(jobId);
       if (attempt === undefined || attempt.job.attempt !== number) continue;
-      const ignored = attempt.phase === "lost" ? this.#ignored.get(attempt) : undefined;
       attempt.end("over");
       this.#byJob.delete(jobId);
-      if (ignored === undefined || !stale.some((ref) => ref.jobId === jobId)) continue;
-      const returned = new Attempt(ignored, this.#options.settings.connection.namespace);
-      this.#byJob.set(jobId, returned);
-      this.#report(returned, GIVEN_BACK);
     }
     for (const ref of stale) this.#tellStale(ref);
     this.pump();
@@ -247,23 +229,35 @@ export class Attempts {
   }
 
   /**
-   * The lease is over: what runs is aborted, given up and reported as lost; what waits is forgotten, it never started.
+   * The lease has expired. Every attempt is kept, because the database may still name this worker. Handlers are aborted only if their
+   * task asks for that.
    *
-   * @returns how many were running
+   * @param isOrphaned no server has answered for minutes, so all tasks count as asking
+   * @returns how many attempts are running
    */
-  fence(): number {
+  expire(isOrphaned = false): number {
     this.#noteBlock();
-    const running = this.needingLease();
-    const ready = this.slots.clear().flatMap((attempt) => this.#batches.itemsOf(attempt));
-    for (const { job } of ready) this.#byJob.delete(job.jobId);
+    const running = this.#running().filter(({ hasReturned }) => !hasReturned);
     for (const attempt of running) {
-      attempt.stop("lease_lost", LEASE_LOST_MESSAGE);
-      this.#freeSlots(attempt);
-      const error = attempt.blocked ?? wireError("lease_lost", LEASE_LOST_MESSAGE);
-      this.#report(attempt, { kind: "lost", error });
-      attempt.end("lost");
+      const task = this.#options.settings.tasks.get(attempt.job.task);
+      const aborts = task?.abortOnLeaseExpiry ?? defaultsOf(task, codeOf(task)).abortsOnLeaseExpiry;
+      if (!aborts && !isOrphaned) continue;
+      attempt.expire();
+      if (attempt.onEnd === undefined) continue;
+      // The process of an isolated handler is killed, whether it uses its signal or not.
+      attempt.stop("lease_lost", LEASE_EXPIRED_MESSAGE);
+      this.#giveUp(attempt, LEASE_EXPIRED_MESSAGE);
     }
     return running.length;
+  }
+
+  /** A server has confirmed the lease again. A handler that asks for its signal from now on is not aborted. */
+  confirm(): void {
+    for (const attempt of this.#byJob.values()) attempt.isExpired = false;
+  }
+
+  #running(): readonly Attempt[] {
+    return [...this.#byJob.values()].filter(({ phase }) => phase === "running");
   }
 
   /** Takes nothing any more; what waits for a slot goes back to its queue at once, without counting as a failure. */
@@ -326,6 +320,9 @@ export class Attempts {
     attempt.startedAt = clock.now();
     this.#runningCount += 1;
     this.#blocks.start();
+    // Before the handler, which can block at once.
+    const hangsAt = this.#hangsAt(attempt, attempt.startedAt);
+    if (hangsAt > this.#coveredUntil + COVER_STEP_MS) this.#coverUntil(hangsAt);
     const file = settings.isolatedFiles.get(attempt.job.task);
     if (file === undefined) this.#handlerCount += 1;
     const resultBytesMax = values.resultBytesMax(attempt.job, this.#resultBytesMax);
@@ -338,6 +335,7 @@ export class Attempts {
       settings.runLayers.length === 0
         ? handle(given)
         : aroundRun(settings.runLayers, given, {
+            signal: attempt.signal,
             contextOf: (job) => new AttemptContext(attempt, sink, job),
             run: handle,
           });
@@ -350,6 +348,8 @@ export class Attempts {
       const thrown = thrownBy(settlement);
       span?.end(thrown?.error);
       this.#noteBlock();
+      attempt.hasReturned = true;
+      this.#abandoned.ended(attempt);
       if (file === undefined) this.#handlerCount -= 1;
       if (attempt.chunks === undefined) return this.#settle(attempt, settlement, thrown);
       void afterChunks(attempt.chunks, settlement).then((last) =>
@@ -358,18 +358,41 @@ export class Attempts {
     });
   }
 
+  /** No server can time an attempt out while the event loop is blocked. So a block keeps the lease only until all attempts are overdue. */
+  #coverBlocks(): void {
+    const now = this.#options.clock.now();
+    const running = this.#running();
+    this.#coverUntil(running.reduce((until, one) => Math.max(until, this.#hangsAt(one, now)), 0));
+  }
+
+  #coverUntil(until: number): void {
+    this.#coveredUntil = until;
+    this.#options.lease.coverBlockUntil(until);
+  }
+
+  /** When an attempt is overdue if the event loop blocks from `now` on. */
+  #hangsAt({ job, startedAt }: Attempt, now: number): number {
+    const { settings, lease } = this.#options;
+    const task = settings.tasks.get(job.task);
+    return Math.min(
+      startedAt + ((job.timeoutMs ?? task?.attemptTimeoutMs) || Infinity),
+      now + (task?.heartbeatTimeoutMs || Infinity),
+      now + BLOCKED_LEASES_MAX * lease.leaseMs,
+    );
+  }
+
   /** If a blocked event loop has cost the lease, says so in the log and in the attempts that run. */
   #noteBlock(): void {
-    const { settings, hasLease, leaseMs } = this.#options;
-    if (this.#runningCount === 0 || hasLease()) return;
+    const { settings, lease } = this.#options;
+    if (this.#runningCount === 0 || lease.isValid) return;
     const blockedMs = Math.round(this.#blocks.blockedMs);
-    if (blockedMs < leaseMs() / 2) return;
+    if (blockedMs < lease.leaseMs / 2) return;
     const running = [...this.#byJob.values()].filter(
       ({ phase, blocked }) => phase === "running" && blocked === undefined,
     );
     if (running.length === 0) return;
     const message =
-      `the worker's event loop was blocked for ${blockedMs} ms, and its lease of ${leaseMs()} ms expired; ` +
+      `the worker's event loop was blocked for ${blockedMs} ms, and its lease of ${lease.leaseMs} ms expired; ` +
       "run the task that blocks in a process of its own, with the task option isolate: import.meta.url";
     for (const attempt of running) {
       const isCause = this.#handlerCount === 1 && !settings.isolatedFiles.has(attempt.job.task);
@@ -382,6 +405,10 @@ export class Attempts {
   #settle(attempt: Attempt, settlement: Settlement, thrown: Thrown | undefined): void {
     // An attempt that was given up is over, whatever its handler does.
     if (attempt.phase !== "running") return;
+    if (attempt.isVoid) {
+      const error = attempt.blocked ?? wireError("lease_lost", LEASE_EXPIRED_MESSAGE);
+      return this.#end(attempt, { kind: "lost", error });
+    }
     if (thrown?.error instanceof Unreadable) return this.#end(attempt, thrown.error.ending);
     const { values, settings } = this.#options;
     const { secrets } = attempt.job;
@@ -497,7 +524,11 @@ export class Attempts {
     const fields = { jobId, attempt: number, task, message };
     this.#options.settings.logger.warn("this worker no longer owns an attempt", fields);
     this.#release(attempt);
-    if (attempt.phase === "running") this.#freeSlots(attempt);
+    if (attempt.phase === "running") {
+      this.#freeSlots(attempt);
+      // The process of an isolated handler is killed.
+      if (attempt.onEnd === undefined && !attempt.hasReturned) this.#abandoned.add(attempt);
+    }
     attempt.stop("lease_lost", message);
     attempt.end("over");
     this.#byJob.delete(jobId);
@@ -549,7 +580,11 @@ function withoutSecrets(ending: Ending, redactor: Redactor): Ending {
 /** Back to the queue at once: not a failure, and not a loss, of which a job survives only few. */
 const GIVEN_BACK: Ending = { kind: "snoozed", delayMs: 0 };
 
-const LEASE_LOST_MESSAGE = "the worker had no contact to a server for longer than its lease";
+/** The handler of the job's earlier attempt still runs in this process, and the next attempt must not start beside it. */
+const POSTPONED: Ending = { kind: "snoozed", delayMs: 2_000 };
+
+/** The cover of a block is extended only by at least this much, which keeps shared memory off the path of each job. */
+const COVER_STEP_MS = 250;
 
 /** Undefined: stale_lease, and reasons of a newer server, which will end the attempt itself. */
 function toStopReason(reason: string): StopReason | undefined {

@@ -52,6 +52,10 @@ export interface Activation {
   /** Whether earlier attempts of steps may have written to streams. */
   readonly hasStreams?: () => boolean;
   readonly hasLease?: () => boolean;
+  /** The same as the job's `ctx.signal`, whose use would abort all steps when the lease expires. */
+  readonly signal?: AbortSignal;
+  /** Says when the steps that use their signals must be aborted for an expired lease. */
+  readonly expiry?: Pick<Attempt, "isExpired" | "onExpired">;
   /** Of a worker with a deadline: whether a step with this timeout may start. */
   readonly fits?: ((timeoutMs: number) => boolean) | undefined;
   /** After the job: the suspended function has gone on, and needs a new job. */
@@ -84,7 +88,7 @@ export class CheckpointOutbox {
   }
 
   add(attempt: Attempt, content: Omit<Checkpoint, "jobId" | "attempt">): Promise<CheckpointAck> {
-    if (attempt.phase !== "running") return Promise.reject(STALE);
+    if (attempt.phase !== "running" || attempt.isVoid) return Promise.reject(STALE);
     const { jobId, attempt: number } = attempt.job;
     this.#drop(this.#pending.get(jobId));
     const pending = {

@@ -30,7 +30,7 @@ export function helloOf(
     slots: settings.slots,
     prefetch: settings.prefetch,
     knowsRules: true,
-    automaticPrefetch: settings.isPrefetchAutomatic ? { lost: attempts.lost() } : undefined,
+    automaticPrefetch: settings.isPrefetchAutomatic ? { lost: [] } : undefined,
     labels: labelsOf(settings),
     codeVersions: codeVersionsOf(settings),
     host: hostname().slice(0, 128),

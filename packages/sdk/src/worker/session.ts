@@ -8,6 +8,7 @@ import {
   DRAIN_TIMEOUT_MS,
   HEALTHY_SESSION_MS,
   PINGLESS_LEASE_MS_MAX,
+  QUEUED_WELCOME_TIMEOUT_MS,
   SILENT_HEARTBEATS_MAX,
   WELCOME_TIMEOUT_MS,
 } from "../base/limits.ts";
@@ -31,7 +32,8 @@ import type { StreamAck } from "../gen/baton/v1/stream.ts";
 
 /** What a session tells its worker. Nothing comes after `onEnd`. */
 export interface SessionEvents {
-  readonly onWelcome: (welcome: Welcome) => void;
+  /** The lease lasts `welcome.leaseMs` from `sentAt`, for the attempts that the welcome does not call stale. */
+  readonly onWelcome: (welcome: Welcome, sentAt: number) => void;
   /** The server has answered something that was sent at `sentAt`: the lease lasts `leaseMs` from there. */
   readonly onContact: (sentAt: number, leaseMs: number) => void;
   /** @param leaseMsMin with less lease left, they must wait for the answer to the heartbeat that is sent next */
@@ -52,12 +54,19 @@ export interface SessionEvents {
 }
 
 export interface SessionEnd {
-  /** `host:port` of a server that has sent the worker away, or is too old for it. */
+  /** `host:port` of a server that has sent the worker away, refused it, fallen silent, or is too old for it. */
   readonly leftServer: string | undefined;
   /** Absent when the stream was closed in order. */
   readonly error: unknown;
   /** Whether it was welcomed and stood for a while: the next failure is a new one. */
   readonly wasHealthy: boolean;
+}
+
+interface SessionOptions {
+  /** `host:port` of a server that is tried last. */
+  readonly avoidedServer?: string | undefined;
+  /** For the server's first sign of life. */
+  readonly welcomeTimeoutMs?: number | undefined;
 }
 
 export class Session {
@@ -91,8 +100,7 @@ export class Session {
     hello: Hello,
     clock: Clock,
     events: SessionEvents,
-    /** `host:port` of a server that is tried last. */
-    avoidedServer?: string,
+    { avoidedServer, welcomeTimeoutMs = WELCOME_TIMEOUT_MS }: SessionOptions = {},
   ) {
     this.#clock = clock;
     this.#events = events;
@@ -120,9 +128,24 @@ export class Session {
     this.#helloSentAt = clock.now();
     this.#beatAt = this.#helloSentAt;
     this.#call.write({ message: { $case: "hello", value: hello } });
-    this.#cancelTimer = clock.after(WELCOME_TIMEOUT_MS, () => {
-      this.abort(`the server did not welcome the worker within ${WELCOME_TIMEOUT_MS} ms`);
+    this.#cancelTimer = this.#awaitWelcome(welcomeTimeoutMs);
+    // A server sends its headers when it has queued the hello.
+    this.#call.on("metadata", () => {
+      if (this.#isWelcomed || this.#isEnded) return;
+      this.#cancelTimer();
+      this.#cancelTimer = this.#awaitWelcome(QUEUED_WELCOME_TIMEOUT_MS);
     });
+  }
+
+  #awaitWelcome(timeoutMs: number): () => void {
+    return this.#clock.after(timeoutMs, () => {
+      this.abort(`the server did not welcome the worker within ${timeoutMs} ms`);
+    });
+  }
+
+  /** `host:port`, once it is connected. */
+  get server(): string {
+    return this.#call.getPeer();
   }
 
   /** Whether the next message would go out without piling up. */
@@ -221,8 +244,7 @@ export class Session {
     this.#idleHeartbeatIntervalMs = welcome.idleHeartbeatIntervalMs;
     // The lease counts from the hello, and so does the beat: a slow welcome has used up part of it.
     this.#planBeat(this.#heartbeatIntervalMs);
-    this.#events.onContact(this.#helloSentAt, welcome.leaseMs);
-    this.#events.onWelcome(welcome);
+    this.#events.onWelcome(welcome, this.#helloSentAt);
     this.#restWhenIdle();
   }
 
@@ -309,6 +331,7 @@ export class Session {
     this.#isEnded = true;
     this.#cancelTimer();
     this.#cancelDrainTimer();
+    if (error !== undefined) this.#leftServer ??= this.server;
     this.#call.cancel();
     this.#client.close();
     const stoodMs = this.#clock.now() - this.#helloSentAt;

@@ -3,7 +3,7 @@
  *
  * What it guarantees:
  * - An outcome is kept until the server has acknowledged it, and presented again on every new stream.
- * - No attempt is worked on past the worker's lease: without contact for so long, all handlers are aborted.
+ * - An attempt lasts until its handler ends, or a server stops it. An expired lease aborts only the handlers that ask for that.
  * - No attempt is started without a lease: one that reaches a worker which has rested for half of it waits for the next answer.
  * - A job that arrives again while it is held is not run again.
  * - Whatever a handler does after its attempt is over changes nothing.
@@ -11,12 +11,12 @@
  */
 import { randomUUID } from "node:crypto";
 
-import { deferred } from "../base/deferred.ts";
+import { deferred, type Deferred } from "../base/deferred.ts";
 import { BatonError } from "../base/errors.ts";
 import {
+  QUICK_WELCOME_TIMEOUT_MS,
   RESULT_BYTES_MAX_DEFAULT,
   STOP_GRACE_MS,
-  WORKER_LEASE_MS_DEFAULT,
 } from "../base/limits.ts";
 import { BatonClient } from "../create-client.ts";
 import type {
@@ -38,7 +38,7 @@ import type { Clock } from "./clock.ts";
 import { enqueueNext } from "./enqueue-next.ts";
 import { FailureLog } from "./failure-log.ts";
 import { helloOf, isRefusal, unenforced } from "./hello.ts";
-import { Lease } from "./lease.ts";
+import { LeaseKeeper } from "./lease/lease-keeper.ts";
 import { Lifetime } from "./lifetime.ts";
 import {
   checkSlots,
@@ -83,9 +83,9 @@ class StreamWorker implements GuestWorker {
   readonly #environment: WorkerEnvironment;
   readonly #id = randomUUID();
   readonly #outgoing: Outgoing;
-  readonly #lease = new Lease();
-  /** 0 until a server has named the default. It never changes after that: a shorter one would end before what was granted. */
-  #leaseMs: number;
+  readonly #lease: LeaseKeeper;
+  /** Resolved when an expired lease is confirmed again, or the worker ends. */
+  #confirmed: Deferred<void> | undefined;
   readonly #failureLog: FailureLog;
   readonly #figures: WorkerFigures;
   readonly #attempts: Attempts;
@@ -114,17 +114,23 @@ class StreamWorker implements GuestWorker {
   #registered: Promise<void> | undefined;
   #failures = 0;
   #connectionCount = 0;
-  #contactAt = 0;
   #isFlushPlanned = false;
   #cancelReconnect: (() => void) | undefined;
-  #cancelLeaseTimer: (() => void) | undefined;
   #cancelProgressTimer: (() => void) | undefined;
   #cancelStopTimer: (() => void) | undefined;
 
   constructor(settings: WorkerSettings, environment: WorkerEnvironment) {
     this.#settings = settings;
-    this.#leaseMs = settings.leaseMs ?? 0;
     this.#environment = environment;
+    this.#lease = new LeaseKeeper({
+      ...environment,
+      settings,
+      workerId: this.#id,
+      isHolding: () => !this.#attempts.isIdle,
+      streamServer: () => this.#leftServer ?? this.#session?.server,
+      onExpired: () => this.#onExpired(false),
+      onOrphaned: () => this.#onExpired(true),
+    });
     this.#failureLog = new FailureLog(
       settings.logger,
       environment.clock,
@@ -160,8 +166,7 @@ class StreamWorker implements GuestWorker {
         enqueue: enqueueNext(() => this.#ownClient(), this.#settings.tasks),
         activation: (attempt) => this.#activation(attempt),
       },
-      hasLease: () => !this.#lease.isOver(environment.clock.now()),
-      leaseMs: () => this.#leaseMs,
+      lease: this.#lease,
       pendingCommit: (attempt) =>
         this.#isWelcomed ? this.#outgoing.checkpoints.pendingOf(attempt) : undefined,
       beforeStart: () => this.#returnLateJobs(),
@@ -188,7 +193,7 @@ class StreamWorker implements GuestWorker {
   }
 
   get isWorking(): boolean {
-    return this.#attempts.isBusy && !this.#lease.isOver(this.#environment.clock.now());
+    return this.#attempts.isBusy && this.#lease.isValid;
   }
 
   pause(): void {
@@ -213,7 +218,6 @@ class StreamWorker implements GuestWorker {
       return Promise.reject(new BatonError("invalid_argument", message));
     }
     this.#phase = "running";
-    this.#contactAt = this.#environment.clock.now();
     let manifest;
     try {
       this.#beginLifetime(options);
@@ -252,9 +256,7 @@ class StreamWorker implements GuestWorker {
         this.#attempts.giveUpAll();
         this.#planFlush();
         const isStoring = (): boolean =>
-          this.#isWelcomed &&
-          !this.#lease.isOver(clock.now()) &&
-          this.#outgoing.outcomes.hasResults;
+          this.#isWelcomed && this.#lease.isValid && this.#outgoing.outcomes.hasResults;
         this.#cancelStopTimer = afterTransfers(clock, isStoring, STOP_GRACE_MS, () =>
           this.#finish(),
         );
@@ -346,7 +348,9 @@ class StreamWorker implements GuestWorker {
       openChunks: (step) => this.#outgoing.appends.open(attempt, step),
       hasStreams: () => attempt.hasStreams,
       isDraining: () => this.#phase !== "running" || this.#isPaused,
-      hasLease: () => !this.#lease.isOver(this.#environment.clock.now()),
+      hasLease: () => attempt.phase === "running" && this.#lease.isValid,
+      signal: attempt.signal,
+      expiry: attempt,
       fits: this.#lifetime.hasDeadline ? (ms) => this.#lifetime.fits(ms) : undefined,
       wake: (ms) => {
         const awaitedMs = Math.min(Math.ceil(ms), 2 ** 31 - 1);
@@ -359,13 +363,22 @@ class StreamWorker implements GuestWorker {
           const { slots } = this.#attempts;
           const awaitsCall = (onlyCalls === true && slots.isHalfFree) || undefined;
           const checkpoint = { revision, records, awaitsCall, planRequest };
-          const ack = this.#outgoing.checkpoints.add(attempt, checkpoint);
+          const ack = this.#outgoing.checkpoints.add(attempt, checkpoint).then(this.#withLease);
           if (isIdle !== true || !slots.lends(attempt)) return ack;
           // A function that is held starts nothing, and goes on in a new job.
           return (await slots.lendUntil(attempt, ack)) ? ack : { ...(await ack), isHeld: true };
         }),
     };
   }
+
+  /**
+   * After a stall, an acknowledgement can arrive before the heartbeat that confirms the lease. A step that is recorded as running
+   * could not start then, and would be in doubt.
+   */
+  readonly #withLease = <Ack>(ack: Ack): Ack | Promise<Ack> => {
+    if (this.#lease.isValid || this.#phase === "stopped") return ack;
+    return (this.#confirmed ??= deferred<void>()).promise.then(() => ack);
+  };
 
   #wantNoMore(): void {
     this.#attempts.giveBack();
@@ -379,7 +392,7 @@ class StreamWorker implements GuestWorker {
     this.#connectionCount += 1;
     const { connection } = this.#settings;
     const events: SessionEvents = {
-      onWelcome: (welcome) => this.#onWelcome(welcome),
+      onWelcome: (welcome, sentAt) => this.#onWelcome(welcome, sentAt),
       onContact: (sentAt, leaseMs) => this.#onContact(sentAt, leaseMs),
       onJobs: (jobs, leaseMsMin) => this.#onJobs(jobs, leaseMsMin),
       isIdle: () => this.#attempts.isIdle,
@@ -399,23 +412,30 @@ class StreamWorker implements GuestWorker {
     const hello = helloOf(this.#settings, this.#attempts, {
       workerId: this.#id,
       connection: this.#connectionCount,
-      leaseMs: this.#leaseMs,
+      leaseMs: this.#lease.leaseMs,
       manifest: this.#manifest,
       hasDeadline: this.#lifetime.hasDeadline || undefined,
     });
-    this.#session = new Session(connection, hello, clock, events, this.#leftServer);
+    // Every other try waits longer, in case the servers were rolled back to a release that is silent until its welcome.
+    const isQuick = this.#features.includes("renewals") && this.#failures % 2 === 1;
+    this.#session = new Session(connection, hello, clock, events, {
+      avoidedServer: this.#leftServer,
+      welcomeTimeoutMs: isQuick ? QUICK_WELCOME_TIMEOUT_MS : undefined,
+    });
   }
 
-  #onWelcome(welcome: Welcome): void {
+  #onWelcome(welcome: Welcome, sentAt: number): void {
     this.#features = welcome.features?.split(" ") ?? [];
     this.#isWelcomed = true;
     this.#wasEverWelcomed = true;
-    this.#leaseMs ||= welcome.defaultLeaseMs ?? WORKER_LEASE_MS_DEFAULT;
+    this.#leftServer = undefined;
+    this.#lease.welcome(welcome, this.#features.includes("renewals"));
     this.#outgoing.appends.isServerOld = !this.#features.includes("streams");
     this.#attempts.setResultBytesMax(welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT);
     this.#values.welcome(welcome);
     this.#outgoing.outcomes.discard(welcome.stale);
     this.#attempts.abandon(welcome.stale);
+    this.#confirmLease(sentAt, welcome.leaseMs);
     // Only now it is known that no server has stored it.
     const failed = this.#outgoing.outcomes.failUndeliverable();
     if (failed?.error !== undefined) {
@@ -476,12 +496,7 @@ class StreamWorker implements GuestWorker {
   }
 
   #onContact(sentAt: number, leaseMs: number): void {
-    this.#figures.contacts += 1;
-    this.#contactAt = this.#environment.clock.now();
-    this.#lease.renew(sentAt, leaseMs);
-    this.#guardLease();
-    // What a new server calls stale must not start: that is known only after its welcome.
-    if (!this.#isWelcomed) return;
+    this.#confirmLease(sentAt, leaseMs);
     this.#attempts.pump();
     if (!this.#outgoing.appends.needsNewerServer) return;
     // Now, while the lease is fresh.
@@ -489,11 +504,21 @@ class StreamWorker implements GuestWorker {
     this.#session?.leaveForAnother();
   }
 
+  #confirmLease(sentAt: number, leaseMs: number): void {
+    this.#figures.contacts += 1;
+    const wasValid = this.#lease.isValid;
+    this.#lease.confirm(sentAt, leaseMs);
+    if (wasValid || !this.#lease.isValid) return;
+    this.#attempts.confirm();
+    this.#confirmed?.resolve();
+    this.#confirmed = undefined;
+  }
+
   #onJobs(jobs: readonly LeasedJob[], leaseMsMin: number): void {
-    if (this.#lease.remainingMs(this.#environment.clock.now()) < leaseMsMin) this.#lease.end();
+    if (leaseMsMin > 0) this.#lease.requireAtLeast(leaseMsMin);
     this.#lifetime.touch();
     this.#attempts.accept(jobs);
-    this.#guardLease();
+    this.#lease.watch();
   }
 
   #onAck(ack: OutcomesAck): void {
@@ -512,7 +537,8 @@ class StreamWorker implements GuestWorker {
     this.#failures = wasHealthy ? 1 : this.#failures + 1;
     if (!this.#wasEverWelcomed && isRefusal(error)) return this.#refuse(error);
     const { clock, random } = this.#environment;
-    const outageMs = clock.now() - this.#contactAt;
+    // A returning server waits only seconds for a worker that holds jobs.
+    const outageMs = this.#attempts.isIdle ? this.#lease.outageMs : 0;
     const delayMs = reconnectDelayMs(this.#failures, outageMs, random());
     this.#tellOutage(error, delayMs);
     this.#cancelReconnect = clock.after(delayMs, () => this.#reconnect());
@@ -551,32 +577,15 @@ class StreamWorker implements GuestWorker {
     this.#finish();
   }
 
-  /** Sees to it that the end of the lease is noticed. A worker that holds nothing has nothing to lose by it. */
-  #guardLease(): void {
-    if (this.#cancelLeaseTimer !== undefined || this.#phase === "stopped") return;
-    if (!this.#attempts.isIdle) this.#watchLease();
-  }
-
-  #watchLease(): void {
-    const { clock } = this.#environment;
-    this.#cancelLeaseTimer = clock.after(this.#lease.remainingMs(clock.now()), () => {
-      this.#cancelLeaseTimer = undefined;
-      if (this.#lease.isOver(clock.now())) this.#loseLease();
-      else this.#watchLease();
-    });
-  }
-
-  /**
-   * Gives everything up that runs, and asks a server anew what is this worker's. When nothing runs there is nothing to
-   * fear: what waits does not start before there is a lease again.
-   */
-  #loseLease(): void {
-    if (this.#attempts.needingLease().length > 0) {
-      this.#figures.leaseLosses += 1;
-      const lostCount = this.#attempts.fence();
-      const message = "the lease expired: all handlers were aborted and abandoned";
-      this.#settings.logger.error(message, { lostCount, leaseMs: this.#leaseMs });
-      this.#session?.abort("the lease expired");
+  /** When nothing runs there is nothing to fear: what waits does not start before there is a lease again. */
+  #onExpired(isOrphaned: boolean): void {
+    const runningCount = this.#attempts.expire(isOrphaned);
+    if (runningCount > 0) {
+      if (!isOrphaned) this.#figures.leaseLosses += 1;
+      const message = isOrphaned
+        ? "no server has answered for minutes: all handlers were aborted"
+        : "the lease expired: no job starts until a server confirms it, and running jobs are kept";
+      this.#settings.logger.warn(message, { runningCount, leaseMs: this.#lease.leaseMs });
     }
     this.#checkDone();
   }
@@ -594,14 +603,6 @@ class StreamWorker implements GuestWorker {
 
   #flush(): void {
     const now = this.#environment.clock.now();
-    // After a stop of the whole process the timer may be late; nothing must be reported in between.
-    if (
-      this.#wasEverWelcomed &&
-      this.#lease.isOver(now) &&
-      this.#attempts.needingLease().length > 0
-    ) {
-      return this.#loseLease();
-    }
     while (this.#session?.isWritable === true) {
       const message = this.#outgoing.take(now);
       if (message === undefined) break;
@@ -627,7 +628,8 @@ class StreamWorker implements GuestWorker {
     if (this.#phase !== "draining" && this.#phase !== "stopping") return;
     if (this.#attempts.isBusy) return;
     if (this.#isWelcomed && this.#session?.isDrained === false) return;
-    const isOutOfContact = !this.#isWelcomed && this.#lease.isOver(this.#environment.clock.now());
+    const { isValid, outageMs, leaseMs } = this.#lease;
+    const isOutOfContact = !this.#isWelcomed && !isValid && outageMs >= leaseMs;
     if (this.#outgoing.outcomes.count > 0 && !isOutOfContact) return;
     this.#finish();
   }
@@ -647,7 +649,8 @@ class StreamWorker implements GuestWorker {
     else if (this.#wasEverWelcomed) this.#started.resolve();
     else this.#started.reject(new BatonError("connection_failed", message));
     this.#cancelReconnect?.();
-    this.#cancelLeaseTimer?.();
+    this.#lease.close();
+    this.#confirmed?.resolve();
     this.#cancelProgressTimer?.();
     this.#cancelStopTimer?.();
     if (this.#session === undefined) this.#close();

@@ -28,7 +28,9 @@ import { Placement } from "./dispatch/submit/place.ts";
 import { SubmitCheck } from "./dispatch/submit/submit-check.ts";
 import { Submissions } from "./dispatch/submit/submit.ts";
 import { Watchers } from "./dispatch/watchers.ts";
+import { LeaseRenewals } from "./dispatch/workers/lease-renewals.ts";
 import { Prefetcher } from "./dispatch/workers/prefetcher.ts";
+import { WorkerDeparture } from "./dispatch/workers/worker-departure.ts";
 import { WorkerDoor } from "./dispatch/workers/worker-door.ts";
 import { Workers } from "./dispatch/workers/workers.ts";
 import type { SchedulingPolicy } from "./domain/scheduling-policy.ts";
@@ -59,6 +61,8 @@ export interface EngineOptions {
   readonly name: string;
   readonly version: string;
   readonly payloadBytesMax: number;
+  /** How long a drained or stopping server keeps its workers, while load balancers drop it. @default 0 */
+  readonly stopDelayMs?: number | undefined;
   /** How a job's worker is chosen. @default least-loaded */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
   readonly idempotencyMs: () => number;
@@ -235,5 +239,10 @@ export function wireDispatch(core: Core) {
     epoch: lease.epoch,
   });
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
-  return { ...parts, watchers, holds, dueService, notifier, workerDoor, placement, insertJobs };
+  return {
+    ...parts,
+    ...{ watchers, holds, dueService, notifier, workerDoor, placement, insertJobs },
+    leaseRenewals: new LeaseRenewals(core),
+    departure: new WorkerDeparture({ workerDoor, hasOthers, stopDelayMs: core.stopDelayMs ?? 0 }),
+  };
 }

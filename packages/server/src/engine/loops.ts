@@ -83,11 +83,10 @@ export function enginePasses(
 }
 
 /** Keeps this server alive in the eyes of the others. Apart from everything else: no sweep may cost workers their leases. */
-function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
+function leaseLoops(core: Core, { workerDoor, departure }: Dispatch): Loops {
   const { lease, logger, failed } = core;
   let isDraining = false;
   let logged = { serverLeaseMs: SERVER_LEASE_MS_DEFAULT, workerLeaseMs: WORKER_LEASE_MS_DEFAULT };
-  const dropReplacedOnce = core.idleness.resting(() => workerDoor.dropReplacedOnce());
   const renewOnce = async (): Promise<void> => {
     if (!(await lease.renew().catch((error: unknown) => failIfReset(core, error)))) {
       workerDoor.suspend("server_lease_lost");
@@ -96,7 +95,7 @@ function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
         "this server was declared dead; it rejoins the cluster and its workers reconnect",
       );
       await lease.retake();
-      if (!isDraining) workerDoor.resume();
+      workerDoor.resume();
     }
     if (lease.hasNamesake) {
       const error = serverNameInUse(core.name);
@@ -106,15 +105,15 @@ function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
     if (lease.isDraining !== isDraining) {
       isDraining = lease.isDraining;
       logger.info({ isDraining }, isDraining ? "drained on request" : "takes workers again");
-      if (isDraining) workerDoor.suspend("server_draining");
-      else workerDoor.resume();
+      if (!isDraining) departure.cancel();
+      else if (!core.stopping.signal.aborted) void departure.begin("server_draining");
     }
     const times = { serverLeaseMs: lease.serverLeaseMs, workerLeaseMs: lease.workerLeaseMs };
     if (!isDeepStrictEqual(times, logged)) logger.info(times, "lease times of the cluster");
     logged = times;
-    await workerDoor.dropSilentOnce();
-    await dropReplacedOnce();
-    await workerDoor.dropUnauthorizedOnce();
+  };
+  const dropSilentOnce = async (): Promise<void> => {
+    if (lease.steadyClock.isRunning) await workerDoor.dropSilentOnce();
   };
   const rebalanceOnce = async (): Promise<void> => {
     const count = lease.hasOthers ? await workerDoor.rebalanceOnce() : 0;
@@ -122,11 +121,15 @@ function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
   };
   // Other servers may still reach the database. A loop of its own, because a renewal can hang.
   const handOverOnce = async (): Promise<void> => {
-    if (!lease.isValid && lease.hasOthers) workerDoor.sendAway("server_lease_lost");
+    const isCutOff = lease.steadyClock.gapMs >= lease.trustedMs;
+    if (isCutOff && lease.hasOthers) workerDoor.sendAway("server_lease_lost");
   };
   const renewalIntervalMs = (): number => lease.renewalIntervalMs;
   return {
     renew_lease: every(renewalIntervalMs, renewOnce),
+    drop_silent_workers: every(REAP_INTERVAL_MS, dropSilentOnce),
+    drop_replaced_workers: unlessIdle(renewalIntervalMs, () => workerDoor.dropReplacedOnce()),
+    drop_unauthorized_workers: every(renewalIntervalMs, () => workerDoor.dropUnauthorizedOnce()),
     hand_over_workers: every(renewalIntervalMs, handOverOnce),
     rebalance_workers: every(REBALANCE_INTERVAL_MS, rebalanceOnce),
   };
@@ -134,7 +137,8 @@ function leaseLoops(core: Core, { workerDoor }: Dispatch): Loops {
 
 /** Takes jobs back from lost workers, and ends jobs that waited for too long. */
 function reaperLoops(core: Core, { workerDoor, announce }: Dispatch): Loops {
-  const { logger, now, counts } = core;
+  const { logger, counts } = core;
+  const { steadyClock } = core.lease;
   const options = (): ReapOptions => ({
     ...core,
     serverId: core.lease.id,
@@ -144,7 +148,7 @@ function reaperLoops(core: Core, { workerDoor, announce }: Dispatch): Loops {
       logger.warn({ worker: worker.name, jobCount }, "worker lost; its jobs were reclaimed");
     },
   });
-  const reaper = new Reaper(options, now);
+  const reaper = new Reaper(options, steadyClock.read);
   workerDoor.onDetached(() => {
     core.idleness.wake();
     reaper.wake();
@@ -157,9 +161,9 @@ function reaperLoops(core: Core, { workerDoor, announce }: Dispatch): Loops {
   const polled = new PolledAttempts({ ...core, workerDoor });
   return {
     adopt_polled_attempts: unlessIdle(SLOW_POLL_MS, () => polled.passOnce()),
-    reap_workers: every(REAP_INTERVAL_MS, () =>
-      core.lease.hasOthers ? reaper.passOnce() : reapAlone(),
-    ),
+    reap_workers: every(REAP_INTERVAL_MS, async () => {
+      if (steadyClock.isRunning) await (core.lease.hasOthers ? reaper.passOnce() : reapAlone());
+    }),
     detach_absent_workers: unlessIdle(DETACH_ABSENT_INTERVAL_MS, () =>
       workerDoor.detachAbsentOnce(),
     ),

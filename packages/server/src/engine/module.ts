@@ -63,9 +63,9 @@ export interface Engine extends Module {
   readonly core: Core;
   readonly dispatch: Dispatch;
   readonly parts: EngineParts;
-  /** Turns not ready, hands over leadership, and tells workers to connect elsewhere. Calls go on. */
-  readonly retire: () => void;
-  /** Retires, and gives what still waits for the database a limited time. */
+  /** Turns not ready and hands over leadership. Calls go on. Resolves after the stop delay, when the workers have been moved. */
+  readonly retire: () => Promise<void>;
+  /** Turns not ready, sends away any workers that are left, and gives what still waits for the database a limited time. */
   readonly drain: () => void;
 }
 
@@ -80,11 +80,10 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     Promise.all([quotas.refreshOnce(), lanes.load(), workers.loadPaused()]),
   );
   let isRetired = false;
-  const retire = (): void => {
+  const turnUnready = (): void => {
     if (isRetired) return;
     isRetired = true;
     core.idleness.wake();
-    workerDoor.close("server_shutdown");
     void drainServer(db, lease.id, true).catch(core.onError);
   };
   const parts: EngineParts = {
@@ -92,6 +91,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     ...{ lanes, submissions, watchers, holds, workerDoor, announce },
     replica: core.replica,
     manifests: dispatch.manifests,
+    leaseRenewals: dispatch.leaseRenewals,
     aroundSubmit: options.aroundSubmit,
     databaseConnections: core.databaseConnections,
     connectionCount: core.connectionCount,
@@ -120,9 +120,14 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     due: enginePasses(core, dispatch),
     risks: engineRisks(lanes, workers, parts.loopReports),
     prune: pruneJobs,
-    retire,
+    retire: () => {
+      turnUnready();
+      return dispatch.departure.begin("server_shutdown");
+    },
     drain: () => {
-      retire();
+      turnUnready();
+      dispatch.departure.cancel();
+      workerDoor.close("server_shutdown");
       // Longer than calls and their outcomes take to end: what is cut then waits for a database that does not answer.
       setTimeout(() => {
         for (const pool of [db, reads, core.leases]) pool.abandon();

@@ -1,7 +1,6 @@
 /** Opens a running engine to the network. */
 import type { Server } from "node:http";
 import { hostname } from "node:os";
-import { setTimeout as sleep } from "node:timers/promises";
 
 import { addressOfSocket } from "@baton/sdk/internal";
 import type { FastifyInstance } from "fastify";
@@ -148,13 +147,12 @@ export async function startApis(
   const httpPort = await listenOnPorts({ config, logger, shutdown }, apis);
   const grpcPort = ownPort ?? config.grpcPort;
   shutdown.add("new traffic", async () => {
-    engine.retire();
     // A TCP load balancer, such as a Kubernetes Service, moves no open connection. Its client would go on using it, and the
     // close of the port would reset a request.
     http.server.prependListener("request", (_request, response) => {
       response.setHeader("connection", "close");
     });
-    await sleep(config.stopDelayMs);
+    await engine.retire();
   });
   const ownHost = isAnyHost(config.host) ? hostname() : config.host;
   engine.announce({

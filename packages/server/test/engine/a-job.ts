@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { newJobId } from "../../src/base/job-id.ts";
 import { BATCH_BYTES_MAX } from "../../src/base/limits.ts";
 import type { Db } from "../../src/db/db.ts";
+import { sql } from "../../src/db/sql.ts";
 import type { AttemptKey } from "../../src/engine/store/jobs/fence.ts";
 import { jobInsert, type NewJob } from "../../src/engine/store/jobs/job-insert.ts";
 import {
@@ -16,7 +17,12 @@ import {
 } from "../../src/engine/store/jobs/job-lease.ts";
 import { laneCreate, laneFind, queueCreate, taskPut } from "../../src/engine/store/lane.ts";
 import { serverStart } from "../../src/engine/store/server.ts";
-import { workerAttach } from "../../src/engine/store/worker.ts";
+import {
+  workerAttach,
+  type NewWorker,
+  type WorkerKey,
+  type WorkerVersion,
+} from "../../src/engine/store/worker.ts";
 
 /** A lane of the default namespace, with its queue and task. */
 export async function aLane(db: Db, queue = "default", task = "noop"): Promise<number> {
@@ -26,13 +32,29 @@ export async function aLane(db: Db, queue = "default", task = "noop"): Promise<n
   return present((await laneFind(db, 1, [{ queue, task }]))[0]).id;
 }
 
+export async function attachOne(
+  db: Db,
+  worker: NewWorker,
+  isRepeat = false,
+): Promise<WorkerKey | undefined> {
+  return (await workerAttach(db, [worker], isRepeat))[0];
+}
+
+/** A worker's row as a reaper would see it now. */
+export async function seenWorker(db: Db, id: number): Promise<WorkerVersion> {
+  const [row] = await db.query<WorkerVersion>(
+    sql`select id, xmin::text::bigint as version from baton.worker where id = ${id}`,
+  );
+  return present(row);
+}
+
 /** A connected worker of a server of its own. */
 export async function aWorker(
   db: Db,
   different: { readonly leaseMs?: number } = {},
 ): Promise<number> {
   const serverId = await serverStart(db, "test-server", "0.0.0");
-  const key = await workerAttach(db, {
+  const key = await attachOne(db, {
     namespaceId: 1,
     instance: randomUUID(),
     connection: 1,

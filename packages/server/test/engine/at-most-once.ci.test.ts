@@ -10,7 +10,7 @@ import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import type { ReportedOutcome } from "../../src/engine/domain/outcome.ts";
 import type { TaskDefinition } from "../../src/engine/domain/views/task-view.ts";
-import type { WorkerKey } from "../../src/engine/store/worker.ts";
+import type { WorkerVersion } from "../../src/engine/store/worker.ts";
 import { NO_OWNERS } from "../../src/engine/transactions/job-owner.ts";
 import { reapGoneWorker, reapWorker } from "../../src/engine/transactions/sweep.ts";
 import {
@@ -61,8 +61,8 @@ describe("a job that is not idempotent", () => {
 
   async function kill({ connection, instance }: PlayedWorker): Promise<void> {
     await connection.closed(false);
-    const [key] = await db.query<WorkerKey>(
-      sql`select id, connection from baton.worker where instance = ${instance}`,
+    const [key] = await db.query<WorkerVersion>(
+      sql`select id, xmin::text::bigint as version from baton.worker where instance = ${instance}`,
     );
     await reapWorker(db, NO_OWNERS, key ?? assert.fail());
   }

@@ -30,7 +30,7 @@ import {
   type TroubledDatabase,
 } from "./a-dispatch.ts";
 import { aJobOwner, type PlayedOwner } from "./a-job-owner.ts";
-import { aQueuedJob, aWorker, present } from "./a-job.ts";
+import { seenWorker, aQueuedJob, aWorker, present } from "./a-job.ts";
 
 describe("a job with an owner", () => {
   const cleanup = suiteCleanup();
@@ -141,8 +141,8 @@ describe("a job with an owner", () => {
       end: async (jobOwner) => {
         const { session, jobId } = await aHolder([jobOwner]);
         await set(jobId, "lost");
-        await workerDetach(db, session.key, 0);
-        await reapWorker(db, owners, session.key);
+        await workerDetach(db, [session.key]);
+        await reapWorker(db, owners, await seenWorker(db, session.id));
         return jobId;
       },
     },

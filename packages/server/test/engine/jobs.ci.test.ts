@@ -11,12 +11,12 @@ import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { EndWriter } from "../../src/engine/dispatch/outcomes/end-writer.ts";
 import { serverStart } from "../../src/engine/store/server.ts";
-import { workerAttach, type NewWorker } from "../../src/engine/store/worker.ts";
+import type { NewWorker } from "../../src/engine/store/worker.ts";
 import { NO_OWNERS } from "../../src/engine/transactions/job-owner.ts";
 import { aStoppedClock, type StoppedClock } from "../a-clock.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
-import { aLane, present } from "./a-job.ts";
+import { attachOne, aLane, present } from "./a-job.ts";
 import { jobCommands } from "./model/job-commands.ts";
 import { JobModel } from "./model/job-model.ts";
 import { LEASE_MS, NAMESPACE, QUEUES, Tables, WORKERS } from "./model/job-tables.ts";
@@ -51,7 +51,7 @@ describe("the tables of jobs", () => {
     const newWorkers = Array.from({ length: WORKERS }, () => aNewWorker(serverId));
     const workerIds: number[] = [];
     for (const worker of newWorkers) {
-      workerIds.push(present(await workerAttach(db, worker)).id);
+      workerIds.push(present(await attachOne(db, worker)).id);
     }
     const [last] = await db.query<{ sequence: number }>(
       sql`select coalesce(max(sequence), 0) as sequence from baton.event`,

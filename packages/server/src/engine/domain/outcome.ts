@@ -4,7 +4,7 @@ import { doubtOf, isRefusal } from "./outcomes/at-most-once.ts";
 import { jitterOf, type Membership } from "./batches/membership.ts";
 import type { FinalState, JobError, Outcome } from "./job.ts";
 import { FATAL_TIMEOUT, retryDelayMs, type RetryPolicy } from "./retry.ts";
-import { HARMLESS_LOSSES } from "./suspects.ts";
+import { HARMLESS_LOSSES, LEASE_LOST } from "./suspects.ts";
 
 /** What is known of the attempt that ended. */
 export interface EndedAttempt {
@@ -64,7 +64,7 @@ export type Decision =
 /**
  * Decides whether a job ends or is tried again.
  *
- * A failure counts against `maxAttempts`, a lost attempt against LOST_ATTEMPTS_MAX, a snooze against neither. A job whose
+ * A failure counts against `maxAttempts`, a lost attempt against LOST_ATTEMPTS_MAX, a snooze or `lease_lost` against neither. A job whose
  * cancellation was requested is never tried again, nor one whose next start would lie behind its deadline.
  *
  * @param random uniform in [0, 1)
@@ -131,6 +131,8 @@ export function decideOutcome(
         : next;
     }
     case "lost":
+      // The worker was alive and could not get its lease confirmed, which no job causes.
+      if (error?.code === LEASE_LOST) return again(0);
       if (ended.blockedError !== undefined && !HARMLESS_LOSSES.includes(error?.code ?? "")) {
         const state = ended.isCancelRequested ? "cancelled" : "dead";
         return finish(state, { lostCount: lostCount + 1 }, ended.blockedError);

@@ -15,8 +15,11 @@ export const BLOCKED = "event_loop_blocked";
 /** The same while several handlers ran. */
 export const BLOCKED_TOGETHER = "worker_blocked";
 
+/** The error of an attempt whose handler was aborted because no server confirmed its worker's lease. */
+export const LEASE_LOST = "lease_lost";
+
 /** Errors of attempts that a living worker gave up, for a reason that no job causes. They count as no crash. */
-export const HARMLESS_LOSSES: readonly string[] = ["worker_stopped", "lease_lost"];
+export const HARMLESS_LOSSES: readonly string[] = ["worker_stopped", LEASE_LOST];
 
 const RESERVED_MS_MIN = 60_000;
 

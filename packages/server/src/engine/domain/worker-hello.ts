@@ -70,13 +70,30 @@ export interface WorkerHello {
   readonly keepsDefinitions?: boolean | undefined;
   /** Without its tasks. Absent: its SDK sends the other declarations in separate calls. */
   readonly manifest?: SentManifest | undefined;
+  /** Equal for equal manifests. A hello that has a manifest without it is registered alone. */
+  readonly manifestDigest?: string | undefined;
+}
+
+/** A worker's request to renew its lease outside its stream. */
+export interface RenewalRequest extends Pick<WorkerHello, "instance" | "leaseMs"> {
+  /** How long the thread that runs its handlers has not responded. */
+  readonly blockedMs?: number | undefined;
+}
+
+/** The first problem of a request, or undefined. */
+export function checkRenewal({ instance, leaseMs }: RenewalRequest): SpecProblem | undefined {
+  return checkInstance(instance) ?? checkRange("lease_ms", leaseMs, LEASE_MS_MIN, LEASE_MS_MAX);
+}
+
+function checkInstance(instance: string): SpecProblem | undefined {
+  return isUuid(instance) ? undefined : fault("worker_id", "must be a UUID", instance);
 }
 
 /** The first problem of a hello, or undefined. */
 export function checkHello(hello: WorkerHello): SpecProblem | undefined {
   const heldMax = hello.tasks.some(({ batch }) => batch) ? WORKER_ITEMS_MAX : WORKER_SLOTS_MAX;
   return (
-    (isUuid(hello.instance) ? undefined : fault("worker_id", "must be a UUID", hello.instance)) ??
+    checkInstance(hello.instance) ??
     checkRange("connection", hello.connection, 0, CONNECTION_NUMBER_MAX) ??
     checkRange("slots", hello.slots, 1, WORKER_SLOTS_MAX) ??
     checkRange("prefetch", hello.prefetch, 0, WORKER_SLOTS_MAX) ??

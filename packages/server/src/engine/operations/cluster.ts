@@ -16,7 +16,7 @@ import { withRetry } from "../../db/retry.ts";
 import type { WorkerWelcome } from "../dispatch/workers/worker-door.ts";
 import type { WorkerSink } from "../dispatch/workers/worker-session.ts";
 import type { NewRefusal, ServerView } from "../domain/views/server-view.ts";
-import type { WorkerHello } from "../domain/worker-hello.ts";
+import type { RenewalRequest, WorkerHello } from "../domain/worker-hello.ts";
 import { refusalList, refusalNote } from "../store/refusal.ts";
 import { serverList, writeCheck } from "../store/server.ts";
 import { workerList, workerTasks } from "../store/worker.ts";
@@ -57,6 +57,17 @@ export const CLUSTER = {
       sink: WorkerSink,
       onWelcome: (welcome: WorkerWelcome) => void,
     ) => context.workerDoor.connect(context, hello, sink, onWelcome),
+  }),
+  /** Renews a worker's lease outside its stream. Only the identity that connected the worker can. @throws AppError invalid_argument */
+  workerRenew: operation({
+    ...IN_NAMESPACE,
+    permission: "workers:connect",
+    tasks: "unrestricted",
+    isChange: false,
+    object: "none",
+    payloads: "none",
+    run: (context: EngineContext, request: RenewalRequest) =>
+      context.leaseRenewals.renew(context, request),
   }),
   /** Notes that a worker was refused. */
   workerRefuse: operation({

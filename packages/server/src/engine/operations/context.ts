@@ -13,6 +13,7 @@ import type { Quotas } from "../dispatch/submit/quotas.ts";
 import type { Submissions } from "../dispatch/submit/submit.ts";
 import type { Summaries } from "../dispatch/summaries.ts";
 import type { Watchers } from "../dispatch/watchers.ts";
+import type { LeaseRenewals } from "../dispatch/workers/lease-renewals.ts";
 import type { WorkerDoor } from "../dispatch/workers/worker-door.ts";
 import type { AroundSubmit } from "../domain/job-spec.ts";
 import type { ErrorGroups } from "../domain/views/job-statistics.ts";
@@ -39,6 +40,7 @@ export interface EngineParts {
   readonly holds: HoldReader;
   readonly risks: RiskReader;
   readonly workerDoor: WorkerDoor;
+  readonly leaseRenewals: LeaseRenewals;
   readonly owners: JobOwners;
   readonly databaseConnections: number | undefined;
   readonly connectionCount?: (() => number) | undefined;

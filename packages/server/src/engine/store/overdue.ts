@@ -7,7 +7,7 @@ import { detachedWorker } from "./worker.ts";
 export interface RunningLease {
   readonly kind: "server" | "worker";
   readonly id: number;
-  /** Changes with each renewal of a server and each connection of a worker. */
+  /** Changes with each renewal, and with each connection of a worker. */
   readonly version: number;
   /** Milliseconds between the last change of the row and the end of the lease. */
   readonly lease_ms: number;
@@ -31,7 +31,7 @@ export function leaseFind(db: Db, ownId: number): Promise<readonly RunningLease[
               from baton.server
              where stopped_at is null and id <> ${ownId}
              union all
-            select 'worker', id, connection, lease_ms, detached_at
+            select 'worker', id, xmin::text::bigint, lease_ms, detached_at
               from baton.worker
              where ${detachedWorker}) as lease
      order by lease_ms

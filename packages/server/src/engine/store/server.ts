@@ -6,7 +6,7 @@ import { sql } from "../../db/sql.ts";
 import type { ServerView } from "../domain/views/server-view.ts";
 import { leadershipPassed } from "./leadership.ts";
 import { incidentInsert } from "./risk.ts";
-import { detached } from "./worker.ts";
+import { detached, lockedWorkers } from "./worker.ts";
 
 /** Where a server listens, and how it is. */
 export interface ServerFacts {
@@ -62,8 +62,8 @@ export async function serverStart(
   formerId?: number,
 ): Promise<number> {
   const rows = await db.query<{ id: number }>(sql`
-    insert into baton.server (name, version, writes_receipts, has_messages, has_pins, has_app_events, keeps_order, has_at_most_once, is_draining)
-    values (${name}, ${version}, true, true, true, true, true, true, exists (select from baton.server where id = ${formerId ?? null} and is_draining))
+    insert into baton.server (name, version, writes_receipts, has_messages, has_pins, has_app_events, keeps_order, has_at_most_once, honours_renewals, is_draining)
+    values (${name}, ${version}, true, true, true, true, true, true, true, exists (select from baton.server where id = ${formerId ?? null} and is_draining))
     returning id`);
   const id = rows[0]?.id;
   if (id === undefined) throw new Error("insert … returning gave no row");
@@ -157,8 +157,7 @@ export async function serverStop(db: Db, serverId: number): Promise<void> {
     passed as (${leadershipPassed(serverId)} and exists (select from stopped))
     update baton.worker
        set detached_at = baton.clock()
-      from stopped
-     where worker.server_id = stopped.id and worker.detached_at is null and worker.gone_at is null`);
+     where worker.id = any(${lockedWorkers(sql`server_id = (select id from stopped)`)})`);
 }
 
 /**
@@ -185,9 +184,8 @@ export async function serverBury(
     noted as (${incidentInsert("server_lost", sql`select 0, name from buried`)}),
     detached as (
       update baton.worker
-         set ${detached(silentMs)}
-        from buried
-       where worker.server_id = buried.id and worker.detached_at is null and worker.gone_at is null
+         set ${detached(sql`${Math.round(silentMs)}::bigint`)}
+       where worker.id = any(${lockedWorkers(sql`server_id = (select id from buried)`)})
     )
     select id from buried`,
     "server_bury",

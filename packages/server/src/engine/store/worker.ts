@@ -32,10 +32,12 @@ export interface NewWorker extends Pick<WorkerHello, HelloField | "sources"> {
 /**
  * The condition that a row called `worker` belongs to another identity. Viewers can read its id, and a connection with that id gets its
  * jobs. An identity is a name, which a refreshed token keeps. A key that is replaced under a new name frees the id when it ends.
+ *
+ * @param callerName an expression of type text, which is null without access control
  */
-function isOfOther({ caller }: Pick<NewWorker, "caller">): Statement {
+export function isOfOther(callerName: Statement): Statement {
   return sql`(
-    worker.gone_at is null and (worker.caller <> ${caller?.name ?? null}::text) is true
+    worker.gone_at is null and (worker.caller <> ${callerName}) is true
     and not exists (select from baton.credential
                      where credential.id = worker.credential_id
                        and (revoked_at is not null or kind = 'key' and expires_at <= baton.clock())))`;
@@ -48,29 +50,54 @@ export interface WorkerKey {
 }
 
 /**
- * Attaches a worker to a server, unless the worker has a newer connection. The statements of two servers can arrive in any
+ * Attaches workers to a server, except those that have a newer connection. The statements of two servers can arrive in any
  * order, so only the worker's own numbers tell which connection is newer. When a worker is gone, every number is accepted:
  * a restarted process may use the same id and count from 1.
  *
  * A connection without a number takes the next one. A late statement can then displace a newer connection, whose server finds
  * that by {@link workerReplaced} and makes the worker reconnect within its lease.
  *
- * @param isRepeat the answer to an earlier run was lost: the row may have this very connection already
- * @returns undefined when the row has the same or a higher number, or belongs to another identity
+ * @param workers no two with the same `instance`
+ * @param isRepeat the answer to an earlier run was lost: the rows may have these very connections already
+ * @returns a key for each worker, or undefined when its row has the same or a higher number, or belongs to another identity
  */
 export async function workerAttach(
   db: Db,
-  worker: NewWorker,
+  workers: readonly NewWorker[],
   isRepeat = false,
-): Promise<WorkerKey | undefined> {
-  const [key] = await db.query<WorkerKey>(
+): Promise<readonly (WorkerKey | undefined)[]> {
+  const given = workers.map((worker) => ({
+    namespace_id: worker.namespaceId,
+    instance: worker.instance,
+    connection: worker.connection,
+    server_id: worker.serverId,
+    name: worker.name,
+    host: worker.host,
+    pid: worker.pid,
+    sdk: worker.sdk,
+    slots: worker.slots,
+    tasks: worker.tasks,
+    queues: worker.queues,
+    labels: worker.labels,
+    lease_ms: worker.leaseMs,
+    is_polling: worker.outlivesServer === true,
+    caller: worker.caller?.name,
+    credential_id: worker.caller?.credentialId,
+    sources: worker.sources,
+    at_most_once_tasks: worker.atMostOnceTasks,
+  }));
+  // PostgreSQL refuses the escape of a lone surrogate, which the driver would replace in a text parameter.
+  const json = JSON.stringify(given, (_key, value: unknown) =>
+    typeof value === "string" ? value.toWellFormed() : value,
+  );
+  const rows = await db.query<WorkerKey & { readonly instance: string }>(
     sql`
     insert into baton.worker (namespace_id, instance, connection, server_id, name, host, pid, sdk, slots, tasks, queues,
                               labels, lease_ms, is_polling, caller, credential_id, sources, at_most_once_tasks)
-    values (${worker.namespaceId}, ${worker.instance}, ${worker.connection}, ${worker.serverId}, ${worker.name}, ${worker.host}, ${worker.pid},
-            ${worker.sdk}, ${worker.slots}, ${worker.tasks}, ${worker.queues}, ${JSON.stringify(worker.labels)},
-            ${worker.leaseMs}, ${worker.outlivesServer === true}, ${worker.caller?.name ?? null}, ${worker.caller?.credentialId ?? null},
-            ${worker.sources === undefined ? null : JSON.stringify(worker.sources)}, ${worker.atMostOnceTasks ?? null})
+    select namespace_id, instance, connection, server_id, name, host, pid, sdk, slots, tasks, queues,
+           labels, lease_ms, is_polling, caller, credential_id, sources, at_most_once_tasks
+      from jsonb_populate_recordset(null::baton.worker, ${json}::jsonb)
+     order by ${LOCK_ORDER}
     on conflict (namespace_id, instance) do update
        set server_id = excluded.server_id, name = excluded.name, host = excluded.host, pid = excluded.pid,
            sdk = excluded.sdk, slots = excluded.slots, tasks = excluded.tasks, queues = excluded.queues,
@@ -79,17 +106,30 @@ export async function workerAttach(
            at_most_once_tasks = excluded.at_most_once_tasks,
            connection = coalesce(nullif(excluded.connection, 0), worker.connection + 1),
            connected_at = baton.clock(), detached_at = null, gone_at = null
-     where not ${isOfOther(worker)}
+     where not ${isOfOther(sql`excluded.caller`)}
        and (worker.connection < excluded.connection
             or excluded.connection = 0
             or worker.gone_at is not null
             or (${isRepeat}::boolean
                 and worker.connection = excluded.connection
                 and worker.server_id = excluded.server_id))
-    returning id, connection`,
+    returning id, connection, instance`,
     "worker_attach",
   );
-  return key;
+  const keys = new Map(rows.map(({ instance, ...key }) => [instance, key]));
+  return workers.map(({ instance }) => keys.get(instance.toLowerCase()));
+}
+
+/** Statements that change several workers lock them in this order. Otherwise a server's stop would deadlock with its workers' arrival elsewhere. */
+const LOCK_ORDER = sql`namespace_id, instance`;
+
+/** The ids of the connected workers that meet a condition, locked. */
+export function lockedWorkers(condition: Statement): Statement {
+  return sql`array(
+    select id from baton.worker
+     where ${condition} and detached_at is null and gone_at is null
+     order by ${LOCK_ORDER}
+       for no key update)`;
 }
 
 export async function workerDeadline(db: Db, id: number, leftMs: number): Promise<void> {
@@ -102,7 +142,7 @@ export async function workerDeadline(db: Db, id: number, leftMs: number): Promis
 export async function workerIsOfOther(db: Db, worker: NewWorker): Promise<boolean> {
   const rows = await db.query(sql`
     select from baton.worker
-     where namespace_id = ${worker.namespaceId} and instance = ${worker.instance} and ${isOfOther(worker)}`);
+     where namespace_id = ${worker.namespaceId} and instance = ${worker.instance} and ${isOfOther(sql`${worker.caller?.name ?? null}::text`)}`);
   return rows.length > 0;
 }
 
@@ -153,10 +193,16 @@ export function workerReplaced(
 /**
  * Columns of a worker that has no connection from now on. `lease_ms` becomes what is left of its lease.
  *
- * @param silentMs how long nothing had been heard of it
+ * A worker that was silent on its stream may have renewed its lease at another server, and then keeps all of it. The extra minute
+ * covers a step of the database's clock.
+ *
+ * @param silentMs how long nothing had been heard of it, as an expression of type bigint
  */
-export function detached(silentMs: number): Statement {
-  return sql`detached_at = baton.clock(), lease_ms = greatest(0, lease_ms - ${Math.round(silentMs)}::bigint)`;
+export function detached(silentMs: Statement): Statement {
+  return sql`
+    detached_at = baton.clock(),
+    lease_ms = case when worker.renewed_at > baton.clock() - worker.lease_ms * interval '1 ms' - interval '1 minute' then worker.lease_ms
+                    else greatest(0, worker.lease_ms - ${silentMs}) end`;
 }
 
 /** Makes the worker's next connection wait for this transaction. @returns false when it has a newer one already */
@@ -169,16 +215,23 @@ export async function workerLockConnection(
   return rows.length > 0;
 }
 
-/** Books that a connection of a worker is gone. @param silentMs how long nothing was heard of it */
-export async function workerDetach(
-  db: Db,
-  { id, connection }: WorkerKey,
-  silentMs: number,
-): Promise<void> {
+/** A connection that has ended. */
+export interface Detachment extends WorkerKey {
+  /** How long nothing had been heard of the worker. @default 0 */
+  readonly silentMs?: number;
+}
+
+/** Records that these connections have ended. A worker that has a newer connection is left alone. */
+export async function workerDetach(db: Db, ended: readonly Detachment[]): Promise<void> {
+  const ids = sql`${bigintArray(ended.map(({ id }) => id))}::bigint[]`;
+  const connections = integerArray(ended.map(({ connection }) => connection));
+  const silences = bigintArray(ended.map(({ silentMs = 0 }) => Math.round(silentMs)));
   await db.query(sql`
     update baton.worker
-       set ${detached(silentMs)}
-     where id = ${id} and connection = ${connection} and detached_at is null and gone_at is null`);
+       set ${detached(sql`ended.silent_ms`)}
+      from unnest(${ids}, ${connections}::integer[], ${silences}::bigint[]) as ended (id, connection, silent_ms)
+     where worker.id = any(${lockedWorkers(sql`id = any(${ids})`)})
+       and worker.id = ended.id and worker.connection = ended.connection`);
 }
 
 /** Workers that count as connected to this server but are not among its sessions, or that count as connected to a stopped one. */
@@ -257,10 +310,17 @@ export async function workerEndPolling(db: Db, workerId: number): Promise<void> 
   await db.query(sql`update baton.worker set is_polling = false where id = ${workerId}`);
 }
 
-/** Marks a worker gone whose lease is over, and locks it. @returns none when it came back, or when another server takes it */
+/** A worker's row as a reaper has seen it. */
+export interface WorkerVersion {
+  readonly id: number;
+  /** Changes with each connection and each renewal. */
+  readonly version: number;
+}
+
+/** Marks a worker gone whose lease is over, and locks it. @returns none when it has come back or renewed its lease, or when another server takes it */
 export function workerTakeLost(
   tx: Db,
-  { id, connection }: WorkerKey,
+  { id, version }: WorkerVersion,
 ): Promise<readonly { readonly id: number; readonly name: string }[]> {
   return tx.query(
     sql`
@@ -268,7 +328,7 @@ export function workerTakeLost(
        set gone_at = baton.clock()
      where id in (
              select id from baton.worker
-              where id = ${id} and connection = ${connection} and ${detachedWorker}
+              where id = ${id} and xmin::text::bigint = ${version} and ${detachedWorker}
                 for update skip locked)
     returning id, name`,
     "worker_take_lost",

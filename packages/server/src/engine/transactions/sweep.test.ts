@@ -3,6 +3,7 @@ import { before, describe, it } from "node:test";
 
 import { aDatabase } from "../../../test/database.ts";
 import {
+  seenWorker,
   aLane,
   aQueuedJob,
   aRunningJob,
@@ -30,8 +31,8 @@ describe("what the clock brings about", () => {
   });
   /** Takes back what a worker holds that has lost its only connection. */
   const reapDetached = async (id: number) => {
-    await workerDetach(db, { id, connection: 1 }, 0);
-    return reapWorker(db, NO_OWNERS, { id, connection: 1 });
+    await workerDetach(db, [{ id, connection: 1 }]);
+    return reapWorker(db, NO_OWNERS, await seenWorker(db, id));
   };
 
   it("ends a job that no worker started within its queue timeout", async () => {
@@ -88,10 +89,11 @@ describe("what the clock brings about", () => {
     it(`leaves a worker alone that ${what}`, async () => {
       const id = await aWorker(db);
       const job = await aRunningJob(db, laneId, id);
+      const seen = await seenWorker(db, id);
       await db.query(sql`update baton.worker set connection = ${connection} where id = ${id}`);
-      await workerDetach(db, { id, connection: 2 }, 0);
+      await workerDetach(db, [{ id, connection: 2 }]);
 
-      const report = await reapWorker(db, NO_OWNERS, { id, connection: 1 });
+      const report = await reapWorker(db, NO_OWNERS, seen);
 
       assert.deepEqual(report.workers, []);
       assert.equal((await jobGet(db, 1, job.id))?.state, "running");

@@ -19,6 +19,7 @@ import {
   workerTakeLost,
   workerWasLost,
   type WorkerKey,
+  type WorkerVersion,
 } from "../store/worker.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { endAttemptsIn, endedAttempt, endIdleJobs, type AttemptEnd } from "./end-jobs.ts";
@@ -63,15 +64,15 @@ export interface ReapReport {
 
 /**
  * Takes back the jobs of a worker whose lease is over: they are queued at once, or end when they were cancelled, are
- * past their deadline or were lost too often. Changes nothing when the worker has connected again.
+ * past their deadline or were lost too often. Changes nothing when the worker has connected again or renewed its lease.
  */
 export function reapWorker(
   database: Database,
   owners: JobOwners,
-  key: WorkerKey,
+  seen: WorkerVersion,
 ): Promise<ReapReport> {
   return database.transaction(async (tx) => {
-    const lost = await workerTakeLost(tx, key);
+    const lost = await workerTakeLost(tx, seen);
     await noteGone(tx, "worker_lost", lost);
     return takeBack(tx, owners, lost, LOST);
   });

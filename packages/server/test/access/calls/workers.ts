@@ -224,6 +224,14 @@ export const WORKER_CASES = {
     ],
     renew: aRunningJob,
   },
+  workerRenew: {
+    same: [
+      rpc(WorkerServiceService.renewLease, (theirs) => ({
+        workerId: theirs.workerId,
+        leaseMs: 2_000,
+      })),
+    ],
+  },
   pullQueueFill: {
     shows: [{ ...pullTheirJob, alsoNeeds: ["tasks:read"], sign: () => '"task":"pulled"' }],
   },

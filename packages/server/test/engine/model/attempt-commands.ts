@@ -9,7 +9,7 @@ import { jobFinish, jobReschedule, jobSucceed } from "../../../src/engine/store/
 import { jobLease, jobRunning, laneShares } from "../../../src/engine/store/jobs/job-lease.ts";
 import { attemptRecorded } from "../../../src/engine/store/jobs/job-read.ts";
 import { leaseBatchTidy } from "../../../src/engine/store/jobs/lease-batch.ts";
-import { workerAttach, workerDetach } from "../../../src/engine/store/worker.ts";
+import { workerDetach } from "../../../src/engine/store/worker.ts";
 import { NO_OWNERS } from "../../../src/engine/transactions/job-owner.ts";
 import {
   reapGoneWorker,
@@ -17,7 +17,7 @@ import {
   releaseWorker,
   type ReapReport,
 } from "../../../src/engine/transactions/sweep.ts";
-import { aShare, present, workersOf } from "../a-job.ts";
+import { attachOne, seenWorker, aShare, present, workersOf } from "../a-job.ts";
 import { command, pick, someJob, someWorker } from "./job-command.ts";
 import type { JobModel, ModelJob } from "./job-model.ts";
 import type { Tables } from "./job-tables.ts";
@@ -184,7 +184,7 @@ export const detach = someWorker.map((number) =>
     async (model, tables) => {
       const worker = present(model.workers[number]);
 
-      await workerDetach(tables.db, keyOf(tables, model, number), 1_000);
+      await workerDetach(tables.db, [{ ...keyOf(tables, model, number), silentMs: 1_000 }]);
 
       worker.isDetached = true;
     },
@@ -208,7 +208,7 @@ export const attach = fc
         const worker = present(model.workers[number]);
         const connection = worker.connection + newer;
 
-        const key = await workerAttach(
+        const key = await attachOne(
           tables.db,
           { ...present(tables.newWorkers[number]), connection },
           isRepeat,
@@ -231,7 +231,8 @@ export const attach = fc
 
 export const reap = someWorker.map((number) =>
   command(`reap worker ${number}`, async (model, tables) => {
-    const report = await reapWorker(tables.db, NO_OWNERS, keyOf(tables, model, number));
+    const seen = await seenWorker(tables.db, keyOf(tables, model, number).id);
+    const report = await reapWorker(tables.db, NO_OWNERS, seen);
 
     const { isDetached, isGone } = present(model.workers[number]);
     const lost = isDetached && !isGone ? number : undefined;

@@ -354,7 +354,7 @@ export interface LeasedJob {
   followsItem?:
     | boolean
     | undefined;
-  /** Only with Hello.has_deadline, and not for functions: the timeout of the attempt. 0: none. */
+  /** The timeout of the attempt, if the job sets its own or the worker has a deadline. 0: none. Absent for functions. */
   timeoutMs?: number | undefined;
 }
 
@@ -462,6 +462,21 @@ export interface HeartbeatAck {
   sequence: number;
   /** Length of the worker's lease, counted from when it sent that heartbeat. */
   leaseMs: number;
+}
+
+export interface RenewLeaseRequest {
+  workerId: string;
+  /** The worker's whole lease, as in its Hello: 2,000 to 600,000 ms. */
+  leaseMs: number;
+  /** How long the thread that runs the handlers has not responded, if another thread or process sends this request. */
+  blockedMs?: number | undefined;
+}
+
+export interface RenewLeaseResponse {
+  /** Length of the worker's lease, counted from when it sent the request. 0: this server could not renew the lease. */
+  leaseMs: number;
+  /** Whether the cluster has other servers, which may be able to renew the lease when this one cannot. */
+  hasOtherServers: boolean;
 }
 
 /** The worker wants no more jobs; it finishes what it has and closes. */
@@ -4252,6 +4267,152 @@ export const HeartbeatAck: MessageFns<HeartbeatAck> = {
   },
 };
 
+function createBaseRenewLeaseRequest(): RenewLeaseRequest {
+  return { workerId: "", leaseMs: 0, blockedMs: undefined };
+}
+
+export const RenewLeaseRequest: MessageFns<RenewLeaseRequest> = {
+  encode(message: RenewLeaseRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.workerId !== "") {
+      writer.uint32(10).string(message.workerId);
+    }
+    if (message.leaseMs !== 0) {
+      writer.uint32(16).int64(message.leaseMs);
+    }
+    if (message.blockedMs !== undefined) {
+      writer.uint32(24).int64(message.blockedMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenewLeaseRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenewLeaseRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.workerId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.leaseMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.blockedMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RenewLeaseRequest>, I>>(base?: I): RenewLeaseRequest {
+    return RenewLeaseRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RenewLeaseRequest>, I>>(object: I): RenewLeaseRequest {
+    const message = createBaseRenewLeaseRequest();
+    message.workerId = object.workerId ?? "";
+    message.leaseMs = object.leaseMs ?? 0;
+    message.blockedMs = object.blockedMs ?? undefined;
+    return message;
+  },
+};
+
+function createBaseRenewLeaseResponse(): RenewLeaseResponse {
+  return { leaseMs: 0, hasOtherServers: false };
+}
+
+export const RenewLeaseResponse: MessageFns<RenewLeaseResponse> = {
+  encode(message: RenewLeaseResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.leaseMs !== 0) {
+      writer.uint32(8).int64(message.leaseMs);
+    }
+    if (message.hasOtherServers !== false) {
+      writer.uint32(16).bool(message.hasOtherServers);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenewLeaseResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenewLeaseResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.leaseMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.hasOtherServers = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RenewLeaseResponse>, I>>(base?: I): RenewLeaseResponse {
+    return RenewLeaseResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RenewLeaseResponse>, I>>(object: I): RenewLeaseResponse {
+    const message = createBaseRenewLeaseResponse();
+    message.leaseMs = object.leaseMs ?? 0;
+    message.hasOtherServers = object.hasOtherServers ?? false;
+    return message;
+  },
+};
+
 function createBaseDrain(): Drain {
   return {};
 }
@@ -5053,6 +5214,15 @@ export const WorkerServiceDefinition = {
       responseStream: true,
       options: {},
     },
+    /** Keeps a worker's jobs while its stream does not renew the lease. Any server with the feature `renewals` accepts it. */
+    renewLease: {
+      name: "RenewLease",
+      requestType: RenewLeaseRequest as typeof RenewLeaseRequest,
+      requestStream: false,
+      responseType: RenewLeaseResponse as typeof RenewLeaseResponse,
+      responseStream: false,
+      options: {},
+    },
     list: {
       name: "List",
       requestType: ListWorkersRequest as typeof ListWorkersRequest,
@@ -5076,6 +5246,16 @@ export const WorkerServiceService = {
     responseSerialize: (value: ServerMessage): Buffer => Buffer.from(ServerMessage.encode(value).finish()),
     responseDeserialize: (value: Buffer): ServerMessage => ServerMessage.decode(value),
   },
+  /** Keeps a worker's jobs while its stream does not renew the lease. Any server with the feature `renewals` accepts it. */
+  renewLease: {
+    path: "/baton.v1.WorkerService/RenewLease" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RenewLeaseRequest): Buffer => Buffer.from(RenewLeaseRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RenewLeaseRequest => RenewLeaseRequest.decode(value),
+    responseSerialize: (value: RenewLeaseResponse): Buffer => Buffer.from(RenewLeaseResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RenewLeaseResponse => RenewLeaseResponse.decode(value),
+  },
   list: {
     path: "/baton.v1.WorkerService/List" as const,
     requestStream: false as const,
@@ -5090,6 +5270,8 @@ export const WorkerServiceService = {
 export interface WorkerServiceServer extends UntypedServiceImplementation {
   /** One stream per worker process. The first message up is Hello, the first one down Welcome. See docs/protocol.md. */
   connect: handleBidiStreamingCall<WorkerMessage, ServerMessage>;
+  /** Keeps a worker's jobs while its stream does not renew the lease. Any server with the feature `renewals` accepts it. */
+  renewLease: handleUnaryCall<RenewLeaseRequest, RenewLeaseResponse>;
   list: handleUnaryCall<ListWorkersRequest, ListWorkersResponse>;
 }
 
@@ -5098,6 +5280,22 @@ export interface WorkerServiceClient extends Client {
   connect(): ClientDuplexStream<WorkerMessage, ServerMessage>;
   connect(options: Partial<CallOptions>): ClientDuplexStream<WorkerMessage, ServerMessage>;
   connect(metadata: Metadata, options?: Partial<CallOptions>): ClientDuplexStream<WorkerMessage, ServerMessage>;
+  /** Keeps a worker's jobs while its stream does not renew the lease. Any server with the feature `renewals` accepts it. */
+  renewLease(
+    request: RenewLeaseRequest,
+    callback: (error: ServiceError | null, response: RenewLeaseResponse) => void,
+  ): ClientUnaryCall;
+  renewLease(
+    request: RenewLeaseRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RenewLeaseResponse) => void,
+  ): ClientUnaryCall;
+  renewLease(
+    request: RenewLeaseRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RenewLeaseResponse) => void,
+  ): ClientUnaryCall;
   list(
     request: ListWorkersRequest,
     callback: (error: ServiceError | null, response: ListWorkersResponse) => void,

@@ -38,6 +38,11 @@ const PUBLIC_BUDGET = new MemoryBudget(32 * MIB);
 const PUBLIC_FACTOR = 128;
 
 const MULTIPLEX_PATH = CallServiceService.multiplex.path;
+/**
+ * Rate limits count the calls inside a multiplexed stream, and not the stream. They never refuse the renewal of a lease, or a
+ * producer that shares a worker's key could cost the worker its jobs.
+ */
+const UNCOUNTED_PATHS = new Set<string>([MULTIPLEX_PATH, WorkerServiceService.renewLease.path]);
 /** These streams are not calls in metrics and logs. */
 const UNREPORTED_PATHS = new Set<string>([MULTIPLEX_PATH, WorkerServiceService.connect.path]);
 
@@ -109,8 +114,7 @@ class GatedCall extends ServerInterceptingCall {
     const startMs = performance.now();
     try {
       if (!PUBLIC_PATH.test(path)) {
-        // The rate limits count the calls inside a multiplexed stream, and not the stream.
-        const calls = path === MULTIPLEX_PATH ? 0 : 1;
+        const calls = UNCOUNTED_PATHS.has(path) ? 0 : 1;
         const entered = this.#context.entrance.enter({ ...requestOf(call), calls });
         this.#operations = entered instanceof Promise ? await entered : entered;
         noteAdmitted(call, this.#operations);

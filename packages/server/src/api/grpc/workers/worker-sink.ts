@@ -182,7 +182,7 @@ function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
     batchId: batch?.id,
     lacksBatchKey: batch?.lacksKey,
     followsItem: batch?.followsItem,
-    timeoutMs: job.timeoutMs,
+    timeoutMs: job.lane.isFunction ? undefined : (job.timeoutMs ?? job.options?.attemptTimeoutMs),
     isAtMostOnce: isAtMostOnce(job.options) || undefined,
     runId: job.owner?.kind === "run" ? job.owner.id : undefined,
   };

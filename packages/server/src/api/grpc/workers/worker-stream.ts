@@ -2,8 +2,10 @@
  * WorkerService.Connect: one stream for each worker. Translates messages and keeps their order; docs/protocol.md is the
  * specification. Decides nothing.
  */
-import type { ServerDuplexStream } from "@grpc/grpc-js";
-import type { ServerMessage, WorkerMessage } from "@baton/sdk/contract";
+import { hash } from "node:crypto";
+
+import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
+import { Manifest, type ServerMessage, type WorkerMessage } from "@baton/sdk/contract";
 
 import { AppError } from "../../../base/errors.ts";
 import { ENTRIES_PER_MESSAGE_MAX, MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
@@ -71,6 +73,8 @@ async function serve(
   using claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
   const hello = await firstMessage(messages, claim);
   if (hello === undefined) return;
+  // A hello can wait for its turn. The headers tell the worker that this server is alive, so it waits instead of trying another.
+  call.sendMetadata(new Metadata());
   let connection: WorkerConnection | undefined = undefined;
   const sink = new WorkerStreamSink(call, () => connection?.relieved(), hello, isPlainPeer(call));
   connection = await operations.workerConnect(
@@ -78,6 +82,7 @@ async function serve(
       ...helloFromMessage(hello),
       ...(hello.manifest && {
         manifest: manifestFromMessage(hello.manifest, options.payloadBytesMax),
+        manifestDigest: hash("sha256", Manifest.encode(hello.manifest).finish()),
       }),
       ...(!sink.isPlain && { knowsValues: true }),
     },
@@ -98,7 +103,7 @@ async function serve(
             messageBytesMax: MESSAGE_BYTES_MAX,
             payloadBytesMax: options.payloadBytesMax,
             features:
-              "streams messages ordered step-limits code-versions durable batches app-events at-most-once shared-orders deadlines",
+              "streams messages ordered step-limits code-versions durable batches app-events at-most-once shared-orders deadlines renewals",
             valueBytesMax: options.valueBytesMax ?? 0,
           },
         },
@@ -157,9 +162,12 @@ async function follow(following: Following): Promise<void> {
     waiting.add(settled);
   };
   for (;;) {
-    if (waiting.size >= OUTCOME_MESSAGES_MAX) await Promise.race(waiting);
+    if (waiting.size >= OUTCOME_MESSAGES_MAX)
+      await connection.withoutReading(Promise.race(waiting));
     // What a worker says makes something to write, here or down to it: it is not read while either is full.
-    await (sink.relief() ?? connection.room());
+    const relief = sink.relief();
+    const room = relief === undefined ? connection.room() : undefined;
+    await (room === undefined ? relief : connection.withoutReading(room));
     const next = await messages.next();
     if (next.done === true) break;
     const { message, lentSlots } = messageOf(
@@ -181,19 +189,21 @@ async function follow(following: Following): Promise<void> {
         const sent = bounded("checkpoints", message.value.checkpoints);
         const take = (): Promise<void> => checkpoints.take(sent, message.value.wakeUp);
         const voided = voidEarlierChunks(following, sent);
-        if (voided === undefined) await take();
+        if (voided === undefined) await connection.withoutReading(take());
         else track(voided.then(take));
         break;
       }
       case "streamAppends":
-        await appends.take(bounded("appends", message.value.appends));
+        await connection.withoutReading(appends.take(bounded("appends", message.value.appends)));
         break;
       case "progress":
         connection.progress(bounded("reports", message.value.reports).map(progressFromMessage));
         break;
-      case "logs":
-        await connection.logs(bounded("log lines", message.value.entries).map(logLineFromMessage));
+      case "logs": {
+        const lines = bounded("log lines", message.value.entries).map(logLineFromMessage);
+        await connection.withoutReading(connection.logs(lines));
         break;
+      }
       case "heartbeat": {
         const { sequence, blockedMs } = message.value;
         sink.send({

@@ -1,4 +1,4 @@
-/** baton.v1.WorkerService: the list of workers here, the worker stream given by the dispatcher's side. */
+/** baton.v1.WorkerService: the list of workers and renewals here, the worker stream given by the dispatcher's side. */
 import type { handleBidiStreamingCall } from "@grpc/grpc-js";
 import {
   encoderOf,
@@ -33,6 +33,8 @@ export function workerMethods(
     context,
     WorkerServiceDefinition,
     {
+      renewLease: ({ workerId: instance, ...times }, operations) =>
+        operations.workerRenew({ instance, ...times }),
       list: async (_request, operations) => ({ workers: await operations.workerList() }),
     },
     { connect },

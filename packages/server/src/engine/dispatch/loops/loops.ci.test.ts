@@ -160,7 +160,7 @@ describe("background duties", () => {
         const { own, databaseClock, passAt } = await aReaper(t);
         const other = await ServerLease.take(own, IDENTITY, () => 0);
         const { workerId, stateOf } = await aJobElsewhere(own);
-        await workerDetach(own, { id: workerId, connection: 1 }, 0);
+        await workerDetach(own, [{ id: workerId, connection: 1 }]);
         await passAt(0);
 
         await databaseClock.advance(stepMs);

@@ -94,7 +94,7 @@ async function buryServers(db: Database, leases: readonly WatchedLease[]): Promi
 async function reapWorkers(options: ReapOptions, leases: readonly WatchedLease[]): Promise<number> {
   let lostCount = 0;
   const reap = async ({ id, version }: WatchedLease): Promise<void> => {
-    const report = await reapWorker(options.db, options.owners, { id, connection: version });
+    const report = await reapWorker(options.db, options.owners, { id, version });
     const [worker] = report.workers;
     if (worker === undefined) return;
     lostCount += 1;

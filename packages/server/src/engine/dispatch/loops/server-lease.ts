@@ -3,6 +3,7 @@ import { SERVER_LEASE_MS_DEFAULT, SERVER_RENEWALS_PER_LEASE } from "../../../bas
 import type { Database, Db } from "../../../db/db.ts";
 import { isUnavailable } from "../../../db/errors.ts";
 import type { LeaseTerms } from "../../domain/worker-hello.ts";
+import { SteadyClock } from "../../domain/workers/steady-clock.ts";
 import type { Lineage } from "../../store/lineage.ts";
 import {
   leaseSettingsGet,
@@ -27,6 +28,7 @@ export interface ServerAddresses {
 }
 
 export class ServerLease implements LeaseTerms {
+  readonly steadyClock: SteadyClock;
   readonly #db: Database;
   readonly #identity: ServerIdentity;
   readonly #now: () => number;
@@ -68,6 +70,7 @@ export class ServerLease implements LeaseTerms {
     this.#id = id;
     this.#renewedAtMs = renewedAtMs;
     this.#stored = stored;
+    this.steadyClock = new SteadyClock(now, this);
   }
 
   /** Another one after each time it was lost. */
@@ -149,6 +152,7 @@ export class ServerLease implements LeaseTerms {
     });
     if (renewal === undefined) return false;
     this.#renewedAtMs = sentAtMs;
+    this.steadyClock.renewed();
     this.#renewal = renewal;
     this.#stored = renewal;
     return true;

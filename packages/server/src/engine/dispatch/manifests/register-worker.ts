@@ -40,8 +40,8 @@ export interface Registration {
 export interface Arrival {
   /** Absent for a worker without a manifest. */
   readonly registration: Registration | undefined;
-  /** Must be called once. @param workerId absent: it has got no row */
-  readonly end: (workerId: number | undefined) => Promise<void>;
+  /** Must be called once. @param workerIds the workers with this hello's code that have got a row */
+  readonly end: (workerIds: readonly number[]) => Promise<void>;
 }
 
 export interface RegisterParts extends TaskParts {
@@ -88,9 +88,9 @@ export async function registerWorker(
       if (!isRefused)
         await manifests.handlers[partOf(kind)]?.connected?.(scope, checked.definitions[index]);
   };
-  const end: Arrival["end"] = async (workerId) => {
-    await manifests.link(id, workerId === undefined ? [] : [workerId]);
-    if (workerId === undefined) return;
+  const end: Arrival["end"] = async (workerIds) => {
+    await manifests.link(id, workerIds);
+    if (workerIds.length === 0) return;
     if (isHolding) tellParts().catch(parts.onError);
     else await tellParts();
   };
@@ -122,7 +122,7 @@ export async function registerWorker(
       end,
     };
   } catch (error) {
-    await end(undefined);
+    await end([]);
     throw error;
   }
 }

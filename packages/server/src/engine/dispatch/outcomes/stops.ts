@@ -16,6 +16,7 @@ import { jobHeard } from "../../store/jobs/job-notes.ts";
 import type { StopNotice } from "../../transactions/effects.ts";
 import type { Lanes } from "../lanes.ts";
 import type { HeldAttempt, StopReason, WorkerSession } from "../workers/worker-session.ts";
+import { CATCH_UP_MS } from "../workers/stream-reading.ts";
 import type { Workers } from "../workers/workers.ts";
 import type { Outcomes } from "./outcomes.ts";
 
@@ -90,6 +91,13 @@ export class Stops {
         const dueAtMs = this.#dueAtMs(held);
         if (dueAtMs > nowMs) {
           nextMs = Math.min(nextMs, dueAtMs);
+          continue;
+        }
+        const isForSilence =
+          held.stop !== undefined || this.#dueReason(held) === "heartbeat_timed_out";
+        // The handler's heartbeat or outcome may be waiting in the stream.
+        if (isForSilence && session.mayHaveUnread(nowMs)) {
+          nextMs = Math.min(nextMs, nowMs + CATCH_UP_MS);
           continue;
         }
         if (held.stop === undefined) {
@@ -184,7 +192,13 @@ export class Stops {
     this.#timerAtMs = atMs;
     clearTimeout(this.#timer);
     const waitMs = Math.min(TIMER_MS_MAX, Math.max(PASS_MS_MIN, atMs - this.#options.now()));
+    const expectedAtMs = performance.now() + waitMs;
     this.#timer = setTimeout(() => {
+      // This process was frozen or blocked, and timers run before sockets are read. The workers' messages must be read first.
+      if (performance.now() - expectedAtMs > CATCH_UP_MS) {
+        this.#timerAtMs = Number.POSITIVE_INFINITY;
+        return this.#wakeAt(this.#options.now() + CATCH_UP_MS);
+      }
       try {
         this.passOnce();
       } catch (error) {

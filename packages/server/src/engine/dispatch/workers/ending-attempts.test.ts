@@ -3,12 +3,11 @@ import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { aDatabase } from "../../../../test/database.ts";
-import { present } from "../../../../test/engine/a-job.ts";
+import { attachOne, present } from "../../../../test/engine/a-job.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { fenceOf } from "../../domain/job.ts";
 import { jobInsert } from "../../store/jobs/job-insert.ts";
 import { serverStart } from "../../store/server.ts";
-import { workerAttach } from "../../store/worker.ts";
 import { NO_OWNERS } from "../../transactions/job-owner.ts";
 import { Lanes } from "../lanes.ts";
 import { Outcomes } from "../outcomes/outcomes.ts";
@@ -111,7 +110,7 @@ async function aWorkerWithAJob(db: Database) {
     leaseMs: 8_000,
   };
   const key = present(
-    await workerAttach(db, {
+    await attachOne(db, {
       ...described,
       connection: 1,
       serverId,

@@ -59,7 +59,7 @@ export class PolledAttempts {
 
   async #takeOver({ id, namespaceId, ...worker }: DetachedWorker): Promise<void> {
     const { db, workerDoor } = this.#options;
-    const rows = await jobHeldBy(db, id);
+    const rows = await jobHeldBy(db, [id]);
     const hello = {
       ...worker,
       connection: worker.connection + 1,

@@ -211,6 +211,17 @@ export class WorkerConnection {
     return this.#parts.outcomes.room();
   }
 
+  /** Waits for work of the server, during which the stream is not read. That time does not count as the worker's silence. */
+  async withoutReading(work: Promise<unknown>): Promise<void> {
+    const { session, now } = this.#parts;
+    session.reading.pause(now());
+    try {
+      await work;
+    } finally {
+      session.reading.resume(now());
+    }
+  }
+
   /** Its sink was full and is not any more. */
   relieved(): void {
     this.#parts.session.group?.recount();

@@ -1,38 +1,34 @@
 /** Where workers connect and leave: keeps their rows, and what they hold meanwhile. */
-import { AppError, connectionReplaced } from "../../../base/errors.ts";
+import { batchCalls } from "../../../base/batch-calls.ts";
+import { AppError } from "../../../base/errors.ts";
 import {
   REBALANCE_REST_TIMES,
   REBALANCE_TRIES,
   WORKERS_PER_SERVER_MAX,
 } from "../../../base/limits.ts";
-import { LOCAL_ADMINISTRATOR, type Caller, type Scope } from "../../../base/scope.ts";
+import type { Caller, Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withPatientRetry, withRetry } from "../../../db/retry.ts";
-import { isAtMostOnce } from "../../domain/outcomes/at-most-once.ts";
 import { declarationsOf } from "../../domain/batches/declaration.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heartbeat.ts";
 import type { AttemptRef } from "../../domain/job.ts";
-import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../domain/new-job.ts";
+import { SYSTEM_QUEUE } from "../../domain/new-job.ts";
 import { surplusWorkers } from "../../domain/workers/surplus-workers.ts";
 import type { Namesake } from "../../domain/workers/namesakes.ts";
 import { withCodeVersions } from "../../domain/workers/code-versions.ts";
-import { VALUES_LABEL, wantsText } from "../../domain/wants.ts";
+import { VALUES_LABEL } from "../../domain/wants.ts";
 import {
   checkHello,
   remainingLeaseMs,
   type LeaseTerms,
   type WorkerHello,
 } from "../../domain/worker-hello.ts";
-import { namesakesOf } from "../../store/namesake.ts";
-import { secretInputs } from "../../store/secret.ts";
 import { serverLoads } from "../../store/server.ts";
 import {
   workerAbsent,
-  workerAttach,
   workerDetach,
   workerDrain,
   workerEndPolling,
-  workerIsOfOther,
   workerReplaced,
   type WorkerKey,
 } from "../../store/worker.ts";
@@ -40,16 +36,20 @@ import type { JobOwners } from "../../transactions/job-owner.ts";
 import { takeJob } from "../../transactions/permits.ts";
 import { NO_SECRET_KEYS, readSecrets, type SecretKeys } from "../../transactions/secrets.ts";
 import { releaseWorker } from "../../transactions/sweep.ts";
-import {
-  registerWorker,
-  type RegisterParts,
-  type Registration,
-} from "../manifests/register-worker.ts";
+import type { RegisterParts, Registration } from "../manifests/register-worker.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";
 import type { Reports } from "../outcomes/reports.ts";
+import { HelloQueue } from "./hello-queue.ts";
 import { admits, referToNewerWorker } from "./opaque-jobs.ts";
 import { PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { Prefetcher } from "./prefetcher.ts";
+import {
+  applicantOf,
+  registerCohort,
+  streamEnded,
+  type Applicant,
+  type Registered,
+} from "./register-cohort.ts";
 import { WorkerConnection } from "./worker-connection.ts";
 import { WorkerDeadline } from "./worker-deadline.ts";
 import { WorkerSecrets } from "./worker-secrets.ts";
@@ -59,7 +59,7 @@ import { WorkerInputs } from "./worker-inputs.ts";
 import { WorkerTemplates } from "./worker-templates.ts";
 
 export interface WorkerDoorOptions extends RegisterParts {
-  /** For what runs between two renewals of the server's lease, and must not wait for a connection. */
+  /** For reads that must not wait for a connection. A write could wait for a lock, and the server's own renewal behind it. */
   readonly leases: Database;
   readonly workers: Workers;
   readonly prefetcher: Prefetcher;
@@ -100,6 +100,18 @@ export class WorkerDoor {
   #isClosed = false;
   /** The server has lost its lease: who is taken in now would be booked under a server that is dead. */
   #isSuspended = false;
+  /** The server is drained or stopping, and its load balancer has had time to drop it. See worker-departure.ts. */
+  isTurningAway = false;
+  readonly #hellos = new HelloQueue<Applicant, Registered>((cohort) =>
+    registerCohort(this.#options, cohort),
+  );
+  /** A broken network ends hundreds of streams at once. */
+  readonly #detach = batchCalls("ended connections", async (keys: readonly WorkerKey[]) => {
+    const { db } = this.#options;
+    await withPatientRetry(db, () => workerDetach(db, keys));
+    this.#onDetached();
+    return () => undefined;
+  });
 
   /** Workers that chose this server, and may as well choose another one. */
   readonly #movable = new WeakSet<WorkerSession>();
@@ -114,7 +126,7 @@ export class WorkerDoor {
 
   /** Whether workers can connect. */
   get isOpen(): boolean {
-    return !this.#isClosed && !this.#isSuspended;
+    return !this.#isClosed && !this.#isSuspended && !this.isTurningAway;
   }
 
   /** Calls `listener` when a worker has lost its connection: its lease runs out unless it comes back. */
@@ -151,23 +163,16 @@ export class WorkerDoor {
     const { namespaceId, caller } = scope;
     const problem = checkHello(hello);
     if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
-    const { db, lanes, workers, now } = this.#options;
-    if (this.#isClosed)
-      throw new AppError("unavailable", "The server is shutting down. Connect again.");
+    const { db, workers, serverId, now } = this.#options;
+    if (this.#isClosed || this.isTurningAway)
+      throw new AppError("unavailable", "The server is shutting down or drained. Connect again.");
     if (this.#isSuspended) throw leaseLost();
-    if (workers.count >= WORKERS_PER_SERVER_MAX) {
+    if (workers.count >= WORKERS_PER_SERVER_MAX || this.#arriving.size > WORKERS_PER_SERVER_MAX) {
       throw new AppError(
         "resource_exhausted",
         `This server has reached its limit of ${WORKERS_PER_SERVER_MAX} workers. Connect to another one.`,
       );
     }
-    const atMostOnceTasks = hello.tasks.filter(isAtMostOnce).map(({ name }) => name);
-    // A refusal would cost a worker the jobs that it holds.
-    if (atMostOnceTasks.length > 0 && hello.held.length === 0) await lanes.requireAtMostOnce();
-    const findNamesakes = () => withRetry(db, () => namesakesOf(db, namespaceId, hello));
-    const disputed = hello.isTentative === true ? await findNamesakes() : [];
-    const queues = hello.queues.length > 0 ? [...new Set(hello.queues)] : [DEFAULT_QUEUE];
-    const tasks = [...new Set(hello.tasks.map((task) => task.name))];
     const leaseMs = hello.leaseMs || this.#options.lease.workerLeaseMs;
     const { [VALUES_LABEL]: _claimed, ...own } = withCodeVersions(hello.labels, hello.codeVersions);
     const templates = new WorkerTemplates(hello, now);
@@ -176,31 +181,10 @@ export class WorkerDoor {
       ...templates.labels,
       ...(hello.knowsValues === true && { [VALUES_LABEL]: "true" }),
     };
-    const { serverId } = this.#options;
     const bookedAt = serverId();
-    const worker = {
-      ...hello,
-      ...{ labels, namespaceId, tasks, queues, serverId: bookedAt, leaseMs, atMostOnceTasks },
-      caller: caller === LOCAL_ADMINISTRATOR ? undefined : caller,
-    };
-    const arrival = await registerWorker(
-      this.#options,
-      scope,
-      hello,
-      new Set(disputed.map(({ task }) => task)),
-    );
-    let key: WorkerKey | undefined;
-    try {
-      await this.#makeLanes(namespaceId, queues, tasks);
-      refuseOver(sink);
-      key = await withRetry(db, (isRepeat) => workerAttach(db, worker, isRepeat));
-    } finally {
-      await arrival.end(key?.id);
-    }
-    if (key === undefined) {
-      const isOfOther = await withRetry(db, () => workerIsOfOther(db, worker));
-      throw isOfOther ? workerIdTaken(hello.instance) : connectionReplaced();
-    }
+    const applicant = applicantOf(scope, hello, sink, { labels, serverId: bookedAt, leaseMs });
+    const { tasks, queues, atMostOnceTasks } = applicant.row;
+    const { key, registration, namesakes, secretInputs } = await this.#hellos.add(applicant);
     const { secretKeys = NO_SECRET_KEYS, owners } = this.#options;
     const secrets = new WorkerSecrets({
       sink,
@@ -248,22 +232,13 @@ export class WorkerDoor {
       this.#movable.add(session);
     }
     try {
-      // The stream may have ended during the statement; then the row is detached below.
-      refuseOver(sink);
-      if (atMostOnceTasks.length > 0) {
-        // Only its row makes its declarations outlast the definitions of other workers.
-        await withRetry(db, () => lanes.refreshTasks(namespaceId, atMostOnceTasks));
-        this.#options.announce({ changedTasks: [{ namespaceId, names: atMostOnceTasks }] });
-      }
-      if (hello.held.length > 0) {
-        await secrets.resume(await withRetry(db, () => secretInputs(db, namespaceId, hello.held)));
-      }
+      // The stream may have ended during the statements. Then the row is detached below.
+      if (sink.isOver) throw streamEnded();
+      if (secretInputs.length > 0) await secrets.resume(secretInputs);
       const held =
         hello.connection === 0
           ? hello.held.map((ref) => ({ ...ref, isTimedFromLease: true }))
           : hello.held;
-      // After its own row, so that of two workers that start together at least one finds the other.
-      const namesakes = disputed.length > 0 ? disputed : hello.sources && (await findNamesakes());
       await workers.join(session, tasks, queues, held, (stale) =>
         onWelcome({
           leaseMs: remainingLeaseMs(leaseMs, this.#options.lease),
@@ -272,7 +247,7 @@ export class WorkerDoor {
           idleHeartbeatIntervalMs: idleHeartbeatIntervalMs(leaseMs),
           stale,
           ...(namesakes && { namesakes }),
-          ...(arrival.registration && { registration: arrival.registration }),
+          ...(registration && { registration }),
           ...(this.#options.epoch && { epoch: this.#options.epoch }),
         }),
       );
@@ -281,55 +256,46 @@ export class WorkerDoor {
       if (bookedAt !== serverId() || !this.isOpen) throw leaseLost();
     } catch (error) {
       workers.leave(session);
-      await withRetry(db, () => workerDetach(db, session.key, 0));
+      await db.unlessDown(this.#detach(session.key));
       throw error;
     }
     return this.#connection(session, secrets, inputs, caller);
   }
 
-  async #makeLanes(
-    namespaceId: number,
-    queues: readonly string[],
-    tasks: readonly string[],
-  ): Promise<void> {
-    const { lanes } = this.#options;
-    // Made now, so that the hot path finds them; lanes of many queues and tasks are made when they are first used.
-    if (tasks.length * queues.length <= EAGER_LANES_MAX) {
-      const names = queues.flatMap((queue) => tasks.map((task) => ({ queue, task })));
-      const wantsOf = (task: string): string => wantsText({}, lanes.task(namespaceId, task));
-      await Promise.all(
-        names.map(({ queue, task }) =>
-          lanes.ensure(namespaceId, queue, task, false, wantsOf(task)),
-        ),
-      );
-    }
-  }
-
   /** Tells all workers to go elsewhere, and lets no more in. */
   close(reason: string): void {
     this.#isClosed = true;
-    this.#dropAll(reason);
+    this.dropAll(reason);
   }
 
   /** Tells all workers to connect anew, and takes none in until {@link resume}. */
   suspend(reason: string): void {
     this.#isSuspended = true;
-    this.#dropAll(reason);
+    this.dropAll(reason);
   }
 
   resume(): void {
     this.#isSuspended = false;
   }
 
-  /** Tells the workers that can choose their server to connect to another one. They keep what they run. */
-  sendAway(reason: string): void {
-    const { workers } = this.#options;
-    for (const session of workers.all()) {
-      if (this.#movable.has(session)) workers.close(session, reason);
-    }
+  /**
+   * Tells workers that can choose their server to connect to another one. They keep what they run. Those that run the least go first,
+   * because a worker gets no jobs while it connects.
+   *
+   * @returns how many such workers stay
+   */
+  sendAway(reason: string, count: number = Infinity): number {
+    const movable = this.#movableSessions().toSorted((a, b) => a.held.size - b.held.size);
+    for (const session of movable.slice(0, count)) this.#options.workers.close(session, reason);
+    return Math.max(0, movable.length - count);
   }
 
-  #dropAll(reason: string): void {
+  #movableSessions(): readonly WorkerSession[] {
+    return Array.from(this.#options.workers.all()).filter((session) => this.#movable.has(session));
+  }
+
+  /** Tells all workers to connect anew, including those that cannot choose their server. */
+  dropAll(reason: string): void {
     const { workers } = this.#options;
     for (const session of workers.all()) workers.close(session, reason);
   }
@@ -339,53 +305,54 @@ export class WorkerDoor {
    * what they run. @returns how many
    */
   async rebalanceOnce(): Promise<number> {
-    const { db, workers, serverId } = this.#options;
+    const { db, serverId } = this.#options;
     if (!this.isOpen) return 0;
-    const movable = Array.from(workers.all()).filter((session) => this.#movable.has(session));
+    const movable = this.#movableSessions();
     const loads = await serverLoads(db, serverId(), SYSTEM_QUEUE);
     const surplus = surplusWorkers(movable.length, loads);
     this.#surplusCount = surplus === 0 ? 0 : this.#surplusCount + 1;
     const isInVain = this.#surplusCount > REBALANCE_TRIES;
     if (isInVain && this.#surplusCount % REBALANCE_REST_TIMES !== 0) return 0;
-    // Those that run the least first: while they connect, they get no jobs.
-    const chosen = movable.toSorted((a, b) => a.held.size - b.held.size).slice(0, surplus);
-    for (const session of chosen) workers.close(session, "rebalanced");
-    return chosen.length;
+    this.sendAway("rebalanced", surplus);
+    return surplus;
   }
 
   /** Drops workers that were silent for longer than they may; the reaper takes their jobs back. */
   async dropSilentOnce(): Promise<void> {
-    const { leases, workers, now } = this.#options;
-    for (const session of workers.all()) {
-      const nowMs = now();
-      if (!session.isLost && !session.isSilent(nowMs)) continue;
+    const { db, workers, now } = this.#options;
+    const nowMs = now();
+    const silent = Array.from(workers.all()).filter((one) => one.isLost || one.isSilent(nowMs));
+    if (silent.length === 0) return;
+    for (const session of silent) {
       // From here on the reaper may take its jobs: a heartbeat that comes meanwhile must not be told of a lease.
       session.isLost = true;
       session.group?.recount();
-      // Booked first: should that fail, the next pass finds the worker here again.
-      await workerDetach(leases, session.key, Math.round(session.silentMs(nowMs)));
-      this.#onDetached();
-      workers.close(session, "lease_expired");
     }
+    // Booked first: should that fail, the next pass finds the workers here again.
+    await workerDetach(
+      db,
+      silent.map((session) => ({ ...session.key, silentMs: session.silentMs(nowMs) })),
+    );
+    this.#onDetached();
+    for (const session of silent) workers.close(session, "lease_expired");
   }
 
   /** Drops workers whose key was revoked or has expired. Their jobs go back at the end of their lease. */
   async dropUnauthorizedOnce(): Promise<void> {
-    const { leases, workers } = this.#options;
-    for (const session of workers.all()) {
-      if (session.accessEnded?.aborted !== true) continue;
-      workers.close(session, "access_ended");
+    const { db, workers } = this.#options;
+    const ended = Array.from(workers.all()).filter(({ accessEnded }) => accessEnded?.aborted);
+    for (const session of ended) workers.close(session, "access_ended");
+    const drop = async ({ id, key, accessEnded }: WorkerSession): Promise<void> => {
       // A client that polls with a token that has expired fetches the next one, and goes on.
-      if (isRevoked(session.accessEnded.reason)) await workerEndPolling(leases, session.id);
-      await workerDetach(leases, session.key, 0);
-      this.#onDetached();
-    }
+      if (isRevoked(accessEnded?.reason)) await workerEndPolling(db, id);
+      await this.#detach(key);
+    };
+    await Promise.all(ended.map(drop));
   }
 
   /**
    * Closes the streams of workers whose row no longer names their connection here. Without that they would go on working
-   * while their jobs are given to others; so they reconnect at once. Runs after {@link dropSilentOnce}, which detaches the
-   * silent workers itself.
+   * while their jobs are given to others; so they reconnect at once.
    */
   async dropReplacedOnce(): Promise<void> {
     const { leases, workers, serverId } = this.#options;
@@ -393,7 +360,9 @@ export class WorkerDoor {
     if (keys.length === 0) return;
     for (const { id, connection } of await workerReplaced(leases, serverId(), keys)) {
       const session = workers.byId(id);
-      if (session?.key.connection === connection) workers.close(session, "connection_replaced");
+      // A silent worker is detached and closed by `dropSilentOnce`, which tells it the right reason.
+      if (session?.key.connection === connection && !session.isLost)
+        workers.close(session, "connection_replaced");
     }
   }
 
@@ -410,8 +379,7 @@ export class WorkerDoor {
     const lost = absent.filter(
       ({ id, instance }) => workers.byId(id) === undefined && !arriving.has(instance),
     );
-    for (const key of lost) await workerDetach(db, key, 0);
-    if (lost.length > 0) this.#onDetached();
+    await Promise.all(lost.map(this.#detach));
   }
 
   #connection(
@@ -457,31 +425,17 @@ export class WorkerDoor {
               .settle(session.namespaceId, 0)
               .catch(this.#options.onError);
         } else {
-          await withPatientRetry(db, () => workerDetach(db, session.key, 0));
-          this.#onDetached();
+          await this.#detach(session.key);
         }
       },
     });
   }
 }
 
-/** A worker whose stream has ended connects to another server: this one must not keep its row, nor lease jobs for it. */
-function refuseOver(sink: WorkerSink): void {
-  if (sink.isOver) throw new AppError("unavailable", "The stream has ended. Connect again.");
-}
-
 function isRevoked(reason: unknown): boolean {
   return reason instanceof AppError && reason.details["reason"] === "revoked";
-}
-
-function workerIdTaken(instance: string): AppError {
-  const message = `Cannot connect as worker ${instance}: it belongs to another identity until its lease ends. Use a new worker_id.`;
-  return new AppError("permission_denied", message);
 }
 
 function leaseLost(): AppError {
   return new AppError("unavailable", "The server lost its lease meanwhile. Connect again.");
 }
-
-/** Lanes made when a worker comes in. */
-const EAGER_LANES_MAX = 256;

@@ -19,6 +19,7 @@ import { EndingAttempts } from "./ending-attempts.ts";
 import type { PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { WorkerDeadline } from "./worker-deadline.ts";
 import { StartQueue } from "./start-queue.ts";
+import { StreamReading } from "./stream-reading.ts";
 import type { WorkerFigures } from "./worker-tally.ts";
 
 export const STOP_REASONS = [
@@ -196,6 +197,7 @@ export class WorkerSession {
   #capacity: number;
   /** Found silent and being booked out: whatever it says now prolongs nothing. */
   isLost = false;
+  readonly reading = new StreamReading();
   #heardAtMs: number;
   /** When it was given something while it held nothing: it answers that within its lease. */
   #owesAnswerSinceMs = Number.NEGATIVE_INFINITY;
@@ -259,8 +261,14 @@ export class WorkerSession {
 
   /** Whether it was silent for longer than it may: its lease, or, while nothing depends on it, more. */
   isSilent(nowMs: number): boolean {
+    if (this.mayHaveUnread(nowMs)) return false;
     const isOwing = this.held.size > 0 || this.#owesAnswerSinceMs > this.#heardAtMs;
     return this.silentMs(nowMs) > (isOwing ? this.leaseMs : idleSilenceMsMax(this.leaseMs));
+  }
+
+  /** Whether the worker may have sent messages that this server has not read yet. Then its silence proves nothing. */
+  mayHaveUnread(nowMs: number): boolean {
+    return this.reading.isBehind(nowMs) && !this.sink.isOver;
   }
 
   /** Slots that are free for new jobs. */

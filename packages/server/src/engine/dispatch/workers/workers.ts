@@ -1,6 +1,7 @@
 /** The workers connected to this server, their groups, and the way jobs are delivered to them. */
 import { Histogram } from "@baton/sdk/metrics";
 
+import { batchCalls } from "../../../base/batch-calls.ts";
 import { STATEMENT_SECONDS } from "../../../base/batch-measure.ts";
 import { connectionReplaced } from "../../../base/errors.ts";
 import {
@@ -63,6 +64,14 @@ export class Workers {
   readonly #reconcileAgain = new Set<WorkerSession>();
   /** Paused workers, by namespace and id or name, and whether they have to end. */
   #paused: ReadonlyMap<string, boolean> = new Map();
+
+  /** Hundreds of workers can arrive at once, so their jobs are read together. */
+  readonly #heldBy = batchCalls("arriving workers", async (workerIds: readonly number[]) => {
+    const { db } = this.#options;
+    const rows = await withRetry(db, () => jobHeldBy(db, workerIds), Number.POSITIVE_INFINITY);
+    const byWorker = Map.groupBy(rows, (row) => row.worker_id);
+    return (workerId) => byWorker.get(workerId) ?? [];
+  });
 
   #onFree: (group: WorkerGroup) => void = () => undefined;
   #onHeld: (held: HeldAttempt) => void = () => undefined;
@@ -413,8 +422,7 @@ export class Workers {
 
   /** What the table says that a worker holds. */
   async #assignments(session: WorkerSession): Promise<readonly SizedAssignment[]> {
-    const { db } = this.#options;
-    const rows = await withRetry(db, () => jobHeldBy(db, session.id), Number.POSITIVE_INFINITY);
+    const rows = await this.#heldBy(session.id);
     const laneIds = [...new Set(rows.map((row) => row.lane_id))];
     const lanes = await this.#options.lanes.resolve(laneIds);
     const byId = new Map(lanes.map((lane) => [lane.id, lane]));

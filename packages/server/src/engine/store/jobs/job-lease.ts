@@ -3,11 +3,15 @@
  *
  * The lease protocol. A job is leased by setting it running with the id of a worker and the next attempt number; the pair
  * (job id, attempt) is the fence of every later write, and a batch of leases (lease-batch.ts) tells who holds what. Rows carry
- * no expiry: the row names its worker, the worker's row names its server, and the server renews its own row each second. A
- * worker's lease is over when it has been detached for longer than its lease, or when its server has not renewed for that
- * long, as measured by a reaper (engine/dispatch/loops/lease-watch.ts); then the reaper takes all its jobs back in one transaction and marks the worker gone. A worker that reconnects before
- * that, to any server, changes one row, its own, and keeps every job it holds. A server that finds itself declared dead (its
- * renewal matches no row) drops its workers, which connect anew.
+ * no expiry: the row names its worker, the worker's row names its server, and the server renews its own row each second.
+ *
+ * A worker's lease is over when it has been detached for longer than its lease, or when its server has not renewed for that
+ * long. A reaper measures that (engine/dispatch/loops/lease-watch.ts), and counts no time in which it could not write to the database
+ * itself. It then takes all the worker's jobs back in one transaction, and marks the worker gone.
+ *
+ * Until then the worker can renew its lease through any server (worker-renewal.ts), or reconnect to any server. Both change only the
+ * worker's own row, and it keeps every job. A server that finds itself declared dead (its renewal matches no row) drops its workers,
+ * which connect anew. ADR 35 has the reasons.
  */
 import { isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { PRIORITY_MAX } from "../../../base/limits.ts";
@@ -398,7 +402,7 @@ const isReady = sql`job.lane_id = open_lane.id
 /** The jobs that a worker holds, and how large their inputs are. */
 export function jobHeldBy(
   db: Db,
-  workerId: number,
+  workerIds: readonly number[],
 ): Promise<
   readonly (HeldJob & { readonly input_bytes: number; readonly leased_ago_ms: number })[]
 > {
@@ -406,7 +410,7 @@ export function jobHeldBy(
     select ${heldColumns}, octet_length(job.input) as input_bytes,
            greatest(0, date_part('epoch', baton.clock() - job.leased_at) * 1000)::bigint as leased_ago_ms
       from baton.job
-     where ${runsWith(sql`array[${workerId}]::bigint[]`)}
+     where ${runsWith(sql`${bigintArray(workerIds)}::bigint[]`)}
      order by job.leased_at, job.id`);
 }
 

@@ -37,7 +37,7 @@ describe("batches of leases", () => {
   });
 
   const heldBy = async (workerId: number) =>
-    new Set((await jobHeldBy(db, workerId)).map((job) => job.id));
+    new Set((await jobHeldBy(db, [workerId])).map((job) => job.id));
   const batchesOf = (workerId: number) =>
     db.query<{ readonly generation: number; readonly job_ids: readonly string[] }>(sql`
       select generation, job_ids from baton.lease_batch where worker_id = ${workerId} order by generation`);

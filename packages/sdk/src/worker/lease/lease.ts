@@ -1,10 +1,14 @@
 /**
- * How long this worker may believe that its jobs are its own: from the moment it sent the last heartbeat that was
+ * How long this worker knows that its jobs are its own: from the moment it sent the last heartbeat that was
  * answered, for the lease that the answer named. The server counts from when that heartbeat arrived, which is later, so
- * the worker always stops first. Only the worker's monotonic clock is asked; the two clocks are never compared.
+ * the worker's lease always ends first. Only the worker's monotonic clock is asked; the two clocks are never compared.
  */
 export class Lease {
   #expiresAt = Number.NEGATIVE_INFINITY;
+
+  get expiresAt(): number {
+    return this.#expiresAt;
+  }
 
   /** @param sentAt when the answered message was handed to the connection */
   renew(sentAt: number, leaseMs: number): void {

@@ -1,0 +1,84 @@
+/**
+ * Decides which hellos are registered next, so that a herd of workers always makes progress.
+ *
+ * When a server stops, hundreds of workers arrive at the others at once. If they all shared the pool statement by statement, none would
+ * finish before its timeout, and all would begin again. So workers with the same code form a cohort, which shares its statements, and
+ * only a few cohorts run at a time.
+ */
+
+/** Cohorts at a time, once for workers that hold jobs and once for the others. Together they leave half of the default pool to jobs. */
+const RUNNING_MAX = 3;
+/** Keeps the statements of a cohort short. */
+const COHORT_SIZE_MAX = 500;
+
+export interface QueuedHello {
+  /** Equal for hellos that can be registered together. */
+  readonly cohort: string;
+  /** A cohort has one hello of each worker. */
+  readonly instance: string;
+  /** Such a worker never waits behind new workers, whose deployment may take seconds. */
+  readonly isHolding: boolean;
+}
+
+interface Waiting<Hello, Result> extends Omit<PromiseWithResolvers<Result>, "promise"> {
+  readonly hello: Hello;
+}
+
+export class HelloQueue<Hello extends QueuedHello, Result> {
+  readonly #register: (cohort: readonly [Hello, ...Hello[]]) => Promise<(hello: Hello) => Result>;
+  /** By cohort, in the order in which the cohorts began to wait. */
+  readonly #waiting = new Map<string, Waiting<Hello, Result>[]>();
+  /** The first hello of each running cohort. */
+  readonly #running = new Map<string, Hello>();
+
+  /** @param register if it throws, all hellos of the cohort fail. Otherwise it returns a function that gives the result of one hello, or throws */
+  constructor(
+    register: (cohort: readonly [Hello, ...Hello[]]) => Promise<(hello: Hello) => Result>,
+  ) {
+    this.#register = register;
+  }
+
+  add(hello: Hello): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const waiting = this.#waiting.get(hello.cohort) ?? [];
+      waiting.push({ hello, resolve, reject });
+      this.#waiting.set(hello.cohort, waiting);
+      this.#startCohorts();
+    });
+  }
+
+  /** The newest first. In a long queue the oldest workers are about to give up, and the work for them would be wasted. */
+  #startCohorts(): void {
+    for (const [cohort, waiting] of [...this.#waiting].reverse()) {
+      const [first, ...others] = waiting;
+      if (first === undefined || this.#running.has(cohort) || !this.#hasRoom(first.hello)) continue;
+      const instances = new Set([first.hello.instance]);
+      const { now = [], later = [] } = Object.groupBy(others, ({ hello: { instance } }) => {
+        if (instances.has(instance) || instances.size >= COHORT_SIZE_MAX) return "later";
+        instances.add(instance);
+        return "now";
+      });
+      if (later.length > 0) this.#waiting.set(cohort, later);
+      else this.#waiting.delete(cohort);
+      this.#running.set(cohort, first.hello);
+      void this.#run(first, now);
+    }
+  }
+
+  #hasRoom({ isHolding }: Hello): boolean {
+    const alike = [...this.#running.values()].filter((hello) => hello.isHolding === isHolding);
+    return alike.length < RUNNING_MAX;
+  }
+
+  async #run(
+    first: Waiting<Hello, Result>,
+    others: readonly Waiting<Hello, Result>[],
+  ): Promise<void> {
+    const registered = this.#register([first.hello, ...others.map(({ hello }) => hello)]);
+    for (const { hello, resolve, reject } of [first, ...others])
+      registered.then((resultOf) => resultOf(hello)).then(resolve, reject);
+    await registered.catch(() => undefined);
+    this.#running.delete(first.hello.cohort);
+    this.#startCohorts();
+  }
+}

@@ -1,0 +1,190 @@
+/** Writes what arriving workers with the same code need in the database: their declarations, their lanes and their rows. */
+import { AppError, connectionReplaced } from "../../../base/errors.ts";
+import { hashText } from "../../../base/hash-text.ts";
+import { LOCAL_ADMINISTRATOR, type Scope } from "../../../base/scope.ts";
+import { withRetry } from "../../../db/retry.ts";
+import type { AttemptRef } from "../../domain/job.ts";
+import { senderOf } from "../../domain/manifests/manifest.ts";
+import { DEFAULT_QUEUE } from "../../domain/new-job.ts";
+import { isAtMostOnce } from "../../domain/outcomes/at-most-once.ts";
+import { wantsText } from "../../domain/wants.ts";
+import type { WorkerHello } from "../../domain/worker-hello.ts";
+import type { Namesake } from "../../domain/workers/namesakes.ts";
+import { namesakesOf } from "../../store/namesake.ts";
+import { secretInputs } from "../../store/secret.ts";
+import {
+  workerAttach,
+  workerDetach,
+  workerIsOfOther,
+  type NewWorker,
+  type WorkerKey,
+} from "../../store/worker.ts";
+import {
+  registerWorker,
+  type RegisterParts,
+  type Registration,
+} from "../manifests/register-worker.ts";
+import type { QueuedHello } from "./hello-queue.ts";
+import type { WorkerSink } from "./worker-session.ts";
+
+/** Lanes made when a worker arrives. */
+const EAGER_LANES_MAX = 256;
+
+/** A hello that waits for its registration. */
+export interface Applicant extends QueuedHello {
+  readonly scope: Scope;
+  readonly hello: WorkerHello;
+  readonly row: NewWorker & { readonly atMostOnceTasks: readonly string[] };
+  readonly sink: Pick<WorkerSink, "isOver">;
+}
+
+export interface Registered {
+  readonly key: WorkerKey;
+  readonly registration: Registration | undefined;
+  /** Absent for a worker that names no sources. */
+  readonly namesakes: readonly Namesake[] | undefined;
+  /** The inputs of its held attempts that refer to secrets. */
+  readonly secretInputs: readonly (AttemptRef & { readonly input: string })[];
+}
+
+export function applicantOf(
+  scope: Scope,
+  hello: WorkerHello,
+  sink: Applicant["sink"],
+  given: Pick<NewWorker, "labels" | "serverId" | "leaseMs">,
+): Applicant {
+  const { namespaceId, caller } = scope;
+  const row = {
+    ...hello,
+    ...given,
+    namespaceId,
+    tasks: [...new Set(hello.tasks.map(({ name }) => name))],
+    queues: hello.queues.length > 0 ? [...new Set(hello.queues)] : [DEFAULT_QUEUE],
+    atMostOnceTasks: hello.tasks.filter(isAtMostOnce).map(({ name }) => name),
+    caller: caller === LOCAL_ADMINISTRATOR ? undefined : caller,
+  };
+  const instance = hello.instance.toLowerCase();
+  const isHolding = hello.held.length > 0;
+  // All that the registration reads from a cohort's first hello. Namesakes of a tentative worker depend on its own earlier row.
+  const shared = [
+    [namespaceId, senderOf(caller), caller.credentialId, isHolding],
+    [hello.tasks, row.queues, hello.sdk, hello.labels["version"], hello.sources],
+    [hello.isPolling, hello.keepsDefinitions, hello.isTentative === true && instance],
+    hello.manifest && (hello.manifestDigest ?? instance),
+  ];
+  return { scope, hello, row, sink, instance, isHolding, cohort: hashText(JSON.stringify(shared)) };
+}
+
+/**
+ * The number of statements does not depend on the size of the cohort.
+ *
+ * @returns a function that gives the result of one applicant, or throws why that one was refused
+ * @throws AppError invalid_argument, permission_denied, resource_exhausted, unavailable
+ */
+export async function registerCohort(
+  parts: RegisterParts,
+  cohort: readonly [Applicant, ...Applicant[]],
+): Promise<(applicant: Applicant) => Registered> {
+  if (cohort.every(({ sink }) => sink.isOver)) throw streamEnded();
+  const { db, lanes } = parts;
+  const [{ scope, hello, row, isHolding }] = cohort;
+  // A refusal would cost a worker the jobs that it holds.
+  if (row.atMostOnceTasks.length > 0 && !isHolding) await lanes.requireAtMostOnce();
+  const findNamesakes = (): Promise<readonly Namesake[]> =>
+    withRetry(db, () => namesakesOf(db, scope.namespaceId, hello));
+  const disputed = hello.isTentative === true ? await findNamesakes() : [];
+  const disputedTasks = new Set(disputed.map(({ task }) => task));
+  const { registration, end } = await registerWorker(parts, scope, hello, disputedTasks);
+  const keys = new Map<Applicant, WorkerKey>();
+  try {
+    try {
+      await makeLanes(parts, row);
+      await attach(parts, cohort, keys);
+    } finally {
+      await end(Array.from(keys.values(), ({ id }) => id));
+    }
+    const refusals = await refusalsOf(parts, cohort, keys);
+    await announceAtMostOnce(parts, row);
+    const held = cohort.flatMap((applicant) => applicant.hello.held);
+    const inputs = isHolding
+      ? await withRetry(db, () => secretInputs(db, scope.namespaceId, held))
+      : [];
+    // After their own rows, so that of two workers that start together at least one finds the other.
+    const namesakes = disputed.length > 0 ? disputed : hello.sources && (await findNamesakes());
+    const inputsByJob = Map.groupBy(inputs, ({ jobId }) => jobId);
+    return (applicant) => {
+      const key = keys.get(applicant);
+      if (key === undefined) throw refusals.get(applicant) ?? streamEnded();
+      const own = applicant.hello.held.flatMap(({ jobId, attempt }) =>
+        (inputsByJob.get(jobId.toLowerCase()) ?? []).filter((input) => input.attempt === attempt),
+      );
+      return { key, registration, namesakes, secretInputs: own };
+    };
+  } catch (error) {
+    if (keys.size > 0) await withRetry(db, () => workerDetach(db, [...keys.values()]));
+    throw error;
+  }
+}
+
+/** Made now, so that the hot path finds them. Lanes of many queues and tasks are made when they are first used. */
+async function makeLanes(
+  { lanes }: RegisterParts,
+  { namespaceId, queues, tasks }: NewWorker,
+): Promise<void> {
+  if (tasks.length * queues.length > EAGER_LANES_MAX) return;
+  const wantsOf = (task: string): string => wantsText({}, lanes.task(namespaceId, task));
+  await Promise.all(
+    queues.flatMap((queue) =>
+      tasks.map((task) => lanes.ensure(namespaceId, queue, task, false, wantsOf(task))),
+    ),
+  );
+}
+
+/** Adds the keys of those that got a row. A worker whose stream has ended connects elsewhere, so this server must not take its row. */
+async function attach(
+  { db }: RegisterParts,
+  cohort: readonly Applicant[],
+  keys: Map<Applicant, WorkerKey>,
+): Promise<void> {
+  const present = cohort.filter(({ sink }) => !sink.isOver);
+  if (present.length === 0) return;
+  const rows = present.map(({ row }) => row);
+  const attached = await withRetry(db, (isRepeat) => workerAttach(db, rows, isRepeat));
+  for (const [index, applicant] of present.entries()) {
+    const key = attached[index];
+    if (key !== undefined) keys.set(applicant, key);
+  }
+}
+
+/** Why those got no row that still wait for an answer. */
+async function refusalsOf(
+  { db }: RegisterParts,
+  cohort: readonly Applicant[],
+  keys: ReadonlyMap<Applicant, WorkerKey>,
+): Promise<ReadonlyMap<Applicant, AppError>> {
+  const refused = cohort.filter((applicant) => !keys.has(applicant) && !applicant.sink.isOver);
+  const refusalOf = async (applicant: Applicant): Promise<[Applicant, AppError]> => {
+    const isOfOther = await withRetry(db, () => workerIsOfOther(db, applicant.row));
+    return [applicant, isOfOther ? workerIdTaken(applicant.hello.instance) : connectionReplaced()];
+  };
+  return new Map(await Promise.all(refused.map(refusalOf)));
+}
+
+/** Only a worker's row makes its declarations outlast the definitions of other workers. */
+async function announceAtMostOnce(
+  { db, lanes, announce }: RegisterParts,
+  { namespaceId, atMostOnceTasks: names }: Applicant["row"],
+): Promise<void> {
+  if (names.length === 0) return;
+  await withRetry(db, () => lanes.refreshTasks(namespaceId, names));
+  announce({ changedTasks: [{ namespaceId, names }] });
+}
+
+export function streamEnded(): AppError {
+  return new AppError("unavailable", "The stream has ended. Connect again.");
+}
+
+function workerIdTaken(instance: string): AppError {
+  const message = `Cannot connect as worker ${instance}: it belongs to another identity until its lease ends. Use a new worker_id.`;
+  return new AppError("permission_denied", message);
+}

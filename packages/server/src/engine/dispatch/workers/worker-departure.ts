@@ -1,0 +1,63 @@
+/**
+ * Moves the workers of a server that is drained or stopping to the other servers.
+ *
+ * A load balancer needs time to notice that the server is not ready. Until then it would send each worker straight back, so the server
+ * first serves on for the stop delay. The workers then leave in waves, because the other servers must register them all.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+
+import type { WorkerDoor } from "./worker-door.ts";
+
+const WAVE_INTERVAL_MS = 250;
+const WAVE_SIZE_MIN = 25;
+/** With the interval, any number of workers has left within 5 s. */
+const WAVES_MAX = 20;
+
+export interface DepartureOptions {
+  readonly workerDoor: WorkerDoor;
+  /** How long load balancers take to notice. */
+  readonly stopDelayMs: number;
+  readonly hasOthers: () => boolean;
+}
+
+export class WorkerDeparture {
+  readonly #options: DepartureOptions;
+  #current: { readonly cancelled: AbortController; readonly done: Promise<void> } | undefined;
+  #isFinal = false;
+
+  constructor(options: DepartureOptions) {
+    this.#options = options;
+  }
+
+  /** Begins to move the workers, unless that has begun. Resolves when all are gone, or the drain was taken back. */
+  begin(reason: "server_draining" | "server_shutdown"): Promise<void> {
+    this.#isFinal ||= reason === "server_shutdown";
+    if (this.#current === undefined) {
+      const cancelled = new AbortController();
+      this.#current = { cancelled, done: this.#run(reason, cancelled.signal) };
+    }
+    return this.#current.done;
+  }
+
+  /** Takes a drain back. A shutdown goes on. */
+  cancel(): void {
+    if (this.#isFinal) return;
+    this.#current?.cancelled.abort();
+    this.#current = undefined;
+    this.#options.workerDoor.isTurningAway = false;
+  }
+
+  async #run(reason: string, signal: AbortSignal): Promise<void> {
+    const { workerDoor, stopDelayMs, hasOthers } = this.#options;
+    const hasWaited = (ms: number): Promise<boolean> =>
+      sleep(ms, true, { signal, ref: false }).catch(() => false);
+    if (!(await hasWaited(stopDelayMs))) return;
+    workerDoor.isTurningAway = true;
+    const count = workerDoor.sendAway(reason, 0);
+    const waveSize = hasOthers() ? Math.max(WAVE_SIZE_MIN, Math.ceil(count / WAVES_MAX)) : count;
+    while (workerDoor.sendAway(reason, waveSize) > 0) {
+      if (!(await hasWaited(WAVE_INTERVAL_MS))) return;
+    }
+    workerDoor.dropAll(reason);
+  }
+}

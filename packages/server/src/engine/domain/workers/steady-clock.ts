@@ -1,0 +1,67 @@
+/**
+ * The clock by which a server measures the silence of workers and of other servers.
+ *
+ * While the database stalls, no lease can be renewed. While this server is frozen, it hears nothing. Silence during such a time says
+ * nothing about the others, so this clock runs only while the server's own renewals succeed. With a slow database, each renewal advances
+ * it by little more than one renewal interval, so leases stretch with the round trips.
+ */
+
+/** Of a renewal interval. The clock stops when the next renewal is this late. */
+const STEP_INTERVALS_MAX = 1.5;
+/** A gap between two renewals is an outage if it is also this many times as long as the gap before. A database that stays slow has none. */
+const OUTAGE_TIMES = 3;
+
+export interface RenewalTimes {
+  readonly renewalIntervalMs: number;
+  /** A shorter gap between two renewals is never an outage. After an outage, the others get this long to reconnect to the database. */
+  readonly trustedMs: number;
+}
+
+export class SteadyClock {
+  readonly #now: () => number;
+  readonly #times: RenewalTimes;
+  /** The reading of this clock at the last renewal. */
+  #readingMs = 0;
+  #renewedAtMs: number;
+  #lastGapMs = 0;
+  #recoveredAtMs = Number.NEGATIVE_INFINITY;
+
+  /** @param now a monotonic clock. The server's start counts as its first renewal */
+  constructor(now: () => number, times: RenewalTimes) {
+    this.#now = now;
+    this.#times = times;
+    this.#renewedAtMs = now();
+  }
+
+  /** Milliseconds. Never goes back. */
+  readonly read = (): number => {
+    const endMs = Math.min(this.#now(), this.#stopsAtMs);
+    return this.#readingMs + Math.max(0, endMs - Math.max(this.#renewedAtMs, this.#recoveredAtMs));
+  };
+
+  /** Whether the server may act on silence now. */
+  get isRunning(): boolean {
+    const nowMs = this.#now();
+    return nowMs >= this.#recoveredAtMs && nowMs < this.#stopsAtMs;
+  }
+
+  /** Milliseconds since the database last confirmed a renewal. */
+  get gapMs(): number {
+    return this.#now() - this.#renewedAtMs;
+  }
+
+  /** Call it when the database has confirmed a renewal of this server's lease. */
+  renewed(): void {
+    const { trustedMs } = this.#times;
+    const { gapMs } = this;
+    this.#readingMs = this.read();
+    this.#renewedAtMs += gapMs;
+    if (gapMs > Math.max(trustedMs, OUTAGE_TIMES * this.#lastGapMs))
+      this.#recoveredAtMs = this.#renewedAtMs + trustedMs;
+    this.#lastGapMs = gapMs;
+  }
+
+  get #stopsAtMs(): number {
+    return this.#renewedAtMs + STEP_INTERVALS_MAX * this.#times.renewalIntervalMs;
+  }
+}
