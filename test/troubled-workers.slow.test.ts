@@ -17,13 +17,12 @@ import { until } from "./until.ts";
 const WAIT_MS = 240_000;
 const WAIT = { timeoutMs: WAIT_MS };
 const BATON = path.resolve(import.meta.dirname, "../packages/server/src/cli/baton.ts");
-const LEASE = "--lease-ms=2000";
 const TASKS = path.resolve(import.meta.dirname, "troubled-tasks.ts");
 
-/** A server, and a worker with the shortest lease. */
-async function aTroubledSite(t: TestContext) {
+/** A server, and a worker that has the shortest lease unless told otherwise. */
+async function aTroubledSite(t: TestContext, { leaseMs = 2_000, way = "gRPC" } = {}) {
   const stage = aStage(t);
-  const { client, address } = await aSite(stage, { BATON_SECRETS_KEY: "ab".repeat(32) });
+  const { client, server } = await aSite(stage, { BATON_SECRETS_KEY: "ab".repeat(32) });
   const directory = await mkdtemp(path.join(tmpdir(), "baton-troubled-"));
   const [file, logFile] = [path.join(directory, "starts"), path.join(directory, "worker.log")];
   stage.after(() => rm(directory, { recursive: true }));
@@ -31,8 +30,16 @@ async function aTroubledSite(t: TestContext) {
   const startWorker = (): RunningProgram => {
     const started = startProgram({
       program: BATON,
-      arguments: ["worker", "--tasks", TASKS, "--no-built-in", "--metrics-port", "off", LEASE],
-      environment: { BATON_ADDRESS: address },
+      arguments: [
+        "worker",
+        "--tasks",
+        TASKS,
+        "--no-built-in",
+        "--metrics-port",
+        "off",
+        `--lease-ms=${leaseMs}`,
+      ],
+      environment: { BATON_ADDRESS: way === "gRPC" ? server.address : server.origin },
       logFile,
     });
     stage.after(() => started.end("SIGKILL"));
@@ -88,11 +95,36 @@ describe("a worker process", { concurrency: 2 }, () => {
     assert.deepEqual(results, ["sent", "sent", "sent", "sent"]);
   });
 
-  it("that a job blocks names the cause and the option, and ends only that job", async (t) => {
+  for (const way of ["gRPC", "its URL"] as const) {
+    it(`that a job blocks for three leases keeps all its jobs, through ${way}`, async (t) => {
+      const { client, file, pidsOf } = await aTroubledSite(t, { leaseMs: 7_000, way });
+      await client.queues.pause("default");
+      const blocking = await client.enqueue(block, { file, ms: 21_000 });
+      const neighbour = await client.enqueue(mail, { file, ms: 1_000 });
+      await client.queues.resume("default");
+
+      await Promise.all([blocking, neighbour].map((job) => job.result(WAIT)));
+
+      assert.deepEqual(
+        [(await pidsOf("block")).length, (await neighbour.get()).attempts.length],
+        [1, 1],
+      );
+    });
+  }
+
+  it("that a job blocks beyond all timeouts names the cause and the option, and ends only that job", async (t) => {
     const { client, file, pidsOf, log } = await aTroubledSite(t);
     await client.queues.pause("default");
-    const culprit = await client.enqueue(block, { file, ms: 4_000 });
-    const neighbour = await client.enqueue(mail, { file, ms: 1_000 });
+    const culprit = await client.enqueue(
+      block,
+      { file, ms: 9_000 },
+      { attemptTimeoutMs: 2_000, maxAttempts: 5 },
+    );
+    const neighbour = await client.enqueue(
+      mail,
+      { file, ms: 1_000 },
+      { attemptTimeoutMs: 2_000, maxAttempts: 5 },
+    );
     await client.queues.resume("default");
 
     const error = await errorOf(culprit);

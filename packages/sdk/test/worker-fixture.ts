@@ -2,8 +2,9 @@
 import type { TestContext } from "node:test";
 
 import { TRANSFER_MS_MAX } from "../src/base/limits.ts";
+import type { RenewLeaseRequest, RenewLeaseResponse } from "../src/contract.ts";
 import type { TaskContext } from "../src/jobs/context.ts";
-import { task } from "../src/jobs/task.ts";
+import { task, type TaskSettings } from "../src/jobs/task.ts";
 import type { WorkerOptions } from "../src/worker/options.ts";
 import { makeWorker } from "../src/worker/stream-worker.ts";
 import type { Worker } from "../src/worker/worker.ts";
@@ -18,6 +19,15 @@ export interface WorkerFixture {
   readonly log: Mailbox<string>;
   /** Waits until contact is lost and lets the next connection begin. */
   readonly reconnect: () => Promise<void>;
+  /** Calls of `RenewLease` that have reached `server`. */
+  readonly renewals: Mailbox<Renewal>;
+}
+
+export interface Renewal {
+  readonly request: RenewLeaseRequest;
+  /** Differs for each connection. */
+  readonly peer: string;
+  readonly answer: (response: RenewLeaseResponse) => void;
 }
 
 /** Not started yet; stopped at the end of the test. */
@@ -27,7 +37,17 @@ export async function aWorker(
   /** Whose addresses it knows besides. */
   ...others: readonly FakeServer[]
 ): Promise<WorkerFixture> {
-  const server = await FakeServer.start(t);
+  const renewals = new Mailbox<Renewal>();
+  const server = await FakeServer.start(t, {
+    workers: {
+      renewLease: (call, respond) =>
+        renewals.put({
+          request: call.request,
+          peer: call.getPeer(),
+          answer: (response) => respond(null, response),
+        }),
+    },
+  });
   const clock = new ManualClock();
   const log = new Mailbox<string>();
   const write = (message: string) => log.put(message);
@@ -48,7 +68,7 @@ export async function aWorker(
     }
     clock.advance(0);
   };
-  return { server, clock, worker, log, reconnect };
+  return { server, clock, worker, log, reconnect, renewals };
 }
 
 /** A handler whose runs the test ends by hand. */
@@ -58,8 +78,9 @@ export class ManualTask {
   startedCount = 0;
   readonly task;
 
-  constructor(name = "manual") {
+  constructor(name = "manual", settings: Omit<TaskSettings, "name"> = {}) {
     this.task = task({
+      ...settings,
       name,
       run: (input: unknown, ctx: TaskContext) => {
         this.startedCount += 1;

@@ -296,10 +296,11 @@ export class Attempts {
     return afterTransfers(clock, () => attempts.some(isMoving), graceMs, callback);
   }
 
-  /** Reports everything that still runs as lost. */
-  giveUpAll(): void {
-    for (const attempt of this.#byJob.values()) {
-      if (attempt.phase === "running") this.#giveUp(attempt, "the worker was stopped");
+  /** Aborts everything that still runs, and reports it as lost. */
+  giveUpAll(reason: "worker_stopped" | "lease_lost", message: string): void {
+    for (const attempt of this.#running()) {
+      attempt.stop(reason, message);
+      this.#giveUp(attempt, message);
     }
   }
 

@@ -71,7 +71,7 @@ describe("a worker that loses its connection", () => {
     const { held } = await (await server.connection()).next("hello");
     assert.deepEqual(
       held.map((one) => one.jobId),
-      [jobId(1), jobId(2)],
+      [jobId(1), jobId(2), jobId(3)],
     );
     assert.ok(running.ctx.signal.reason instanceof LeaseLost);
     await worker.stop();
@@ -272,64 +272,7 @@ describe("a worker that loses its connection", () => {
   });
 });
 
-describe("a worker whose lease passes", () => {
-  it("aborts its handlers, reconnects without them and reports them as lost", async (t) => {
-    const manual = new ManualTask();
-    const { server, worker, clock, reconnect } = await aWorker(t, {
-      tasks: [manual.task],
-      slots: 2,
-    });
-    void worker.start();
-    const first = await server.connection();
-    await first.welcome();
-    first.jobs(aLeasedJob({ task: "manual", attempt: 5 }));
-    const run = await manual.runs.take();
-    first.pauseReading();
-
-    clock.advance(8_000);
-    assert.ok(run.ctx.signal.reason instanceof LeaseLost);
-    await reconnect();
-
-    const second = await server.connection();
-    const hello = await second.welcome();
-    assert.deepEqual(hello.held, []);
-    // The server has not noticed yet and gives the same attempt once more.
-    second.jobs(aLeasedJob({ task: "manual", attempt: 5 }));
-    const { outcomes } = await second.next("outcomes");
-    assert.deepEqual(
-      outcomes.map(({ attempt, kind, error }) => [attempt, kind, error?.code]),
-      [[5, "lost", "lease_lost"]],
-    );
-    run.resolve("too late");
-    second.jobs(aLeasedJob({ jobId: jobId(9), task: "manual", json: "other" }));
-    assert.equal((await manual.runs.take()).input, "other");
-    assert.equal(manual.startedCount, 2);
-    assert.equal(second.waiting("outcomes"), 0);
-  });
-
-  it("returns a job that a restored database has given it again while its loss was unacknowledged", async (t) => {
-    const manual = new ManualTask();
-    const { server, worker, clock, reconnect } = await aWorker(t, { tasks: [manual.task] });
-    void worker.start();
-    const first = await server.connection();
-    await first.welcome();
-    first.jobs(aLeasedJob({ task: "manual", attempt: 5 }));
-    await manual.runs.take();
-    first.pauseReading();
-    clock.advance(8_000);
-    await reconnect();
-    const second = await server.connection();
-    await second.welcome();
-    const lost = await second.next("outcomes");
-
-    second.jobs(aLeasedJob({ task: "manual", attempt: 3 }));
-    second.ack(lost.sequence, lost.outcomes);
-
-    assert.partialDeepStrictEqual((await second.next("outcomes")).outcomes, [
-      { attempt: 3, kind: "snoozed" },
-    ]);
-  });
-
+describe("a worker's lease", () => {
   it("counts the lease from when the answered heartbeat was sent", async (t) => {
     const manual = new ManualTask();
     const { server, worker, clock } = await aWorker(t, { tasks: [manual.task] });
@@ -383,96 +326,6 @@ describe("a worker whose lease passes", () => {
     }
 
     assert.equal(run.ctx.signal.aborted, false);
-  });
-
-  it("reports nothing of a handler that ended while the process stood still past the lease", async (t) => {
-    const manual = new ManualTask();
-    const { server, worker, clock, reconnect } = await aWorker(t, {
-      tasks: [manual.task],
-      slots: 2,
-    });
-    void worker.start();
-    const first = await server.connection();
-    await first.welcome();
-    first.jobs(
-      aLeasedJob({ jobId: jobId(1), task: "manual" }),
-      aLeasedJob({ jobId: jobId(2), task: "manual" }),
-    );
-    const run = await manual.runs.take();
-    const other = await manual.runs.take();
-
-    clock.jump(60_000);
-    other.ctx.progress("still here");
-    await reconnect();
-
-    assert.ok(run.ctx.signal.reason instanceof LeaseLost);
-    const second = await server.connection();
-    await second.welcome();
-    const { all } = await second.outcomes(2);
-    assert.deepEqual(
-      all.map((outcome) => outcome.kind),
-      ["lost", "lost"],
-    );
-    assert.equal(first.waiting("progress"), 0);
-  });
-
-  it("forgets what waited for a slot, and runs it when it comes again", async (t) => {
-    const manual = new ManualTask();
-    const { server, worker, clock, reconnect } = await aWorker(t, {
-      tasks: [manual.task],
-      slots: 1,
-      prefetch: 1,
-    });
-    void worker.start();
-    const first = await server.connection();
-    await first.welcome();
-    first.jobs(
-      aLeasedJob({ jobId: jobId(1), task: "manual" }),
-      aLeasedJob({ jobId: jobId(2), task: "manual", json: "waited" }),
-    );
-    await manual.runs.take();
-
-    clock.advance(8_000);
-    await reconnect();
-    const second = await server.connection();
-    assert.deepEqual((await second.welcome()).held, []);
-    second.jobs(aLeasedJob({ jobId: jobId(2), task: "manual", json: "waited" }));
-
-    assert.equal((await manual.runs.take()).input, "waited");
-    const { outcomes } = await second.next("outcomes");
-    assert.deepEqual(
-      outcomes.map(({ jobId: id, kind }) => [id, kind]),
-      [[jobId(1), "lost"]],
-    );
-  });
-
-  it("still presents outcomes of handlers that ended before", async (t) => {
-    const manual = new ManualTask();
-    const { server, worker, clock, reconnect } = await aWorker(t, { tasks: [manual.task, echo] });
-    void worker.start();
-    const first = await server.connection();
-    await first.welcome();
-    first.jobs(
-      aLeasedJob({ jobId: jobId(1), json: "done" }),
-      aLeasedJob({ jobId: jobId(2), task: "manual" }),
-    );
-    await manual.runs.take();
-    await first.next("outcomes");
-
-    clock.advance(8_000);
-    await reconnect();
-
-    const second = await server.connection();
-    const hello = await second.welcome();
-    assert.deepEqual(hello.held, [{ jobId: jobId(1), attempt: 1, runningMs: undefined }]);
-    const { all } = await second.outcomes(2);
-    assert.deepEqual(
-      all.map(({ jobId: id, kind }) => [id, kind]),
-      [
-        [jobId(1), "succeeded"],
-        [jobId(2), "lost"],
-      ],
-    );
   });
 });
 

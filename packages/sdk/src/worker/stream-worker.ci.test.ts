@@ -440,14 +440,22 @@ describe("a worker that runs jobs", () => {
 
     connection.jobs(aLeasedJob({ task: "manual", attempt: 2 }));
 
-    const second = await manual.runs.take();
+    const postponed = await connection.next("outcomes");
     assert.ok(first.ctx.signal.reason instanceof LeaseLost);
     first.resolve("of the first");
-    second.resolve("of the second");
+    connection.jobs(aLeasedJob({ task: "manual", attempt: 3 }));
+    (await manual.runs.take()).resolve("of the third");
     const { outcomes } = await connection.next("outcomes");
     assert.deepEqual(
-      outcomes.map(({ attempt, result }) => [attempt, result?.toString()]),
-      [[2, '"of the second"']],
+      [...postponed.outcomes, ...outcomes].map(({ attempt, kind, result }) => [
+        attempt,
+        kind,
+        result?.toString(),
+      ]),
+      [
+        [2, "snoozed", undefined],
+        [3, "succeeded", '"of the third"'],
+      ],
     );
   });
 

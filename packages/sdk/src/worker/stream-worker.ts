@@ -31,7 +31,7 @@ import { toBatonError } from "../transport/rpc-error.ts";
 import { openServices, type Services } from "../transport/services.ts";
 import { AttemptValues } from "../values/attempt-values.ts";
 import { afterTransfers } from "../values/transfers.ts";
-import type { Attempt } from "./attempt.ts";
+import { LEASE_EXPIRED_MESSAGE, type Attempt } from "./attempt.ts";
 import { Attempts } from "./attempts.ts";
 import type { Activation } from "./checkpoints.ts";
 import type { Clock } from "./clock.ts";
@@ -253,7 +253,7 @@ class StreamWorker implements GuestWorker {
       this.#attempts.stopAll();
       const { clock } = this.#environment;
       this.#cancelStopTimer = this.#attempts.afterGrace(STOP_GRACE_MS, () => {
-        this.#attempts.giveUpAll();
+        this.#attempts.giveUpAll("worker_stopped", "the worker was stopped");
         this.#planFlush();
         const isStoring = (): boolean =>
           this.#isWelcomed && this.#lease.isValid && this.#outgoing.outcomes.hasResults;
@@ -626,11 +626,12 @@ class StreamWorker implements GuestWorker {
    */
   #checkDone(): void {
     if (this.#phase !== "draining" && this.#phase !== "stopping") return;
-    if (this.#attempts.isBusy) return;
+    if (!this.#isWelcomed && this.#lease.isOutOfContact) {
+      this.#attempts.giveUpAll("lease_lost", LEASE_EXPIRED_MESSAGE);
+      return this.#finish();
+    }
+    if (this.#attempts.isBusy || this.#outgoing.outcomes.count > 0) return;
     if (this.#isWelcomed && this.#session?.isDrained === false) return;
-    const { isValid, outageMs, leaseMs } = this.#lease;
-    const isOutOfContact = !this.#isWelcomed && !isValid && outageMs >= leaseMs;
-    if (this.#outgoing.outcomes.count > 0 && !isOutOfContact) return;
     this.#finish();
   }
 

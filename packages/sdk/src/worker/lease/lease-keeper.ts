@@ -72,6 +72,11 @@ export class LeaseKeeper {
     return this.#options.clock.now() - this.#answeredAt;
   }
 
+  /** Whether no server answers at all. During an outage of the database, servers answer at least once in half a lease. */
+  get isOutOfContact(): boolean {
+    return !this.isValid && this.outageMs >= (3 / 4) * this.leaseMs;
+  }
+
   welcome({ defaultLeaseMs = WORKER_LEASE_MS_DEFAULT }: Welcome, canRenew: boolean): void {
     const { settings, clock, workerId } = this.#options;
     this.leaseMs ||= defaultLeaseMs;

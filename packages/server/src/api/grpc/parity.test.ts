@@ -158,6 +158,7 @@ const ONLY_REST: Exceptions = {
 const ONLY_GRPC: Exceptions = {
   "workers, which also apply the schedules and subscriptions of their program": [
     "workerConnect",
+    "workerRenew",
     "scheduleApply",
     "appSubscriptionApply",
   ],
@@ -174,7 +175,7 @@ const ONLY_GRPC: Exceptions = {
 };
 
 const NOT_IN_SDK: Exceptions = {
-  "a worker opens its own channel": ["workers.connect"],
+  "a worker opens its own channels": ["workers.connect", "workers.renewLease"],
   "submits and starts share a stream, which needs no stub": [
     "CallService.multiplex",
     "runs.startEach",

@@ -145,6 +145,23 @@ describe("WorkerDoor", () => {
       assert.deepEqual([within, worker.goodbyes], [[], ["lease_expired"]]);
     });
 
+    it("does not count the time in which it did not read a worker's stream", async () => {
+      const worker = await connected();
+      const write = Promise.withResolvers<void>();
+      const waiting = worker.connection.withoutReading(write.promise);
+
+      nowMs = 10 * IDLE_MS_MAX;
+      await door.dropSilentOnce();
+      write.resolve();
+      await waiting;
+      await door.dropSilentOnce();
+      const whileBehind = [...worker.goodbyes];
+      nowMs += LEASE_MS;
+      await door.dropSilentOnce();
+
+      assert.deepEqual([whileBehind, worker.goodbyes], [[], ["lease_expired"]]);
+    });
+
     it("grants no lease to a heartbeat that comes while the worker is being booked out", async () => {
       const worker = await connected();
       nowMs = IDLE_MS_MAX + 1;

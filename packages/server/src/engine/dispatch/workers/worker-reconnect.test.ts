@@ -72,7 +72,8 @@ describe("a worker that reconnects", () => {
     const held = db.holdAnswer(ATTACH);
     const older = slow.stream();
     const goOn = await held;
-    const newer = slow.stream({ instance: older.instance, connection: 2 });
+    // Hellos with the same code would be registered one after the other.
+    const newer = slow.stream({ instance: older.instance, connection: 2, queues: ["other"] });
     await newer.connection;
 
     goOn();

@@ -1,0 +1,236 @@
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+
+import { aLeasedJob, jobId, type FakeConnection } from "../../../test/fake-server.ts";
+import { aWorker, ManualTask } from "../../../test/worker-fixture.ts";
+import { ORPHANED_MS } from "../../base/limits.ts";
+import { Welcome } from "../../contract.ts";
+import { LeaseLost } from "../../jobs/control-errors.ts";
+import type { TaskSettings } from "../../jobs/task.ts";
+import { task as currentTask } from "../../v2.ts";
+import type { WorkerOptions } from "../options.ts";
+
+/** Of the fake server's welcome. */
+const LEASE_MS = 8_000;
+
+/** A worker that runs job 1, on a server that answers no heartbeat. */
+async function aBusyWorker(
+  t: TestContext,
+  {
+    settings,
+    features = "",
+    ...options
+  }: Partial<WorkerOptions> & { settings?: Omit<TaskSettings, "name">; features?: string } = {},
+) {
+  const manual = new ManualTask("manual", settings);
+  const fixture = await aWorker(t, { tasks: [manual.task], leaseMs: LEASE_MS, ...options });
+  void fixture.worker.start();
+  const first = await fixture.server.connection();
+  // The stream stays open for as long as the tests need it.
+  await first.welcome({ features, heartbeatIntervalMs: 10 * ORPHANED_MS });
+  first.jobs(aLeasedJob({ jobId: jobId(1), task: "manual" }));
+  const run = await manual.runs.take();
+  const reconnect = async () => {
+    first.close();
+    await fixture.reconnect();
+    return fixture.server.connection();
+  };
+  return { ...fixture, manual, first, run, reconnect };
+}
+
+async function nextEnding(connection: FakeConnection) {
+  const [outcome] = (await connection.next("outcomes")).outcomes;
+  return [outcome?.kind, outcome?.error?.code];
+}
+
+describe("a worker whose lease has expired", () => {
+  it("claims a running attempt on its next connection, and reports its result", async (t) => {
+    const { clock, run, reconnect } = await aBusyWorker(t);
+
+    clock.advance(120_000);
+    const second = await reconnect();
+    const { held } = await second.welcome();
+    run.resolve("done");
+
+    assert.deepEqual(held, [{ jobId: jobId(1), attempt: 1, runningMs: 120_000 }]);
+    assert.deepEqual(await nextEnding(second), ["succeeded", undefined]);
+  });
+
+  it("does not abort a handler that first asks for its signal after the lease was confirmed", async (t) => {
+    const { clock, run, manual, reconnect } = await aBusyWorker(t);
+    clock.advance(LEASE_MS);
+
+    const second = await reconnect();
+    await second.welcome();
+    second.jobs(aLeasedJob({ jobId: jobId(2), task: "manual" }));
+    await manual.runs.take();
+
+    assert.equal(run.ctx.signal.aborted, false);
+  });
+
+  it("aborts a handler with the original defaults that uses its signal, and drops what it returns", async (t) => {
+    const { clock, run, first } = await aBusyWorker(t);
+    const { signal } = run.ctx;
+
+    clock.advance(LEASE_MS - 1);
+    const wasAborted = signal.aborted;
+    clock.advance(1);
+    run.resolve("half done");
+
+    assert.deepEqual([wasAborted, signal.reason instanceof LeaseLost], [false, true]);
+    assert.deepEqual(await nextEnding(first), ["lost", "lease_lost"]);
+  });
+
+  it("keeps the attempt of an aborted handler until that handler has ended", async (t) => {
+    const { clock, run, reconnect } = await aBusyWorker(t);
+    clock.advance(LEASE_MS);
+    assert.equal(run.ctx.signal.aborted, true);
+
+    const second = await reconnect();
+    const { held } = await second.welcome();
+
+    assert.deepEqual([held.length, second.waiting("outcomes")], [1, 0]);
+  });
+
+  it("aborts a suspended handler even if an answer is read before the timers run", async (t) => {
+    const { clock, run, manual, reconnect } = await aBusyWorker(t);
+    const { signal } = run.ctx;
+    const second = await reconnect();
+
+    clock.jump(LEASE_MS);
+    await second.welcome({ leaseMs: 2 * LEASE_MS });
+    second.jobs(aLeasedJob({ jobId: jobId(2), task: "manual" }));
+    await manual.runs.take();
+
+    assert.equal(signal.aborted, true);
+  });
+
+  it("leaves the signal alone with abortOnLeaseExpiry: false", async (t) => {
+    const { clock, run, first } = await aBusyWorker(t, { settings: { abortOnLeaseExpiry: false } });
+    const { signal } = run.ctx;
+
+    clock.advance(120_000);
+    run.resolve("done");
+
+    assert.deepEqual([signal.aborted, await nextEnding(first)], [false, ["succeeded", undefined]]);
+  });
+
+  for (const [abortOnLeaseExpiry, isAborted] of [
+    [undefined, false],
+    [true, true],
+  ] as const) {
+    it(`${isAborted ? "aborts" : "keeps"} a v2 handler whose abortOnLeaseExpiry is ${abortOnLeaseExpiry}`, async (t) => {
+      const manual = new ManualTask();
+      const current = currentTask({ name: "manual", abortOnLeaseExpiry, run: manual.task.run });
+      const { server, worker, clock } = await aWorker(t, { tasks: [current] });
+      void worker.start();
+      const connection = await server.connection();
+      await connection.welcome();
+      connection.jobs(aLeasedJob({ task: "manual" }));
+      const { signal } = (await manual.runs.take()).ctx;
+
+      clock.advance(LEASE_MS);
+
+      assert.equal(signal.aborted, isAborted);
+    });
+  }
+
+  it("aborts every handler when no server has answered for five minutes", async (t) => {
+    const { clock, run } = await aBusyWorker(t, { settings: { abortOnLeaseExpiry: false } });
+    const { signal } = run.ctx;
+
+    clock.advance(ORPHANED_MS - 1);
+    const wasAborted = signal.aborted;
+    clock.advance(1);
+
+    assert.deepEqual([wasAborted, signal.aborted], [false, true]);
+  });
+
+  it("starts a waiting job only after a server has confirmed the lease", async (t) => {
+    const { clock, run, first, manual, reconnect } = await aBusyWorker(t, {
+      slots: 1,
+      prefetch: 1,
+    });
+    first.jobs(aLeasedJob({ jobId: jobId(2), task: "manual", json: "waited" }));
+    const second = await reconnect();
+    assert.equal((await second.next("hello")).held.length, 2);
+
+    clock.advance(LEASE_MS);
+    run.resolve("done");
+    await new Promise(setImmediate);
+    const startedCount = manual.startedCount;
+    second.send({ $case: "welcome", value: Welcome.fromPartial({ leaseMs: 2 * LEASE_MS }) });
+
+    assert.deepEqual([startedCount, (await manual.runs.take()).input], [1, "waited"]);
+  });
+
+  it("postpones a job's next attempt while the abandoned handler still runs", async (t) => {
+    const { clock, run, manual, reconnect } = await aBusyWorker(t);
+    clock.advance(LEASE_MS);
+    const second = await reconnect();
+    await second.welcome({ stale: [{ jobId: jobId(1), attempt: 1 }] });
+
+    second.jobs(aLeasedJob({ jobId: jobId(1), task: "manual", attempt: 2 }));
+    const postponed = await second.next("outcomes");
+    second.ack(postponed.sequence);
+    run.resolve("too late");
+    second.jobs(aLeasedJob({ jobId: jobId(1), task: "manual", attempt: 3 }));
+
+    assert.partialDeepStrictEqual(postponed.outcomes, [{ attempt: 2, kind: "snoozed" }]);
+    assert.equal((await manual.runs.take()).ctx.job.attempt, 3);
+  });
+});
+
+describe("a worker whose stream does not renew its lease", () => {
+  const RENEWED = { leaseMs: LEASE_MS, hasOtherServers: true };
+
+  it("renews it through another call when half of it is left", async (t) => {
+    const { clock, run, renewals } = await aBusyWorker(t, { features: "renewals" });
+    const { signal } = run.ctx;
+
+    clock.advance(LEASE_MS / 2);
+    const renewal = await renewals.take();
+    renewal.answer(RENEWED);
+    // The next call is planned when the answer has arrived.
+    await until(() => clock.pendingMs.includes(LEASE_MS / 4));
+    clock.advance(LEASE_MS - 1);
+    const wasAborted = signal.aborted;
+    clock.advance(1);
+
+    assert.deepEqual(
+      [renewal.request.leaseMs, wasAborted, signal.aborted],
+      [LEASE_MS, false, true],
+    );
+  });
+
+  it("asks again on a new connection while a call gets no answer", async (t) => {
+    const { clock, renewals } = await aBusyWorker(t, { features: "renewals" });
+    clock.advance(LEASE_MS / 2);
+    const first = await renewals.take();
+
+    clock.advance(400);
+
+    assert.notEqual((await renewals.take()).peer, first.peer);
+  });
+
+  it("starts nothing on a renewal that follows an expiry, because its jobs may have been reclaimed", async (t) => {
+    const { clock, first, manual, renewals } = await aBusyWorker(t, { features: "renewals" });
+    clock.jump(LEASE_MS);
+    clock.advance(0);
+    clock.advance(1);
+
+    (await renewals.take()).answer(RENEWED);
+    await until(() => clock.pendingMs.some((ms) => ms > LEASE_MS / 8 && ms <= LEASE_MS / 4));
+    first.jobs(aLeasedJob({ jobId: jobId(2), task: "manual" }));
+    first.stop({ jobId: jobId(2), attempt: 1, reason: "cancelled", graceMs: 0, message: "" });
+
+    assert.deepEqual(
+      [await nextEnding(first), manual.startedCount],
+      [["cancelled", "cancelled"], 1],
+    );
+  });
+});
+
+async function until(isSo: () => boolean): Promise<void> {
+  while (!isSo()) await new Promise(setImmediate);
+}

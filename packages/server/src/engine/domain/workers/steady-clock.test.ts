@@ -1,0 +1,64 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { SteadyClock } from "./steady-clock.ts";
+
+function aClock() {
+  let nowMs = 0;
+  const clock = new SteadyClock(() => nowMs, { renewalIntervalMs: 1_000, trustedMs: 5_000 });
+  const pass = (ms: number): void => void (nowMs += ms);
+  const renewAfter = (...gapsMs: readonly number[]): void => {
+    for (const ms of gapsMs) {
+      pass(ms);
+      clock.renewed();
+    }
+  };
+  return { clock, pass, renewAfter };
+}
+
+describe("the clock that measures silence", () => {
+  it("follows the real time while renewals succeed", () => {
+    const { clock, pass, renewAfter } = aClock();
+
+    renewAfter(1_000, 1_100, 1_000);
+    pass(400);
+
+    assert.deepEqual([clock.read(), clock.isRunning], [3_500, true]);
+  });
+
+  it("stands still during an outage of two minutes", () => {
+    const { clock, pass, renewAfter } = aClock();
+    renewAfter(1_000);
+
+    pass(120_000);
+
+    assert.deepEqual([clock.read(), clock.isRunning], [2_500, false]);
+  });
+
+  it("gives the other servers a lease to reconnect after an outage", () => {
+    const { clock, pass, renewAfter } = aClock();
+
+    renewAfter(1_000, 120_000, 1_000, 1_000, 1_000, 1_000);
+    const during = [clock.read(), clock.isRunning];
+    renewAfter(1_000);
+    pass(300);
+
+    assert.deepEqual(
+      [during, [clock.read(), clock.isRunning]],
+      [
+        [2_500, false],
+        [2_800, true],
+      ],
+    );
+  });
+
+  it("goes on slowly with a database that stays slow, so that a dead worker is still found", () => {
+    const { clock, renewAfter } = aClock();
+    renewAfter(1_000, 6_000, 6_000);
+    const beforeMs = clock.read();
+
+    renewAfter(6_000, 6_000);
+
+    assert.deepEqual([clock.read() - beforeMs, clock.isRunning], [3_000, true]);
+  });
+});

@@ -1,0 +1,231 @@
+/** Baton's own slowness, with default leases and real processes. Each law is judged by what the handlers saw. */
+import assert from "node:assert/strict";
+import path from "node:path";
+import { describe, it, type TestContext } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import * as original from "@baton/sdk";
+import * as current from "@baton/sdk/v2";
+import pg from "pg";
+
+import { aTcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
+import { aDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
+import { sized } from "../../packages/server/test/seed.ts";
+import { aClient } from "../a-site.ts";
+import { aServer, type ServerProcess } from "../server-process.ts";
+import { aStage } from "../stage.ts";
+import { until } from "../until.ts";
+
+/** Longer than a server's and a worker's lease together. */
+const STALL_MS = sized({ usual: 16_000, full: 120_000 });
+/** Long enough for a reaper to act after a stall, if it wrongly would. */
+const AFTERMATH_MS = 14_000;
+const WAIT_MS = 120_000;
+const QUIET = { debug() {}, info() {}, warn() {}, error() {} };
+
+/** Servers that each reach the database through a proxy of their own. */
+async function aCluster(t: TestContext, serverCount: number) {
+  const stage = aStage(t);
+  const database = await aDatabaseConnection(stage);
+  const socket = path.join(database.host ?? "", `.s.PGSQL.${database.port}`);
+  const nodes = [];
+  for (let number = 1; number <= serverCount; number += 1) {
+    const link = await aTcpProxy(stage, socket);
+    const [host, port] = link.address.split(":");
+    const url = databaseUrl({ ...database, host, port: Number(port) });
+    const environment = { BATON_SYSTEM_WORKER: "off" };
+    nodes.push({
+      link,
+      server: await aServer(stage, url, { name: `server-${number}`, environment }),
+    });
+  }
+  const [first = assert.fail()] = nodes;
+  const last = nodes.at(-1) ?? first;
+  const start = async (options: Parameters<typeof original.createWorker>[0]): Promise<void> => {
+    const worker = original.createWorker({ ...options, logger: QUIET });
+    stage.after(() => worker.stop());
+    await worker.start();
+  };
+  return {
+    stage,
+    database,
+    nodes,
+    first,
+    last,
+    start,
+    client: aClient(stage, last.server.address),
+  };
+}
+
+/** One job of each kind, whose handlers wait until they are released. With the v2 import they also use their signals. */
+function aShop(sdk: typeof current | typeof original) {
+  const starts: string[] = [];
+  const released = new AbortController();
+  const work = async (name: string, ctx: { readonly signal: AbortSignal }): Promise<string> => {
+    starts.push(name);
+    const signals = sdk === current ? [released.signal, ctx.signal] : [released.signal];
+    await sleep(2 ** 30, null, { signal: AbortSignal.any(signals) }).catch(() => null);
+    if (sdk === current) ctx.signal.throwIfAborted();
+    return "done";
+  };
+  const tasks = [
+    sdk.task({ name: "plain", maxAttempts: 1, run: (_: object, ctx) => work("plain", ctx) }),
+    sdk.task({ name: "charge", idempotent: false, run: (_: object, ctx) => work("charge", ctx) }),
+    sdk.task({
+      name: "ordered",
+      limits: [{ key: "${input.account}", ordered: true }],
+      run: (_: object, ctx) => work("ordered", ctx),
+    }),
+  ];
+  const order = sdk.durable({
+    name: "order",
+    run: async (_: null, ctx) => {
+      await ctx.step("pay", (step) => work("pay", step), { idempotent: false });
+      return ctx.step("ship", () => (starts.push("ship"), "done"), { idempotent: false });
+    },
+  });
+  const submit = async (client: original.Client) => {
+    const jobs = await Promise.all(tasks.map((one) => client.enqueue(one, { account: "A" })));
+    const all = [...jobs, await client.runs.start(order, null)];
+    await until("four handlers", WAIT_MS, () => (starts.length === 4 ? true : undefined));
+    return async (): Promise<void> => {
+      const ends = await Promise.all(all.map((one) => one.result({ timeoutMs: WAIT_MS })));
+      assert.deepEqual(
+        [ends, starts.toSorted()],
+        [Array(4).fill("done"), ["charge", "ordered", "pay", "plain", "ship"]],
+      );
+    };
+  };
+  return { code: { tasks, workflows: [order] }, submit, release: () => released.abort() };
+}
+
+describe("a healthy worker keeps its jobs", { concurrency: 2 }, () => {
+  for (const [name, sdk, serverCount, addressOf] of [
+    ["v2 import, two servers, gRPC", current, 2, (server: ServerProcess) => server.address],
+    ["v2 import, one server, URL", current, 1, (server: ServerProcess) => server.origin],
+    ["original import, two servers, URL", original, 2, (server: ServerProcess) => server.origin],
+  ] as const) {
+    it(`while the database is silent (${name})`, async (t) => {
+      const { nodes, first, start, client } = await aCluster(t, serverCount);
+      const shop = aShop(sdk);
+      await start({ ...shop.code, address: addressOf(first.server) });
+      const requireOnce = await shop.submit(client);
+
+      const mends = nodes.map(({ link }) => link.silence());
+      await sleep(STALL_MS);
+      for (const mend of mends) mend();
+      await sleep(AFTERMATH_MS);
+      shop.release();
+
+      await requireOnce();
+    });
+  }
+
+  it("whose handlers end while the database refuses connections", async (t) => {
+    const { nodes, first, start, client } = await aCluster(t, 2);
+    const shop = aShop(current);
+    await start({ ...shop.code, address: first.server.address });
+    const requireOnce = await shop.submit(client);
+
+    const mends = await Promise.all(nodes.map(({ link }) => link.refuse()));
+    await sleep(STALL_MS);
+    shop.release();
+    await sleep(1_000);
+    for (const mend of mends) await mend();
+
+    await requireOnce();
+  });
+
+  it("while its only server is frozen", async (t) => {
+    const { first, start, client } = await aCluster(t, 1);
+    const shop = aShop(current);
+    await start({ ...shop.code, address: first.server.address });
+    const requireOnce = await shop.submit(client);
+
+    first.server.signal("SIGSTOP");
+    await sleep(STALL_MS);
+    first.server.signal("SIGCONT");
+    await sleep(AFTERMATH_MS);
+    shop.release();
+
+    await requireOnce();
+  });
+
+  for (const fault of ["is frozen", "has lost the database"] as const) {
+    it(`when its server ${fault}, and another one is healthy`, async (t) => {
+      const { nodes, start, stage } = await aCluster(t, 2);
+      const address = nodes.map(({ server }) => server.address).join();
+      const shop = aShop(current);
+      await start({ ...shop.code, address });
+      const [worker] = await aClient(stage, address).workers();
+      const [own, other] = worker?.server === "server-1" ? nodes : nodes.toReversed();
+      assert.ok(own !== undefined && other !== undefined);
+      const requireOnce = await shop.submit(aClient(stage, other.server.address));
+
+      if (fault === "is frozen") own.server.signal("SIGSTOP");
+      else own.link.silence();
+      await sleep(AFTERMATH_MS);
+      shop.release();
+
+      await requireOnce();
+    });
+  }
+
+  it("while a lock keeps the server from reading its stream", async (t) => {
+    const { stage, database, first, start, client } = await aCluster(t, 1);
+    let startCount = 0;
+    const locked = Promise.withResolvers<void>();
+    // With the original import, a lease that expired would abort it.
+    const chatty = original.task({
+      name: "chatty",
+      heartbeatTimeoutMs: 5_000,
+      run: async (_: null, { log, heartbeat, signal }) => {
+        startCount += 1;
+        while (!(await Promise.race([locked.promise.then(() => true), sleep(100)]))) heartbeat();
+        for (const endMs = performance.now() + STALL_MS; performance.now() < endMs; heartbeat()) {
+          for (let line = 0; line < 50; line += 1) log.info("x".repeat(10_000));
+          await sleep(100, null, { signal });
+        }
+      },
+    });
+    await start({ tasks: [chatty], address: first.server.address });
+    const job = await client.enqueue(chatty, null);
+    await until("the handler", WAIT_MS, () => (startCount > 0 ? true : undefined));
+    const locker = new pg.Client(database);
+    await locker.connect();
+    stage.after(() => locker.end());
+
+    await locker.query("begin; lock table baton.job, baton.log_line");
+    locked.resolve();
+    await sleep(STALL_MS);
+    await locker.query("commit");
+    await job.result({ timeoutMs: WAIT_MS });
+
+    assert.equal(startCount, 1);
+  });
+});
+
+describe("a handler with the original defaults", () => {
+  it("is aborted before its job starts on the other side of a partition", async (t) => {
+    const { first, last, start, client } = await aCluster(t, 2);
+    const events: string[] = [];
+    const exclusive = original.task({
+      name: "exclusive",
+      run: async (_: null, { job, signal }) => {
+        events.push(`start ${job.attempt}`);
+        if (job.attempt === 1) await sleep(2 ** 30, null, { signal }).catch(() => null);
+        events.push(`end ${job.attempt}`);
+        return job.attempt;
+      },
+    });
+    await start({ tasks: [exclusive], address: first.server.address });
+    const job = await client.enqueue(exclusive, null);
+    await until("the handler", WAIT_MS, () => events[0]);
+    await start({ tasks: [exclusive], address: last.server.address });
+
+    first.link.silence();
+
+    assert.equal(await job.result({ timeoutMs: WAIT_MS }), 2);
+    assert.deepEqual(events, ["start 1", "end 1", "start 2", "end 2"]);
+  });
+});
