@@ -144,7 +144,11 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
 
     onStep?.("starting the engine");
     let live: LiveSettings = { ...config, fileRoles: await readRoles(config.access?.policyFile) };
-    const engine = await startModules(await moduleOptions(startup, database, plugins, () => live));
+    let isListening = false;
+    const engine = await startModules({
+      ...(await moduleOptions(startup, database, plugins, () => live)),
+      isListening: () => isListening,
+    });
     shutdown.add("the engine", () => engine.stop());
     const loopParts = {
       ...{ db, entrance: engine.entrance, loops: engine.counting.loops },
@@ -163,6 +167,7 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
       callLimit: () => live.callLimit,
       freeHttpPort,
     });
+    isListening = true;
 
     const state = options.isStarting?.() === true ? "listening" : "ready";
     logger.info({ ...ports, server: config.serverName }, state);

@@ -19,11 +19,7 @@ export const WORKERS = "--selector=app.kubernetes.io/component=worker";
 /** The default requests fill two cores, which leaves no room for a rollout. */
 const resources = { requests: { cpu: "200m" } };
 const VALUES = {
-  // A busy test machine can stall a pod beyond the default leases, and its jobs would rightly run again.
-  server: {
-    resources,
-    env: { BATON_CLUSTER_SERVER_LEASE_MS: "15000", BATON_CLUSTER_WORKER_LEASE_MS: "25000" },
-  },
+  server: { resources },
   worker: {
     resources,
     env: { BATON_STRICT: "true" },

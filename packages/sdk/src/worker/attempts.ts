@@ -229,7 +229,7 @@ export class Attempts {
   }
 
   /**
-   * The lease has expired. Every attempt is kept, because the database may still name this worker. Handlers are aborted only if their
+   * The lease has expired. Every running attempt is kept, because the database may still name this worker. Handlers are aborted only if their
    * task asks for that.
    *
    * @param isOrphaned no server has answered for minutes, so all tasks count as asking
@@ -238,6 +238,8 @@ export class Attempts {
   expire(isOrphaned = false): number {
     this.#noteBlock();
     const running = this.#running().filter(({ hasReturned }) => !hasReturned);
+    // The server would count their timeouts from when a slot is free, although nothing starts without a lease.
+    if (running.length > 0) for (const waiting of this.slots.clear()) this.#giveBack(waiting);
     for (const attempt of running) {
       const task = this.#options.settings.tasks.get(attempt.job.task);
       const aborts = task?.abortOnLeaseExpiry ?? defaultsOf(task, codeOf(task)).abortsOnLeaseExpiry;
@@ -459,7 +461,9 @@ export class Attempts {
     const { graceMs, message } = order;
     if (attempt.phase === "ready") {
       this.#release(attempt);
-      this.#report(attempt, endingOfStop(reason, message));
+      // A job that has only waited for a lease has not used its time.
+      const isBlameless = !this.#options.lease.isValid && reason.endsWith("timed_out");
+      this.#report(attempt, isBlameless ? GIVEN_BACK : endingOfStop(reason, message));
     } else if (attempt.phase === "running" && attempt.stopReason === undefined) {
       const giveUp = (): void => {
         this.#giveUp(attempt, `${message} The handler did not end within ${graceMs} ms.`);

@@ -63,8 +63,8 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
   /** At most 32 pairs of at most 128 characters. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /**
-   * How long the worker keeps its jobs without contact to a server, 2,000 to 600,000. Longer than any handler blocks the
-   * process. After this time the jobs of a dead worker start on another one. @default that of the cluster, at first 7,000
+   * How long a healthy server waits for a silent worker, 2,000 to 600,000. After this time the jobs of a dead worker start on
+   * another one. @default that of the cluster, at first 7,000
    */
   readonly leaseMs?: number | undefined;
   /**

@@ -115,7 +115,7 @@ export const WORKER_METRICS: readonly WorkerMetric[] = [
     name: "worker_lease_losses_total",
     type: "counter",
     labels: [],
-    help: "Lease expiries that made the worker abandon its running jobs.",
+    help: "Lease expiries with running jobs.",
     read: ({ figures }) => [{ value: figures.leaseLosses }],
   },
 ];

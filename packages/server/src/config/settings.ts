@@ -352,7 +352,7 @@ const SETTINGS = {
   BATON_STOP_DELAY_MS: whole(0, 30_000)
     .default(0)
     .describe(
-      "Shutdown delay: how long a stopping server keeps serving while /ready returns 503, so that load balancers can remove it.",
+      "Shutdown delay: how long a stopping or drained server keeps serving callers and workers while /ready returns 503, so that load balancers can remove it.",
     ),
   BATON_CLOCK_DIFFERENCE_MS_MAX: whole(1_000, 31 * 24 * 60 * 60 * 1_000)
     .default(CLOCK_DIFFERENCE_MS_MAX)

@@ -61,6 +61,8 @@ export interface EngineOptions {
   readonly name: string;
   readonly version: string;
   readonly payloadBytesMax: number;
+  /** Whether workers can reach this server yet. Until they can, their silence proves nothing. @default they can */
+  readonly isListening?: (() => boolean) | undefined;
   /** How long a drained or stopping server keeps its workers, while load balancers drop it. @default 0 */
   readonly stopDelayMs?: number | undefined;
   /** How a job's worker is chosen. @default least-loaded */

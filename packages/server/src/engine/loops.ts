@@ -162,7 +162,8 @@ function reaperLoops(core: Core, { workerDoor, announce }: Dispatch): Loops {
   return {
     adopt_polled_attempts: unlessIdle(SLOW_POLL_MS, () => polled.passOnce()),
     reap_workers: every(REAP_INTERVAL_MS, async () => {
-      if (steadyClock.isRunning) await (core.lease.hasOthers ? reaper.passOnce() : reapAlone());
+      if (!steadyClock.isRunning || core.isListening?.() === false) return;
+      await (core.lease.hasOthers ? reaper.passOnce() : reapAlone());
     }),
     detach_absent_workers: unlessIdle(DETACH_ABSENT_INTERVAL_MS, () =>
       workerDoor.detachAbsentOnce(),

@@ -4,7 +4,6 @@ import { describe, it, type TestContext } from "node:test";
 import { aLeasedJob, jobId, type FakeConnection } from "../../../test/fake-server.ts";
 import { aWorker, ManualTask } from "../../../test/worker-fixture.ts";
 import { ORPHANED_MS } from "../../base/limits.ts";
-import { Welcome } from "../../contract.ts";
 import { LeaseLost } from "../../jobs/control-errors.ts";
 import type { TaskSettings } from "../../jobs/task.ts";
 import { task as currentTask } from "../../v2.ts";
@@ -146,22 +145,25 @@ describe("a worker whose lease has expired", () => {
     assert.deepEqual([wasAborted, signal.aborted], [false, true]);
   });
 
-  it("starts a waiting job only after a server has confirmed the lease", async (t) => {
-    const { clock, run, first, manual, reconnect } = await aBusyWorker(t, {
-      slots: 1,
-      prefetch: 1,
-    });
-    first.jobs(aLeasedJob({ jobId: jobId(2), task: "manual", json: "waited" }));
+  it("returns the jobs that wait for a slot, so that they cannot time out unstarted", async (t) => {
+    const { clock, first, manual, reconnect } = await aBusyWorker(t, { slots: 1, prefetch: 1 });
+    first.jobs(aLeasedJob({ jobId: jobId(2), task: "manual" }));
     const second = await reconnect();
-    assert.equal((await second.next("hello")).held.length, 2);
 
     clock.advance(LEASE_MS);
-    run.resolve("done");
-    await new Promise(setImmediate);
-    const startedCount = manual.startedCount;
-    second.send({ $case: "welcome", value: Welcome.fromPartial({ leaseMs: 2 * LEASE_MS }) });
+    await second.welcome();
 
-    assert.deepEqual([startedCount, (await manual.runs.take()).input], [1, "waited"]);
+    assert.deepEqual([await nextEnding(second), manual.startedCount], [["snoozed", undefined], 1]);
+  });
+
+  it("does not start a job that arrives, and returns it when the server times it out", async (t) => {
+    const { clock, first, manual } = await aBusyWorker(t);
+    clock.advance(LEASE_MS);
+
+    first.jobs(aLeasedJob({ jobId: jobId(2), task: "manual" }));
+    first.stop({ jobId: jobId(2), attempt: 1, reason: "timed_out", graceMs: 0, message: "" });
+
+    assert.deepEqual([await nextEnding(first), manual.startedCount], [["snoozed", undefined], 1]);
   });
 
   it("postpones a job's next attempt while the abandoned handler still runs", async (t) => {

@@ -35,10 +35,10 @@ describe("the clock that measures silence", () => {
     assert.deepEqual([clock.read(), clock.isRunning], [2_500, false]);
   });
 
-  it("gives the other servers a lease to reconnect after an outage", () => {
+  it("gives servers and load balancers 30 seconds to recover from a long outage", () => {
     const { clock, pass, renewAfter } = aClock();
 
-    renewAfter(1_000, 120_000, 1_000, 1_000, 1_000, 1_000);
+    renewAfter(1_000, 120_000, ...Array<number>(29).fill(1_000));
     const during = [clock.read(), clock.isRunning];
     renewAfter(1_000);
     pass(300);

@@ -10,10 +10,15 @@
 const STEP_INTERVALS_MAX = 1.5;
 /** A gap between two renewals is an outage if it is also this many times as long as the gap before. A database that stays slow has none. */
 const OUTAGE_TIMES = 3;
+/**
+ * After an outage the clock stands still for as long again, up to this time. The other servers must reconnect to the database, and a load
+ * balancer that has dropped all servers needs several health checks before it lets the workers back in.
+ */
+const RECOVERY_MS_MAX = 30_000;
 
 export interface RenewalTimes {
   readonly renewalIntervalMs: number;
-  /** A shorter gap between two renewals is never an outage. After an outage, the others get this long to reconnect to the database. */
+  /** A shorter gap between two renewals is never an outage. */
   readonly trustedMs: number;
 }
 
@@ -57,7 +62,7 @@ export class SteadyClock {
     this.#readingMs = this.read();
     this.#renewedAtMs += gapMs;
     if (gapMs > Math.max(trustedMs, OUTAGE_TIMES * this.#lastGapMs))
-      this.#recoveredAtMs = this.#renewedAtMs + trustedMs;
+      this.#recoveredAtMs = this.#renewedAtMs + Math.min(gapMs, RECOVERY_MS_MAX);
     this.#lastGapMs = gapMs;
   }
 
