@@ -43,8 +43,9 @@ export class ThreadLink {
     this.#request = request;
     // A bundler has left the file behind, or the credentials are an object that no other thread can use.
     const hasFile = threadPath.endsWith("thread.cjs") && existsSync(threadPath);
-    const isNode = !("bun" in process.versions || "deno" in process.versions);
-    this.#hasFailed = !isNode || !hasFile || settings.connectionOptions.credentials !== undefined;
+    // On Deno, the thread's renewals do not arrive while the main thread is blocked.
+    const isDeno = "deno" in process.versions;
+    this.#hasFailed = isDeno || !hasFile || settings.connectionOptions.credentials !== undefined;
   }
 
   /** 0 if the thread has never renewed the lease. */

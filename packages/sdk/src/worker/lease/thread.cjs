@@ -5,19 +5,19 @@
  *
  * Most workers never block. So the thread only watches a counter, and loads gRPC when that counter stands still.
  */
-const { isMainThread, parentPort, workerData } = require("node:worker_threads");
+const threads = require("node:worker_threads");
 
 exports.threadPath = typeof __filename === "string" ? __filename : "";
 
 /** Longer than the 250 ms between two laps of the main thread. */
 const LOOK_INTERVAL_MS = 500;
 
-if (!isMainThread && parentPort !== null && workerData === "baton leases") {
+if (threads.parentPort !== null && threads.workerData === "baton leases") {
   /** @type {Map<string, import("./thread-link.ts").WatchedWorker>} */
   const workers = new Map();
   /** @type {Map<string, bigint>} */
   let lapsBefore = new Map();
-  parentPort.on("message", (/** @type {import("./thread-link.ts").ToThread} */ message) => {
+  threads.parentPort.on("message", (/** @type {import("./thread-link.ts").ToThread} */ message) => {
     if (message.worker === undefined) workers.delete(message.workerId);
     else workers.set(message.workerId, message.worker);
   });
