@@ -10,6 +10,7 @@ import { FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 
 const METHODS = [
   "WorkerService.Connect",
+  "WorkerService.RenewLease",
   "WorkflowService.Put",
   "ScheduleService.Apply",
   "AppEventService.ApplySubscriptions",

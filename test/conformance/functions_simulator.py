@@ -98,6 +98,7 @@ class SimulatedJob:
 
     connection, result_bytes_max, log = 1, 1024 * 1024, logging.getLogger()
     stop_reason, has_lease, has_streams, is_draining = None, True, False, False
+    is_expired = False
     around_step, fatal = None, ()
 
     def __init__(self, worker, event):
@@ -107,6 +108,9 @@ class SimulatedJob:
         self.listeners = []
         self.on_stop = self.listeners.append
         self.task = worker.create_task(self.run(event["input"]))
+
+    def on_expiry(self, _callback):
+        pass
 
     def fits(self, timeout_ms):
         return True

@@ -19,36 +19,38 @@ const ERRORS: Record<string, () => Error> = {
   cancelled: () => new baton.Cancelled(),
 };
 
-const act = baton.task({
-  name: "act",
-  input: z
-    .object({
-      log: z.string(),
-      chunks: z.array(z.unknown()),
-      wait: z.enum(["obey", "finish", "ignore"]),
-      error: z.string(),
-      result: z.unknown(),
-      size: z.number(),
-    })
-    .partial(),
-  async run({ log, chunks = [], wait, error = "", result, size }, ctx) {
-    const { id, attempt } = ctx.job;
-    writeSync(1, `start ${id} ${attempt}\n`);
-    if (log !== undefined) {
-      ctx.log.warn(log, { attempt });
-      ctx.progress(log);
-    }
-    for (const chunk of chunks) await ctx.stream("out").write(chunk);
-    const isOver = () =>
-      wait === undefined ||
-      existsSync(path.join(directory, id)) ||
-      (wait !== "ignore" && ctx.signal.aborted);
-    while (!isOver()) await sleep(10);
-    if (wait === "obey") ctx.signal.throwIfAborted();
-    if (ERRORS[error]) throw ERRORS[error]();
-    return size === undefined ? result : "x".repeat(size);
-  },
-});
+const acting = (name: string, abortOnLeaseExpiry?: boolean) =>
+  baton.task({
+    name,
+    abortOnLeaseExpiry,
+    input: z
+      .object({
+        log: z.string(),
+        chunks: z.array(z.unknown()),
+        wait: z.enum(["obey", "finish", "ignore"]),
+        error: z.string(),
+        result: z.unknown(),
+        size: z.number(),
+      })
+      .partial(),
+    async run({ log, chunks = [], wait, error = "", result, size }, ctx) {
+      const { id, attempt } = ctx.job;
+      writeSync(1, `start ${id} ${attempt}\n`);
+      if (log !== undefined) {
+        ctx.log.warn(log, { attempt });
+        ctx.progress(log);
+      }
+      for (const chunk of chunks) await ctx.stream("out").write(chunk);
+      const isOver = () =>
+        wait === undefined ||
+        existsSync(path.join(directory, id)) ||
+        (wait !== "ignore" && ctx.signal.aborted);
+      while (!isOver()) await sleep(10);
+      if (wait === "obey") ctx.signal.throwIfAborted();
+      if (ERRORS[error]) throw ERRORS[error]();
+      return size === undefined ? result : "x".repeat(size);
+    },
+  });
 
 const pay = baton.task({
   name: "pay",
@@ -68,5 +70,6 @@ const pay = baton.task({
 });
 
 const { run, ...rest } = JSON.parse(options);
-await baton.createWorker({ tasks: [act, pay], ...rest }).run(run);
+const tasks = [acting("act"), acting("outlast", false), pay];
+await baton.createWorker({ tasks, ...rest }).run(run);
 process.exit(0);

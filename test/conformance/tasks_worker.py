@@ -102,8 +102,9 @@ def in_style(body, model, **settings):
 
 
 act = in_style(acting, Act, name="act")
+outlast = in_style(acting, Act, name="outlast", abort_on_lease_expiry=False)
 pay = in_style(paying, Payment, name="pay", max_attempts=5, retry={"base": "10ms"})
 
 if __name__ == "__main__":
     end = options.pop("run", {})
-    batonq.Worker([act, pay], **options).run(**end)
+    batonq.Worker([act, outlast, pay], **options).run(**end)

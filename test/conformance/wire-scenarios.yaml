@@ -110,16 +110,16 @@
     - stop: { jobId: e, reason: of_a_newer_server }
   starts: [a 1, b 1, d 1, e 1]
 
-- name: runs a repeated attempt once, and replaces it by a newer one
+- name: runs a repeated attempt once, and starts no newer one beside its handler
   steps:
     - welcome: {}
     - jobs: [{ jobId: a, attempt: 2, input: { wait: finish } }]
     - started: a 2
     - jobs: [{ jobId: a, attempt: 2 }, { jobId: a, attempt: 1 }, { jobId: a, attempt: 3 }]
-    - unacknowledged: [{ attempt: 3, kind: succeeded }]
+    - unacknowledged: [{ attempt: 3, kind: snoozed, delayMs: 2000 }]
     - jobs: [{ jobId: a, attempt: 3 }]
     - send: { outcomesAck: { sequence: 1 } }
-  starts: [a 2, a 3]
+  starts: [a 2]
 
 - name: stops handlers, and frees the slot of one that does not end
   worker: { slots: 1, prefetch: 4 }
@@ -151,22 +151,70 @@
     - outcomes: [{ jobId: d, kind: timed_out, error: { code: deadline_exceeded } }]
   starts: [a 1, b 1, c 1, d 1]
 
-- name: stops its own work when the lease expires
+- name: aborts a handler that asks for it when the lease expires, and drops its result
   worker: { slots: 1, prefetch: 1 }
   steps:
     - welcome: { leaseMs: 7000, heartbeatIntervalMs: 1750 }
     - jobs: [{ jobId: a }]
-    - unacknowledged: [{ jobId: a }]
-    - jobs: [{ jobId: b, input: { wait: finish } }, { jobId: c }]
+    - outcomes: [{ jobId: a }]
+    - jobs: [{ jobId: b, input: { wait: finish, result: 1 } }, { jobId: c }]
     - started: b 1
     - grant: 0
-    - hello: { held: [{ jobId: a }] }
+    - unacknowledged: [{ jobId: b, kind: lost, error: { code: lease_lost } }]
+    - cut: true
+    - hello: { held: [{ jobId: b, isRunning: false }, { jobId: c, isRunning: false }] }
+    - welcome: { stale: [{ jobId: b, attempt: 1 }] }
+    - outcomes: [{ jobId: c, kind: succeeded }]
+  starts: [a 1, b 1, c 1]
+
+- name: keeps other attempts when the lease expires, and their results count
+  steps:
+    - welcome: { leaseMs: 7000, heartbeatIntervalMs: 1750 }
+    - jobs:
+        - { jobId: a, input: { wait: obey } }
+        - { jobId: b, task: outlast, input: { wait: obey, result: 1 } }
+    - started: a 1
+    - started: b 1
+    - grant: 0
+    - outcomes: [{ jobId: a, kind: lost }]
+    - cut: true
+    - hello: { held: [{ jobId: b, isRunning: true }] }
+    - welcome: { leaseMs: 0 }
+    - release: b
+    - outcomes: [{ jobId: b, kind: succeeded, result: 1 }]
+  starts: [a 1, b 1]
+
+- name: renews its lease outside the stream, also when a call gets no answer
+  steps:
+    - welcome: { leaseMs: 7000, heartbeatIntervalMs: 1750, features: renewals }
+    - jobs: [{ jobId: a, input: { wait: obey } }]
+    - started: a 1
+    - grant: 0
+    - renewal: null
+    - repeat: [4, [{ renewal: 7000 }]]
+    - release: a
+    - outcomes: [{ jobId: a, kind: succeeded }]
+  starts: [a 1]
+
+- name: does not take a renewal for a lease that has expired
+  steps:
+    - welcome: { leaseMs: 0, heartbeatIntervalMs: 1750, features: renewals }
+    - jobs: [{ jobId: a }]
+    - repeat: [2, [{ renewal: 7000 }]]
+    - stop: { jobId: a, reason: stale_lease }
+  starts: []
+
+- name: waits longer for the Welcome of a server that has sent its headers
+  steps:
+    - welcome: { features: renewals }
+    - jobs: [{ jobId: a }]
+    - outcomes: [{ jobId: a }]
+    - cut: true
+    - hello: { connection: 2 }
+    - queue: 4000
     - welcome: {}
-    - unacknowledged:
-        [{ jobId: a, kind: succeeded }, { jobId: b, kind: lost, error: { code: lease_lost } }]
     - jobs: [{ jobId: b }]
-    - send: { outcomesAck: { sequence: 1, stale: [{ jobId: b, attempt: 1 }] } }
-    - outcomes: [{ jobId: b, kind: snoozed, delayMs: 0 }]
+    - outcomes: [{ jobId: b }]
   starts: [a 1, b 1]
 
 - name: counts the time in which it was suspended
@@ -175,8 +223,6 @@
     - jobs: [{ jobId: a, input: { wait: obey } }]
     - started: a 1
     - suspend: 7500
-    - hello: { held: [], automaticPrefetch: { lost: [{ jobId: a }] } }
-    - welcome: {}
     - outcomes: [{ jobId: a, kind: lost }]
   starts: [a 1]
 

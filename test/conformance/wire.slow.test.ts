@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parse } from "yaml";
 
 import { ServerMessage } from "../../packages/sdk/src/gen/baton/v1/worker.ts";
-import { aLeasedJob, FakeServer } from "../../packages/sdk/test/fake-server.ts";
+import { aLeasedJob, FakeServer, Mailbox } from "../../packages/sdk/test/fake-server.ts";
 import type { FakeConnection } from "../../packages/sdk/test/fake-server.ts";
 import { aStage } from "../stage.ts";
 import { until, within } from "../until.ts";
@@ -36,7 +36,13 @@ for (const scenario of SCENARIOS)
 async function play(t: TestContext, style: string, scenario: Data): Promise<void> {
   const stage = aStage(t);
   const directory = aDirectory(stage);
-  const server = await FakeServer.start(t);
+  const renewals = new Mailbox<(leaseMs: number) => void>();
+  const server = await FakeServer.start(t, {
+    workers: {
+      renewLease: (_call, answer) =>
+        renewals.put((leaseMs) => answer(null, { leaseMs, hasOtherServers: true })),
+    },
+  });
   const address = scenario.isByUrl ? await aTunnelTo(stage, server.address) : server.address;
   const worker = aTasksWorker(stage, style, directory, { address, ...scenario.worker });
   const streams: FakeConnection[] = [];
@@ -78,6 +84,14 @@ async function play(t: TestContext, style: string, scenario: Data): Promise<void
       send({ welcome: { leaseMs, heartbeatIntervalMs: 150_000, features: "streams", ...fields } });
     },
     grant: (leaseMs) => (grantedMs = leaseMs),
+    async renewal(leaseMs) {
+      const answer = await renewals.take();
+      if (leaseMs !== null) answer(leaseMs);
+    },
+    async queue(ms) {
+      stream().sendHeaders();
+      await sleep(ms);
+    },
     jobs: (jobs: Data[]) => stream().jobs(...jobs.map(leased)),
     stop: (order) => stream().stop({ attempt: 1, graceMs: 600_000, message: "stop", ...order }),
     async outcomes(expected) {

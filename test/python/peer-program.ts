@@ -16,11 +16,7 @@ async function serve(ready: unknown = null): Promise<void> {
   await text(process.stdin);
 }
 
-if (role === "postgres") {
-  const postgres = await startTestPostgres();
-  await serve(postgres.connection);
-  await postgres.stop();
-} else if (role === "server") {
+async function aServer() {
   const { readConfig } = await import("../../packages/server/src/config/config.ts");
   const { startServer } = await import("../../packages/server/src/main.ts");
   const { pino } = await import("pino");
@@ -29,7 +25,20 @@ if (role === "postgres") {
     BATON_HTTP_PORT: "0",
     BATON_GRPC_PORT: "0",
   });
-  const server = await startServer({ config, logger: pino({ level: "silent" }) });
+  return startServer({ config, logger: pino({ level: "silent" }) });
+}
+
+if (role === "postgres") {
+  const postgres = await startTestPostgres();
+  await serve(postgres.connection);
+  await postgres.stop();
+} else if (role === "bare server") {
+  const server = await aServer();
+  const { httpPort, grpcPort } = server;
+  await serve({ httpPort, grpcPort, pid: process.pid });
+  await server.stop();
+} else if (role === "server") {
+  const server = await aServer();
   const charge = task({ name: "charge", run: () => ({ amount: "1.5", day: "2027-01-02" }) });
   const worker = createWorker({
     address: `127.0.0.1:${server.grpcPort}`,

@@ -165,6 +165,11 @@ export class FakeConnection {
     this.#stream.write({ message });
   }
 
+  /** As a server does when it has queued the Hello. */
+  sendHeaders(): void {
+    this.#stream.sendMetadata(new Metadata());
+  }
+
   /** Waits for Hello and answers it. */
   async welcome(welcome: Partial<Welcome> = {}): Promise<Hello> {
     const hello = await this.next("hello");

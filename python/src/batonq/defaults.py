@@ -27,6 +27,8 @@ class Defaults(NamedTuple):
     """A task's result is refused if it is a subclass with fields that its annotation lacks."""
     warns_of_patches: bool
     """The sender of a closed model is told that releases disagree about its unset fields."""
+    aborts_on_lease_expiry: bool
+    """For a task or function that does not set `abort_on_lease_expiry`."""
 
 
 V1 = Defaults(
@@ -38,6 +40,7 @@ V1 = Defaults(
     prunes_fully=False,
     refuses_wider_results=False,
     warns_of_patches=True,
+    aborts_on_lease_expiry=True,
 )
 V2 = Defaults(
     version=2,
@@ -48,6 +51,7 @@ V2 = Defaults(
     prunes_fully=True,
     refuses_wider_results=True,
     warns_of_patches=False,
+    aborts_on_lease_expiry=False,
 )
 
 

@@ -54,6 +54,12 @@ class Routes(Generic[T]):
     def all(self) -> list[T]:
         return list(self._made.values())
 
+    def after(self, last: T) -> list[T]:
+        """The ways that are still in use, in turn, with this one at the end."""
+        made = [self._made[route] for route in self._routes]
+        start = made.index(last) + 1 if last in made else 0
+        return made[start:] + made[:start]
+
     def leave(self, failed: T) -> None:
         routes, current = self._routes, self._current
         if self._made[current] == failed:

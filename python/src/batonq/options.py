@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timezone
 from functools import cache
-from types import UnionType
+from types import NoneType, UnionType
 from typing import Annotated, Any, Literal, Union, get_args, get_origin
 
 from typing_extensions import Required, get_type_hints, is_typeddict
@@ -82,6 +82,8 @@ def _convert(name: str, value: Any, kind: Any) -> Any:
         if not is_met:
             refuse(f"{name} must be {wanted}, got {shown(value)}")
 
+    if parts[1:] == (NoneType,):
+        return _read(name, value, parts[0])
     if origin in (UnionType, Union):
         try:
             return _read(name, value, parts[1])

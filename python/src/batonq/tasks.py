@@ -73,6 +73,12 @@ class TaskOptions(TaskJobOptions, total=False):
     """Runs it in a pool of processes: for CPU work, and for code that can crash."""
     fatal: FatalErrors
     """Errors that count like `Fatal`: nothing has happened, and a retry is of no use."""
+    abort_on_lease_expiry: bool | None
+    """Aborts the handler when no server confirms the lease, before the job can start elsewhere.
+
+    Set it if two attempts must never overlap. An outage of the database then repeats the job.
+    Default: False with `batonq.v2`, and True with `batonq`.
+    """
 
 
 @dataclass(frozen=True)
@@ -113,6 +119,7 @@ class Task(Generic[P, R, Direct]):
         if self.name in ("", "<lambda>"):
             refuse(f"the task {shown(function)} needs the option name")
         self.is_isolated: bool = self._settings.pop("isolate", False)
+        self._abort_on_lease_expiry: bool | None = self._settings.pop("abortOnLeaseExpiry", None)
         self.signature = Signature(function)
         if batch is not None:
             if self.is_isolated:

@@ -14,13 +14,13 @@ from typing import Any, NamedTuple
 
 from .. import tracing
 from ..context import LOG_TARGET, StepContext
-from ..errors import Fatal, RetryAfter, TimedOut
+from ..errors import Fatal, LeaseLost, RetryAfter, TimedOut
 from ..fatal_errors import is_fatal
 from ..gen.wire import NewStepRecord, Outcome
 from ..job_error import error_of, job_error, message_of
 from ..worker.activation import Activation
 from ..worker.chunks import Chunks, StreamWriter
-from ..worker.outcome import OVERDUE_S_MAX, outcome_of_error
+from ..worker.outcome import LEASE_EXPIRED, OVERDUE_S_MAX, outcome_of_error
 from .around_step import around_step
 from .core.history import Recorded
 from .core.scheduler import Run
@@ -57,7 +57,10 @@ class AttemptFacts(NamedTuple):
 class Attempt:
     """Starts at once. It is the `StepInfo` of its code."""
 
-    stop_reason: Exception | None = None
+    #: The `stop_reason` for Baton's own code, whose look must not count as the step's.
+    stopped_by: Exception | None = None
+    #: It was aborted for an expired lease. Its code may return half done, so no result counts.
+    is_void = False
     #: It has raised `RateLimited` with this time.
     closes_limits_ms = 0
     _timer: asyncio.TimerHandle | None = None
@@ -68,7 +71,7 @@ class Attempt:
     _has_run = False
     #: What the code has raised, before middleware could replace it.
     _raised: Exception | None = None
-    _is_over = _was_shielded = False
+    _is_over = _was_shielded = _is_watched = _has_returned = False
 
     def __init__(self, run: Run, activation: Activation, facts: AttemptFacts) -> None:
         self.step, self._was_in_doubt, self.has_permits = run
@@ -95,9 +98,19 @@ class Attempt:
     def log(self) -> logging.Logger:
         return self._activation.log
 
+    @property
+    def stop_reason(self) -> Exception | None:
+        """Only code that looks at it counts as code that can notice an abort."""
+        is_first, self._is_watched = not self._is_watched, True
+        # Not by `expire`, because this may be a thread.
+        if is_first and self._activation.is_expired and not self._has_returned:
+            self.is_void = True
+            self.stopped_by = self.stopped_by or LeaseLost(LEASE_EXPIRED)
+        return self.stopped_by
+
     def raise_if_stopped(self) -> None:
-        if self.stop_reason:
-            raise self.stop_reason
+        if reason := self.stop_reason:
+            raise reason
 
     def stream(self, name: str) -> StreamWriter:
         return self._open_chunks().writer(name)
@@ -107,11 +120,17 @@ class Attempt:
 
     def abort(self, reason: Exception) -> None:
         """Asks the code to stop. If it succeeds all the same, its result counts."""
-        if self.stop_reason is None:
-            self.stop_reason = reason
+        if self.stopped_by is None:
+            self.stopped_by = reason
             self.keep_result()
             if self._is_cancellable:
                 self._task.cancel(str(reason))
+
+    def expire(self) -> None:
+        """The lease has expired. Code that cannot notice an abort goes on."""
+        if self._is_watched and not self._has_returned:
+            self.is_void = True
+            self.abort(LeaseLost(LEASE_EXPIRED))
 
     def keep_result(self) -> None:
         """For the compensation, if no record gets the result."""
@@ -135,9 +154,10 @@ class Attempt:
         return await self._activation.call(self._await, result)
 
     async def _await(self, result: Any) -> Any:
-        if self.stop_reason and inspect.iscoroutine(result):
+        # A coroutine always notices its cancellation, so this counts as its look at the stop.
+        if (reason := self.stop_reason) and inspect.iscoroutine(result):
             result.close()
-            raise self.stop_reason
+            raise reason
         self._is_cancellable = True
         try:
             return await result
@@ -163,20 +183,22 @@ class Attempt:
         try:
             around = self._activation.around_step
             result = (await (around_step(around, self, self._call) if around else self._call()),)
+            self._has_returned = True
             if self._chunks:
                 await self._chunks.finish()
         except GeneratorExit:
             raise
         except BaseException as error:
+            self._has_returned = True
             if result:
                 self.keep_result()
             if tracing.trace_parent():
                 reported = self._timeout.error if self._timeout else error_of(error)
                 tracing.record_failure(reported.code, reported.message, reported.stack)
             # An error after an abort counts for nothing.
-            self._end(None if self.stop_reason else self._record_error(error, bool(result)))
+            self._end(None if self.stopped_by else self._record_error(error, bool(result)))
         else:
-            self._end(self._record_result(*result))
+            self._end(None if self.is_void else self._record_result(*result))
         return result
 
     async def _call(self) -> Any:

@@ -58,6 +58,7 @@ class Execution:
         """Runs the function until it ends or only waits. `is_kept`: from an earlier job."""
         activation = self.activation
         activation.on_stop(lambda reason: self._abort(activation, reason))
+        activation.on_expiry(self._expire)
         try:
             if is_kept:
                 await self._exchange()
@@ -169,10 +170,16 @@ class Execution:
         del self._attempts[step]
         if attempt.has_permits:
             self.scheduler.note(permit_release(step, attempt.attempt, attempt.closes_limits_ms))
-        if not self.activation.has_lease:
+        if attempt.is_void or not self.activation.has_lease:
             attempt.keep_result()
+        # The next job repeats an aborted step, like one whose worker has stopped.
+        self._is_paused |= attempt.is_void
         self.scheduler.attempted(step, record)
         self._wake(True)
+
+    def _expire(self) -> None:
+        for attempt in self._attempts.values():
+            attempt.expire()
 
     def _abort(self, job: Activation, reason: Exception) -> None:
         if job is self.activation:

@@ -11,7 +11,7 @@ from typing import Any
 from ..client.http.driver import block
 from ..client.transaction import Transaction
 from ..errors import BatonError, Fatal
-from .attempt import current_step
+from .attempt import current_attempt
 from .results import ResultType
 
 # The commit is durable whatever the session's setting: a crash must not take back a recorded step.
@@ -82,7 +82,7 @@ class Database:
 
     async def _once(self, work: Callable[[Any, str], Awaitable[str]]) -> str:
         """The row is claimed first, so an overlapping attempt waits, and then reads the result."""
-        step, text = current_step(), None
+        step, text = current_attempt.get(), None
         key = step.idempotency_key
         async with AsyncExitStack() as stack:
             tx = await self._enter(stack)
@@ -92,7 +92,8 @@ class Database:
                 text = await self._value(tx, _READ, key=key)
             else:
                 result = await work(tx, id)
-                step.raise_if_stopped()
+                if step.stopped_by:
+                    raise step.stopped_by
                 text = await self._value(tx, _WRITE, key=key, id=id, result=result)
                 if text is None and await self._value(tx, _READ_KEY, key=key):
                     # `Fatal` would state that it had no effect. The next attempt fails for good.

@@ -59,6 +59,8 @@ class DurableOptions(_DefinitionOptions, FunctionJobOptions, total=False):
     """New names of steps by their old names. A final `*` in both matches any rest."""
     removed: Sequence[str]
     """Steps that runs may have recorded, and that the code has dropped on purpose."""
+    abort_on_lease_expiry: bool | None
+    """As for a task. It aborts the steps that run."""
 
 
 class WorkflowOptions(DurableOptions, total=False):
@@ -98,6 +100,7 @@ class Workflow(Generic[P, R]):
         self._rules = "strict" if self.is_strict else "lenient"
         self.renamed: Mapping[str, str] = settings.get("renamed", {})
         self.removed: Sequence[str] = settings.get("removed", [])
+        self._abort_on_lease_expiry: bool | None = settings.get("abortOnLeaseExpiry")
         self.schedules: dict[str, dict[str, Any]] = {}
         self.options: RunOptions = {}
         self._events = Declaration("workflow", self.name, function, options)

@@ -13,6 +13,7 @@ from ..gen import wire
 from ..loop_state import BEGIN_S_MAX, NO_ATTEMPT
 from ..pipe import Pipe, now
 from ..worker.outcome import OVERDUE_S_MAX, TIMEOUTS, outcome_of_stop
+from .lease import Lease
 from .outcomes import Fence
 from .outgoing import Outgoing
 from .parent import Parent
@@ -21,7 +22,6 @@ from .slots import Granted, Slots
 STOP_GRACE_S = 0.5
 TRANSFER_S_MAX = 300
 _BEGIN_MARGIN_S = 0.1
-_LEASE_LOST = "the worker had no contact to a server for longer than its lease"
 
 
 @dataclass(slots=True, eq=False)
@@ -30,7 +30,7 @@ class Held:
     fence: Fence
     serial: int
     """Names it on the pipe. After a restore of the database, a fence can come twice."""
-    phase: Literal["waiting", "running", "reported", "lost"] = "waiting"
+    phase: Literal["waiting", "running", "reported"] = "waiting"
     started_at: float = 0
     stop: tuple[str, str] | None = None
     """The first reason, and its message."""
@@ -41,8 +41,8 @@ class Held:
     is_overdue: bool = False
     """Its handler has outlived the grace period, and keeps its permits."""
     was_shielded: bool = False
-    ignored: wire.LeasedJob | None = None
-    """What has arrived for its job since it was lost."""
+    is_lost: bool = False
+    """Its outcome is `lost`, which a server also concludes from silence."""
     batch: "Batch | None" = None
     is_lingering: bool = False
     """Its grace period is over, but the handler of its batch works for others."""
@@ -58,10 +58,11 @@ class Batch:
 
 
 class Attempts:
-    def __init__(self, pipe: Pipe, parent: Parent, outgoing: Outgoing, hello: wire.Hello) -> None:
+    def __init__(
+        self, pipe: Pipe, parent: Parent, outgoing: Outgoing, lease: Lease, hello: wire.Hello
+    ) -> None:
         self.by_job: dict[str, Held] = {}
         self.running: dict[int, Held] = {}
-        self.lease_ends_at = 0.0
         self.is_taking = True
         self.is_paused = False
         """Its worker is blocked, or its application may be about to stop."""
@@ -70,6 +71,7 @@ class Attempts:
         self._pipe = pipe
         self._parent = parent
         self._outgoing = outgoing
+        self._lease = lease
         self.slots = Slots(hello)
         self._grace_ends: dict[Held, float] = {}
         self._starting: deque[Held] = deque()
@@ -79,20 +81,16 @@ class Attempts:
     def claim(self, hello: wire.Hello) -> None:
         for held in self.by_job.values():
             job_id, attempt = held.fence
-            if held.phase != "lost":
-                hello.held.append(wire.HeldAttempt(job_id=job_id, attempt=attempt))
-            elif hello.HasField("automatic_prefetch"):
-                lost = wire.AttemptRef(job_id=job_id, attempt=attempt)
-                hello.automatic_prefetch.lost.append(lost)
+            hello.held.append(wire.HeldAttempt(job_id=job_id, attempt=attempt))
             if held.phase == "running":
                 since = max(held.started_at, held.transfer_ends_at)
                 hello.held[-1].running_ms = round(max(0, now() - since) * 1_000)
                 if since == math.inf:
                     self.transfer(held, True)
 
-    def accept(self, jobs: Iterable[wire.LeasedJob], *, is_wanted: bool = True) -> None:
+    def accept(self, jobs: Iterable[wire.LeasedJob]) -> None:
         """The jobs of one message."""
-        is_wanted = is_wanted and self.is_taking and not self.is_paused
+        is_wanted = self.is_taking and not self.is_paused
         batches: dict[str, Batch] = {}
         for held in filter(None, map(self._hold, jobs)):
             if batch_id := held.job.batch_id:
@@ -107,7 +105,6 @@ class Attempts:
         job_id, attempt = fence = job.job_id, job.attempt
         if known := self.by_job.get(job_id):
             if known.job.attempt >= attempt:
-                known.ignored = job if known.phase == "lost" else None
                 return None
             self._disown(known, f"attempt {attempt} of the job has arrived")
         held = self.by_job[job_id] = Held(job, fence, next(self._serials))
@@ -122,7 +119,7 @@ class Attempts:
     def fill(self) -> None:
         if self.before_start:
             self.before_start(self._waiting())
-        if now() < self.lease_ends_at and not self._outgoing.outcomes.is_full:
+        if self._lease.is_valid and not self._outgoing.outcomes.is_full:
             self.slots.fill()
 
     def _start(self, held: Held, has_slot: bool) -> None:
@@ -185,7 +182,7 @@ class Attempts:
         if held.phase == "running":
             outcome.duration_ms = round((now() - held.started_at) * 1_000)
         self._release(held)
-        held.phase = "reported"
+        held.phase, held.is_lost = "reported", outcome.kind == "lost"
         self._outgoing.outcomes.add(outcome)
         self._outgoing.changed.set()
 
@@ -198,8 +195,6 @@ class Attempts:
             del self.by_job[outcome.job_id]
             if stale and outcome.job_id in stale:
                 self._warn(held, "the server rejected the outcome with stale_lease")
-                if held.ignored is not None:
-                    self.accept([held.ignored], is_wanted=False)
         self._outgoing.changed.set()
 
     def transfer(self, held: Held, is_under_way: bool) -> None:
@@ -284,18 +279,6 @@ class Attempts:
         )
         self._outgoing.report(held.fence, wire.ProgressReport(is_overdue=True))
         self._pipe.send("interrupt", held.serial)
-
-    def fence(self) -> bool:
-        """Stops the worker's own work if its lease has expired. Returns whether it had to."""
-        if now() < self.lease_ends_at:
-            return False
-        doomed = [held for held in self.running.values() if not held.has_returned]
-        for held in doomed:
-            self.give_up(held, "lease_lost", _LEASE_LOST)
-            held.phase = "lost"
-        for held in self._waiting() if doomed else ():
-            self._disown(held, _LEASE_LOST)
-        return bool(doomed)
 
     def _ask_to_stop(self, held: Held, reason: str, message: str, grace_s: float) -> None:
         held.stop = held.stop or (reason, message)

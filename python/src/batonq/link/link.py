@@ -19,9 +19,11 @@ from ..loop_state import LoopState
 from ..pipe import Pipe, now
 from ..rpc import error_of_rpc, open_channel
 from .attempts import TRANSFER_S_MAX, Attempts, Held
+from .lease import Lease
 from .lifetime import DELIVERY_MS, ENDLESS, OUTAGE_S, STOP_S, Lifetime
 from .outgoing import STALE, Outgoing
 from .parent import Parent
+from .renewer import Renewer
 from .session import Session
 
 _TICK_S = 0.05
@@ -34,6 +36,7 @@ _LEASE_MS_DEFAULT = 7_000
 _HELD = wire.CheckpointAck(is_held=True).SerializeToString()
 _RENEWED = "the worker has changed"
 _CRASHED = "the worker's process was killed, or has crashed"
+_ORPHANED = "no server has answered for minutes"
 
 
 class Link:
@@ -41,16 +44,26 @@ class Link:
         self, pipe: Pipe, pid: int, loop: LoopState, endpoint: Endpoint, hello: wire.Hello
     ) -> None:
         self._pipe = pipe
-        self._parent = Parent(pid, loop, lambda: (hello.lease_ms or _LEASE_MS_DEFAULT) / 1_000)
+        self._parent = Parent(pid, loop, self._lease_s)
         self._endpoint = endpoint
         self._hello = hello
         self._outgoing: Outgoing = Outgoing(lambda: self._attempts.slots.offer())
-        self._attempts: Attempts = Attempts(pipe, self._parent, self._outgoing, hello)
-        self._session = Session(self._outgoing, self._receive, self._extend_lease)
+        self._lease = Lease(self._lease_s, self._tell_expiry)
+        self._attempts: Attempts = Attempts(pipe, self._parent, self._outgoing, self._lease, hello)
+        self._session = Session(self._outgoing, self._receive, self._confirm_lease)
+        self._routes = endpoint.routes()
+        self._welcomed_route = self._route = self._routes.current
+        self._renewer = Renewer(
+            self._open_for_renewal, lambda: self._endpoint.metadata(), self._renew_lease
+        )
+        self._can_renew = False
+        """Some server has offered `RenewLease`. After a rollback, servers just refuse the call."""
         self._channel: Any = None
         self._calls: set[asyncio.Task[None]] = set()
         self._welcomed_at: float | None = None
         self._stopped_at = math.inf
+        self._overdue_at = math.inf
+        """Since then, its drain has waited longer than `_outcomes_s_max`."""
         self._paused_until = self._worked_at = now()
         self._outcomes_s_max = math.inf
         self._lifetime, self._active_at = ENDLESS, now()
@@ -74,17 +87,18 @@ class Link:
         if count := len(self._attempts.by_job):
             text = f"{count} outcomes did not reach a server; their jobs will run again"
             self._pipe.send("say", logging.WARNING, text)
+        self._renewer.rest()
         await self._session.close(self._lifetime.ends_at)
         connecting.cancel()
 
     def _tick(self) -> None:
-        if self._pipe.closed.is_set() or self._parent.is_gone():
+        if is_gone := self._pipe.closed.is_set() or self._parent.is_gone():
             self._parent.clean_up()
             self.on_shut_down()
             for held in list(self._attempts.running.values()):
                 self._attempts.give_up(held, *(held.stop or ("worker_lost", _CRASHED)))
             self._stopped_at = min(self._stopped_at, now())
-        self._guard_lease()
+        self._lease.check()
         self._end_in_time()
         self._bound_drain()
         if unbegun := self._attempts.unbegun():
@@ -97,8 +111,14 @@ class Link:
         self._attempts.shield_neighbours()
         self._attempts.end_grace_periods()
         self._attempts.fill()
-        if not self._parent.cannot_run():
+        can_run = not self._parent.cannot_run()
+        if can_run:
             self._session.tick(self._parent.blocked_ms)
+        is_needed = self._can_renew and self._attempts.by_job and self._lease.needs_renewals
+        if is_needed and can_run and not is_gone:
+            self._renewer.tick(self._renewal())
+        else:
+            self._renewer.rest()
 
     def _end_in_time(self) -> None:
         lifetime, attempts, is_open = self._lifetime, self._attempts, self._session.is_open
@@ -131,16 +151,20 @@ class Link:
 
     def _bound_drain(self) -> None:
         attempts = self._attempts
-        if attempts.is_taking or (attempts.running and now() < attempts.lease_ends_at):
-            self._worked_at = now()
+        if attempts.is_taking or (attempts.running and self._lease.is_in_contact):
+            self._worked_at, self._overdue_at = now(), math.inf
         elif now() > self._worked_at + self._outcomes_s_max:
-            self._stopped_at = min(self._stopped_at, now())
+            self._overdue_at = min(self._overdue_at, now())
+        if not attempts.is_taking and self._lease.is_orphaned:
+            # A function would wait for the acknowledgement of its checkpoint for ever.
+            for held in list(attempts.running.values()):
+                if not held.has_returned:
+                    attempts.give_up(held, "lease_lost", _ORPHANED)
 
     def _pause(self, unbegun: list[Held]) -> None:
         """To its server, a blocked worker drains. A new connection takes that back."""
         if not self._attempts.is_paused:
-            self._pipe.send("lease", self._attempts.lease_ends_at)
-            self._parent.note_question()
+            self._tell_lease()
         self._session.drain()
         self._attempts.pause(unbegun)
 
@@ -157,23 +181,24 @@ class Link:
             return False
         if now() >= self._lifetime.ends_at - _TICK_S:
             return True
-        if (
-            self._stopped_at
-            <= now()
-            >= min(attempts.lease_ends_at, self._stopped_at + TRANSFER_S_MAX)
-        ):
+        lease = self._lease
+        if now() >= self._stopped_at + (TRANSFER_S_MAX if lease.is_valid else 0):
+            return True
+        if now() >= self._overdue_at + (TRANSFER_S_MAX if lease.is_in_contact else 0):
             return True
         if session.is_open:
             return not attempts.by_job and now() >= session.drained_at
-        return all(held.phase == "lost" for held in attempts.by_job.values())
+        return all(held.is_lost and not lease.is_in_contact for held in attempts.by_job.values())
 
     async def _stay_connected(self) -> None:
-        routes, failure_count, said = self._endpoint.routes(), 0, set[str]()
+        routes, failure_count, said = self._routes, 0, set[str]()
         while True:
             while self._parent.cannot_run():
                 await asyncio.sleep(_TICK_S)
             before, route = self._welcomed_at, routes.current
-            error = await self._connect(route)
+            # Every other try waits longer, in case the servers were rolled back to a release that
+            # is silent until its Welcome.
+            error = await self._connect(route, self._can_renew and failure_count % 2 == 1)
             if self._session.is_refused and self._welcomed_at is None:
                 raise error
             if self._welcomed_at not in (None, before):
@@ -189,18 +214,22 @@ class Link:
             if cause not in said and not self._is_finished():
                 said.add(cause)
                 self._pipe.send("say", logging.WARNING, f"reconnecting to {route[0]}: {error}")
-            # Sixty tries take about a minute.
-            delay_max_s = min(2, 0.2 * 2**failure_count) if failure_count < 60 else 10
+            # Sixty tries take about a minute. A returning server waits only seconds for a worker
+            # that holds jobs.
+            is_patient = failure_count >= 60 and not self._attempts.by_job
+            delay_max_s = 10 if is_patient else min(2, 0.2 * 2 ** min(failure_count, 4))
             failure_count += 1
             await asyncio.sleep(random.uniform(0, delay_max_s))
 
-    async def _connect(self, route: tuple[str, str | None]) -> BatonError:
-        self._guard_lease()
+    async def _connect(self, route: tuple[str, str | None], is_quick: bool) -> BatonError:
+        self._route = route
         self._hello.connection += 1
         hello = wire.Hello()
         hello.CopyFrom(self._hello)
         self._attempts.claim(hello)
-        self._session = Session(self._outgoing, self._receive, self._extend_lease)
+        self._session = Session(
+            self._outgoing, self._receive, self._confirm_lease, is_quick=is_quick
+        )
         try:
             self._channel = channel = open_channel(grpc.aio, self._endpoint, route)
         except BatonError as error:
@@ -214,26 +243,47 @@ class Link:
             )
             return await self._session.run(connect(metadata=self._endpoint.metadata()), hello)
 
-    def _guard_lease(self) -> bool:
-        """Also before each message: after a suspension, that can come before the next tick."""
-        if is_fenced := self._attempts.fence():
-            self._session.end("the lease has expired")
-            self._pipe.send("lease_lost")
-        return is_fenced
+    def _lease_s(self) -> float:
+        return (self._hello.lease_ms or _LEASE_MS_DEFAULT) / 1_000
 
-    def _extend_lease(self, ends_at: float) -> None:
-        # The worker must stop first, and looks only once in a tick.
-        ends_at -= _TICK_S
-        self._guard_lease()
-        if self._session.is_open and ends_at > self._attempts.lease_ends_at:
-            self._attempts.lease_ends_at = ends_at
-            self._pipe.send("lease", ends_at)
-            self._parent.note_question()
+    def _renewal(self) -> wire.RenewLeaseRequest:
+        return wire.RenewLeaseRequest(
+            worker_id=self._hello.worker_id,
+            lease_ms=self._hello.lease_ms,
+            blocked_ms=self._parent.blocked_ms or None,
+        )
+
+    def _open_for_renewal(self, count: int) -> Any:
+        """The server whose stream has let the lease run down comes last."""
+        routes = self._routes.after(self._welcomed_route)
+        return open_channel(grpc.aio, self._endpoint, routes[count % len(routes)])
+
+    def _confirm_lease(self, ends_at: float) -> None:
+        if self._session.is_open:
+            # Handlers must be aborted before a server reassigns their jobs, and the link looks
+            # only once in a tick.
+            self._lease.confirm(ends_at - _TICK_S)
+            self._tell_lease()
             self._attempts.fill()
 
+    def _renew_lease(self, ends_at: float) -> None:
+        self._lease.renew(ends_at - _TICK_S)
+        self._tell_lease()
+
+    def _tell_lease(self) -> None:
+        """Also if it has not changed: the worker's answer shows that it is not deadlocked."""
+        self._pipe.send("lease", self._lease.ends_at)
+        self._parent.note_question()
+
+    def _tell_expiry(self, is_orphaned: bool) -> None:
+        if self._attempts.running:
+            text = "the lease has expired; running jobs are kept, but no job starts without a lease"
+            text = f"{_ORPHANED}; aborting all handlers" if is_orphaned else text
+            self._pipe.send("say", logging.WARNING, text)
+            self._pipe.send("lease_expired", is_orphaned)
+
     def _receive(self, message: wire.ServerMessage) -> None:
-        if self._guard_lease():
-            return
+        self._lease.check()
         match message.WhichOneof("message"):
             case "jobs":
                 self._active_at = now()
@@ -253,6 +303,8 @@ class Link:
                 self.on_shut_down()
             case "welcome":
                 self._welcomed_at = self._active_at = now()
+                self._welcomed_route = self._route
+                self._can_renew |= "renewals" in message.welcome.features.split()
                 self._hello.sources.is_tentative = self._hello.keeps_definitions = False
                 # It never changes again: a shorter lease would end before what was granted.
                 if not self._hello.lease_ms:

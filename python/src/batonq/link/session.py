@@ -16,6 +16,11 @@ from ..rpc import error_of_rpc
 from .outgoing import Outgoing
 
 _WELCOME_TIMEOUT_S = 10
+"""For a server's first sign of life. Servers before 0.5 give none until their Welcome."""
+_QUICK_WELCOME_TIMEOUT_S = 3
+"""Behind a load balancer, the next try may reach a server that is not frozen."""
+_QUEUED_WELCOME_TIMEOUT_S = 60
+"""For a server that has queued the hello. A new hello would only queue again."""
 _DRAIN_TIMEOUT_S = 5
 _CLOSE_TIMEOUT_S = 2
 _SILENT_HEARTBEATS_MAX = 2
@@ -34,6 +39,8 @@ class Session:
         outgoing: Outgoing,
         on_message: Callable[[wire.ServerMessage], None],
         on_lease: Callable[[float], None],
+        *,
+        is_quick: bool = False,
     ) -> None:
         self.is_open = False
         self.is_refused = False
@@ -44,6 +51,7 @@ class Session:
         self._on_lease = on_lease
         self._ended: asyncio.Future[BatonError] = asyncio.get_running_loop().create_future()
         self._urgent: deque[wire.WorkerMessage | None] = deque()
+        self._welcome_timeout_s = _QUICK_WELCOME_TIMEOUT_S if is_quick else _WELCOME_TIMEOUT_S
         self._interval_s = math.inf
         self._beat_at = now()
         self._sequence = 0
@@ -53,7 +61,8 @@ class Session:
     async def run(self, call: Any, hello: wire.Hello) -> BatonError:
         """Returns why the stream has ended."""
         self._urgent.append(wire.WorkerMessage(hello=hello))
-        tasks = [asyncio.create_task(self._read(call)), asyncio.create_task(self._write(call))]
+        parts = (self._read, self._write, self._await_headers)
+        tasks = [asyncio.create_task(part(call)) for part in parts]
         for task in tasks:
             task.add_done_callback(lambda task: task.cancelled() or task.result())
         try:
@@ -71,7 +80,7 @@ class Session:
 
     def tick(self, blocked_ms: int) -> None:
         if not self.is_open:
-            if now() >= self._beat_at + _WELCOME_TIMEOUT_S:
+            if now() >= self._beat_at + self._welcome_timeout_s:
                 self.end("the server does not answer")
         elif now() >= self._beat_at + self._interval_s:
             if len(self._unanswered) >= _SILENT_HEARTBEATS_MAX:
@@ -101,6 +110,11 @@ class Session:
         heartbeat = wire.Heartbeat(sequence=self._sequence, blocked_ms=blocked_ms or None)
         self._urgent.append(wire.WorkerMessage(heartbeat=heartbeat))
         self._outgoing.changed.set()
+
+    async def _await_headers(self, call: Any) -> None:
+        """A server sends them when it has queued the hello."""
+        await call.initial_metadata()
+        self._welcome_timeout_s = _QUEUED_WELCOME_TIMEOUT_S
 
     async def _read(self, call: Any) -> None:
         try:

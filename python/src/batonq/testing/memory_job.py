@@ -23,7 +23,7 @@ class MemoryJob:
     code_version = stop_reason = around_step = None
     #: Of the current replay.
     loop: asyncio.AbstractEventLoop
-    has_lease, is_draining = True, False
+    has_lease, is_expired, is_draining = True, False, False
 
     def __init__(self, run_id: str, server: MemoryHistory, fatal: Sequence[Any]) -> None:
         self.run_id = run_id
@@ -43,6 +43,9 @@ class MemoryJob:
         return True
 
     def on_stop(self, _callback: object) -> None:
+        pass
+
+    def on_expiry(self, _callback: object) -> None:
         pass
 
     async def checkpoint(

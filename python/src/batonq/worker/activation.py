@@ -59,6 +59,10 @@ class Activation(Protocol):
     def has_lease(self) -> bool: ...
 
     @property
+    def is_expired(self) -> bool:
+        """The lease has expired and is not confirmed again, and steps must be aborted for that."""
+
+    @property
     def has_streams(self) -> bool:
         """Each attempt of a step must announce itself, to void earlier chunks."""
 
@@ -69,6 +73,9 @@ class Activation(Protocol):
 
     def on_stop(self, callback: Callable[[Exception], object]) -> None:
         """Calls back once, when there is a `stop_reason`."""
+
+    def on_expiry(self, callback: Callable[[], object]) -> None:
+        """Calls back each time that `is_expired` becomes true."""
 
     async def checkpoint(
         self,
@@ -118,6 +125,9 @@ class Function(Protocol):
 
     @property
     def _events(self) -> Declaration: ...
+
+    @property
+    def _abort_on_lease_expiry(self) -> bool | None: ...
 
     def definition(self) -> dict[str, Any]:
         """The workflow's definition. The worker registers it before any job runs."""

@@ -22,7 +22,7 @@ from ..values import escape
 from .chunks import PROGRESS_INTERVAL_S, Chunks, StreamWriter, progress_json
 from .host import Host
 from .job_log import JobLogger
-from .outcome import Ended, outcome_of_error, outcome_of_stop
+from .outcome import LEASE_EXPIRED, Ended, outcome_of_error, outcome_of_stop
 from .redactor import Redactor
 
 _STOPS = {"cancelled": Cancelled, "lease_lost": LeaseLost, "worker_stopped": WorkerStopped}
@@ -31,7 +31,18 @@ _UNREPORTED_S = 0.01
 
 
 class Attempt:
-    stop_reason: Exception | None = None
+    stopped_by: Exception | None = None
+    """The `stop_reason` for Baton's own code, whose look must not count as the handler's."""
+    is_expired = False
+    """The lease has expired and is not confirmed again, and its task wants an abort for that."""
+    is_void = False
+    """Its handler was aborted for an expired lease and may return half done: no result counts."""
+    is_postponed = False
+    """The abandoned handler of an earlier attempt of its job still runs."""
+    on_expiry: Callable[[], object] | None = None
+    """Of a function, which aborts single steps."""
+    peers: "Sequence[Attempt]" = ()
+    """The items of its batch, which share one handler."""
     is_over = False
     has_returned = False
     raised: BaseException | None = None
@@ -45,6 +56,7 @@ class Attempt:
     """Of a concurrency limit. The server says so only with a cancel or timeout."""
     has_writers = False
     seal_chunks: Callable[[wire.StreamAppend], Awaitable[None]] | None = None
+    _is_watched = False
     _stop_code = ""
     _progress: bytes | None = None
     _reported_at = 0.0
@@ -59,6 +71,8 @@ class Attempt:
         """Called when it must stop."""
         self.interrupters: list[Callable[[], object]] = []
         """Called when its grace period is over, but its end is still awaited."""
+        self.under_way: set[object] = set()
+        """The calls of user code that have not ended. They can outlast the attempt."""
         self._chunks: dict[str, Chunks] = {}
 
     @cached_property
@@ -85,9 +99,45 @@ class Attempt:
     def redactor(self) -> Redactor | None:
         return Redactor(self.job.secrets.secrets) if self.job.secrets.secrets else None
 
+    @property
+    def stop_reason(self) -> Exception | None:
+        """Only a handler that looks at it counts as one that can notice an abort."""
+        if not self._is_watched:
+            self._is_watched = True
+            for one in self.peers or (self,):
+                one._is_watched = True
+                if one.is_expired:
+                    one._make_void()
+        return self.stopped_by
+
     def raise_if_stopped(self) -> None:
-        if self.stop_reason is not None:
-            raise self.stop_reason
+        if (reason := self.stop_reason) is not None:
+            raise reason
+
+    def expire(self, is_orphaned: bool) -> bool:
+        """The lease has expired. Returns whether the handler must be interrupted.
+
+        The attempt keeps its slot until the handler has ended.
+        """
+        self.is_expired = True
+        if self.on_expiry:
+            self.on_expiry()
+        # A handler that has begun has an interrupter.
+        is_aborted = (
+            bool(self.interrupters) if is_orphaned else self._is_watched and not self.is_void
+        )
+        return is_aborted and self._make_void()
+
+    def _make_void(self) -> bool:
+        if self.has_returned or self.is_over:
+            return False
+        self.is_void = True
+        self.stop("lease_lost", LEASE_EXPIRED)
+        return True
+
+    def interrupt(self) -> None:
+        for interrupter in self.interrupters:
+            interrupter()
 
     def sleep(self, duration: Duration) -> None:
         if asyncio._get_running_loop() is self.host.loop:
@@ -173,15 +223,15 @@ class Attempt:
                 report(-1)
 
     def stop(self, code: str, message: str, holds_permits: bool = False) -> None:
-        if self.stop_reason is None:
+        if self.stopped_by is None:
             self._stop_code, self.holds_permits = code, holds_permits
-            self.stop_reason = _STOPS[code](message) if code in _STOPS else TimedOut(code, message)
+            self.stopped_by = _STOPS[code](message) if code in _STOPS else TimedOut(code, message)
             for listener in list(self.listeners):
-                listener(self.stop_reason)
+                listener(self.stopped_by)
 
     @property
     def stop_order(self) -> tuple[str, str]:
-        return self._stop_code, str(self.stop_reason)
+        return self._stop_code, str(self.stopped_by)
 
     def enter(self) -> None:
         """Makes it the job of the current context."""
@@ -201,7 +251,7 @@ class Attempt:
             if self.is_over:
                 return outcome_of_stop(*self.stop_order)
             self.raised = raised
-            if self.stop_reason is None:
+            if self.stopped_by is None:
                 outcome = outcome_of_error(raised, () if self.has_returned else self.fatal)
             else:
                 error = raised.outcome.error if isinstance(raised, Ended) else error_of(raised)

@@ -24,7 +24,14 @@ class ConnectedHost(Host):
         self.features: list[str] = []
         self.limits = ValueLimits(PAYLOAD_BYTES_MAX_DEFAULT, 0, False)
         self._lease_ends_at = 0.0
+        self._lease_told = asyncio.Event()
 
     @property
     def has_lease(self) -> bool:
         return now() < self._lease_ends_at
+
+    async def wait_for_lease(self) -> None:
+        """If the attempt turns out to be stale, its abandonment cancels the wait."""
+        while not self.has_lease:
+            self._lease_told.clear()
+            await self._lease_told.wait()

@@ -30,9 +30,14 @@ class JobExecutor(ThreadPoolExecutor):
         return call
 
 
+def calls_of(job: JobContext) -> list[Future[Any]]:
+    """Those that are under way."""
+    return [call for call, its in _JOB_OF_CALL.copy().items() if its is job]
+
+
 async def outlast_threads(job: JobContext, error: BaseException) -> None:
     """Waits for the calls that a handler has left behind with this error."""
-    calls = [call for call, its in _JOB_OF_CALL.copy().items() if its is job]
+    calls = calls_of(job)
     executor = getattr(asyncio.get_running_loop(), "_default_executor", None)
     if calls:
         await asyncio.gather(*map(asyncio.wrap_future, calls), return_exceptions=True)

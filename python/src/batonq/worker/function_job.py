@@ -74,7 +74,7 @@ class _Activation:
 
     @property
     def stop_reason(self) -> Exception | None:
-        return self._attempt.stop_reason
+        return self._attempt.stopped_by
 
     @property
     def is_draining(self) -> bool:
@@ -83,6 +83,10 @@ class _Activation:
     @property
     def has_lease(self) -> bool:
         return self.worker.has_lease
+
+    @property
+    def is_expired(self) -> bool:
+        return self._attempt.is_expired
 
     @property
     def has_streams(self) -> bool:
@@ -100,6 +104,9 @@ class _Activation:
         else:
             callback(self.stop_reason)
 
+    def on_expiry(self, callback: Callable[[], object]) -> None:
+        self._attempt.on_expiry = callback
+
     def open_chunks(self, step: str) -> Chunks:
         return self._attempt.open_chunks(step)
 
@@ -110,10 +117,14 @@ class _Activation:
 
     async def call(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         host, bound = self.worker, partial(function, *args, **kwargs)
-        if inspect.iscoroutinefunction(function):
-            return await host.awrapped(bound)
-        value = await host.threads.run(lambda: host.wrapped(bound))
-        return await host.awrapped(lambda: value) if inspect.isawaitable(value) else value
+        self._attempt.under_way.add(bound)
+        try:
+            if inspect.iscoroutinefunction(function):
+                return await host.awrapped(bound)
+            value = await host.threads.run(lambda: host.wrapped(bound))
+            return await host.awrapped(lambda: value) if inspect.isawaitable(value) else value
+        finally:
+            self._attempt.under_way.discard(bound)
 
     async def checkpoint(
         self,
@@ -136,6 +147,9 @@ class _Activation:
         for record in ack.records:
             if has_marker(output := record.output):
                 record.output = known.get(output) or await self._values.open(output)
+        # After a stall, the acknowledgement can arrive before the heartbeat that confirms the
+        # lease. A step that is recorded as running could not start then, and would be in doubt.
+        await self.worker.wait_for_lease()
         return ack
 
     async def _seal(

@@ -26,7 +26,8 @@ async def run_handler(task: Task[..., Any], attempt: Attempt) -> bytes | None:
 
     def begin() -> Any:
         args, kwargs = arguments_of(task, job)
-        attempt.raise_if_stopped()
+        if attempt.stopped_by:
+            raise attempt.stopped_by
         value = task.function(*args, **kwargs)
         return finish(value) if inspect.isawaitable(value) else result_json(task, job, value)
 
@@ -45,7 +46,9 @@ async def call_function(
     attempt.fatal = [*task._fatal, *host.fatal]
     if inspect.iscoroutinefunction(task.function):
         return await _until_stopped(attempt, begin)
-    result = await host.threads.run(lambda: host.wrapped(begin), attempt.interrupters)
+    result = await host.threads.run(
+        lambda: host.wrapped(begin), attempt.interrupters, attempt.under_way
+    )
     if result is None or isinstance(result, bytes):
         return result
     # A decorator has hidden that the function is asynchronous.
@@ -55,7 +58,9 @@ async def call_function(
 async def _until_stopped(attempt: Attempt, begin: Callable[[], Any]) -> bytes | None:
     own = asyncio.current_task()
     assert own is not None
+    # A coroutine always notices its cancellation, so this counts as its look at the stop.
     attempt.raise_if_stopped()
+    attempt.under_way.add(own)
     attempt.listeners.append(listener := lambda reason: own.cancel(str(reason)))
     attempt.interrupters.append(own.cancel)
     try:
@@ -63,10 +68,11 @@ async def _until_stopped(attempt: Attempt, begin: Callable[[], Any]) -> bytes | 
             result: bytes | None = await attempt.host.awrapped(begin)
             return result
         finally:
+            attempt.under_way.discard(own)
             attempt.listeners.remove(listener)
             attempt.interrupters.remove(own.cancel)
     except (Exception, asyncio.CancelledError) as error:
-        if attempt.holds_permits and not attempt.is_over:
+        if (attempt.holds_permits or attempt.is_void) and not attempt.is_over:
             await outlast_threads(attempt, error)
         raise
 

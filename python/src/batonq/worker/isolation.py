@@ -89,7 +89,11 @@ class Processes:
             await self._kill(process)
             raise
         setup = self._setup
-        if process.job_count < setup["jobs_max"] and process.memory_bytes <= setup["bytes_max"]:
+        has_room = (
+            process.job_count < setup["jobs_max"] and process.memory_bytes <= setup["bytes_max"]
+        )
+        # The process of a void attempt was killed, even if its outcome has still arrived.
+        if has_room and not attempt.is_void:
             self._idle.append(process)
         else:
             self._retire(process)
@@ -142,6 +146,7 @@ class _Process:
         self._pipe.send("configure", {**setup, **logs, "crash_fd": fd})
 
     async def run(self, module: str, attempt: Attempt) -> wire.Outcome:
+        # A process can always be killed, so this counts as the handler's look at the stop.
         attempt.raise_if_stopped()
         self.job_count += 1
         self._attempt = attempt
@@ -200,8 +205,10 @@ class _Process:
     def on_progress(self, *message: object) -> None:
         self._forward("progress", *message)
 
-    def on_transfer(self, *message: object) -> None:
-        self._forward("transfer", *message)
+    def on_transfer(self, serial: int, is_under_way: bool, has_returned: bool) -> None:
+        if self._attempt is not None:
+            self._attempt.has_returned = has_returned
+        self._forward("transfer", serial, is_under_way, has_returned)
 
     def _forward(self, *message: object) -> None:
         if self._attempt is not None:

@@ -11,6 +11,7 @@ from ..job_error import error_of, job_error, message_of
 TIMEOUTS = ("timed_out", "heartbeat_timed_out", "deadline_exceeded")
 OVERDUE_S_MAX = 3_600
 """How long code that was told to stop keeps its permits. It may never end."""
+LEASE_EXPIRED = "no server has confirmed the worker's lease in time"
 
 
 class Ended(Exception):

@@ -12,12 +12,13 @@ from uuid import uuid4
 from .. import tracing
 from ..client.guards import WAITER, WORKER_LOOPS, Waiter
 from ..context import CURRENT_JOB
-from ..errors import BatonError
+from ..errors import BatonError, LeaseLost
 from ..gen import wire
 from ..job_error import job_error
 from ..loop_state import LoopState
 from ..pipe import now
 from ..values import PAYLOAD_BYTES_MAX_DEFAULT, ValueLimits
+from .abandoned_handlers import POSTPONED_MS, AbandonedHandlers
 from .attempt import Attempt
 from .attempt_values import AttemptValues
 from .block_watch import BlockWatch
@@ -28,7 +29,7 @@ from .handler import run_handler
 from .held_batch import HeldBatch
 from .isolation import Processes
 from .namesakes import judge_namesakes
-from .outcome import TIMEOUTS, failed, outcome_of_stop
+from .outcome import LEASE_EXPIRED, TIMEOUTS, Ended, failed, outcome_of_stop
 from .registration import read_registration, register, warn_of_leftovers
 from .settings import Settings
 from .waits import POLL_INTERVAL_S, JobWaits, Waits
@@ -44,7 +45,7 @@ _logger = logging.getLogger("batonq.worker")
 class Runner(ConnectedHost):
     is_connected = False
     _introduced_count = 0
-    _has_logged_exit = False
+    _has_logged_exit = _is_expired = False
 
     def __init__(
         self, settings: Settings, on_ready: Callable[[], object], monitoring: "Monitoring | None"
@@ -55,6 +56,7 @@ class Runner(ConnectedHost):
         self._waits = Waits(self._is_full, settings.serves)
         self._processes = Processes(self.pipe, settings.isolation, self._waits.note)
         self._attempts: dict[int, tuple[Attempt, asyncio.Task[None]]] = {}
+        self._abandoned = AbandonedHandlers()
         self._batches: dict[int, HeldBatch] = {}
         self._chores: dict[str, asyncio.Task[None]] = {}
         self._refusal: BatonError | None = None
@@ -187,6 +189,12 @@ class Runner(ConnectedHost):
 
     def on_lease(self, ends_at: float) -> None:
         self._lease_ends_at = ends_at
+        self._lease_told.set()
+        if self._is_expired and self.has_lease:
+            # A handler that first looks at its stop from now on is not aborted.
+            self._is_expired = False
+            for attempt, _ in self._attempts.values():
+                attempt.is_expired = False
         self.pipe.send("alive")
         if self._monitoring:
             self._monitoring.contacts.inc()
@@ -196,9 +204,17 @@ class Runner(ConnectedHost):
             self._monitoring.connection_losses.inc()
         self.is_connected = False
 
-    def on_lease_lost(self) -> None:
-        if self._monitoring:
+    def on_lease_expired(self, is_orphaned: bool) -> None:
+        """`is_orphaned`: no server has answered for minutes, so every task is aborted."""
+        self._is_expired = True
+        running = [one for one, _ in self._attempts.values() if not one.has_returned]
+        if self._monitoring and running and not is_orphaned:
             self._monitoring.lease_losses.inc()
+        aborts = self.settings.aborts_on_lease_expiry
+        doomed = [one for one in running if is_orphaned or aborts(one.job.task)]
+        # All are stopped first: the handler of a batch has a stop only when all its items have.
+        for attempt in [one for one in doomed if one.expire(is_orphaned)]:
+            attempt.interrupt()
 
     def on_draining(self) -> None:
         self.is_draining = True
@@ -215,6 +231,7 @@ class Runner(ConnectedHost):
 
     def on_start(self, serial: int, data: bytes, begin_by: float) -> None:
         attempt = Attempt(self, serial, wire.LeasedJob.FromString(data))
+        attempt.is_postponed = self._abandoned.is_running(attempt.id)
         self._attempts[serial] = attempt, self.loop.create_task(self._run(attempt, begin_by))
         if serial in self._batches:
             task = self._attempts[serial][1]
@@ -225,13 +242,15 @@ class Runner(ConnectedHost):
             self._attempts[serial][0].stop(code, message, holds_permits)
 
     def on_interrupt(self, serial: int) -> None:
-        for interrupt in self._attempts[serial][0].interrupters if serial in self._attempts else ():
-            interrupt()
+        if serial in self._attempts:
+            self._attempts[serial][0].interrupt()
 
     def on_abandon(self, serial: int, message: str, reason: str = "lease_lost") -> None:
         if serial in self._attempts and not self._attempts[serial][0].is_over:
             attempt, task = self._attempts[serial]
             attempt.is_over, attempt.given_up = True, outcome_of_stop(reason, message)
+            if reason == "lease_lost" and not attempt.has_returned:
+                self._abandoned.add(attempt, task)
             attempt.stop("lease_lost", message)
             task.cancel(message)
             task.add_done_callback(lambda _: self._attempts.pop(serial, None))
@@ -247,8 +266,12 @@ class Runner(ConnectedHost):
                 self._failures.add(attempt, outcome)
         if attempt.raised or attempt.given_up:
             self._log_exit()
+        if isinstance(attempt.raised, LeaseLost) and (task := asyncio.current_task()):
+            # A checkpoint was stale, which ends a function's job while its steps may still run.
+            self._abandoned.add(attempt, task)
         # Without these cycles, it is freed at once.
         attempt.raised, attempt.interrupters = None, []
+        attempt.peers, attempt.on_expiry = (), None
         self._waits.forget(attempt.serial)
         if self._monitoring:
             self._monitoring.count(attempt.job.task, outcome.kind, now() - began_at)
@@ -265,7 +288,7 @@ class Runner(ConnectedHost):
 
     def _begin(self, attempt: Attempt, begin_by: float) -> bool:
         """The link returns a job that has not begun in time. The second check excludes a race."""
-        has_timed_out = attempt.stop_reason and attempt.stop_order[0] in TIMEOUTS[:2]
+        has_timed_out = attempt.stopped_by and attempt.stop_order[0] in TIMEOUTS[:2]
         if self._refusal or has_timed_out or now() > begin_by:
             return False
         self._loop_state.begun = attempt.serial
@@ -277,7 +300,9 @@ class Runner(ConnectedHost):
         outcome = await attempt.settle(self._work(attempt, values))
         if attempt.given_up:
             return attempt.given_up
-        if batch := self._batches.get(attempt.serial):
+        if attempt.is_void:
+            outcome = outcome_of_stop("lease_lost", LEASE_EXPIRED, outcome.error.stack)
+        elif batch := self._batches.get(attempt.serial):
             batch.judge(attempt, outcome)
         if not values.is_plain(outcome.result):
             outcome = await values.seal_result(outcome)
@@ -291,10 +316,11 @@ class Runner(ConnectedHost):
 
     async def _work(self, attempt: Attempt, values: AttemptValues) -> bytes | None:
         settings, name = self.settings, attempt.job.task
+        if attempt.is_postponed:
+            raise Ended(wire.Outcome(kind="snoozed", delay_ms=POSTPONED_MS))
         await values.open_input()
         # This process was blocked or suspended. The link renews the lease, or abandons the job.
-        while not self.has_lease:
-            await asyncio.sleep(0.01)
+        await self.wait_for_lease()
         if name in settings.functions:
             # Waits of steps are only logged: an error could undo the run.
             WAITER.set(JobWaits(attempt.serial, self._waits.note, None))
@@ -315,6 +341,7 @@ class Runner(ConnectedHost):
         while True:
             await asyncio.sleep(POLL_INTERVAL_S)
             self._waits.log_if_stuck()
+            self._abandoned.forget_ended()
 
     async def _renew(self, token: Callable[[], str]) -> None:
         while True:

@@ -13,7 +13,7 @@ from typing_extensions import TypedDict
 from ..app_events.subscriptions import Subscriptions
 from ..client.defaults import worker_options
 from ..context import AroundStep
-from ..defaults import V1, Defaults
+from ..defaults import V1, Defaults, defaults_of
 from ..discovery import members_of, source_of
 from ..duration import Duration
 from ..endpoint import EndpointOptions, read_endpoint
@@ -53,7 +53,7 @@ class _PlainOptions(TypedDict, total=False):
     name: Annotated[str, 1, 128]
     labels: Annotated[Mapping[str, str], 0, 32]
     lease: Annotated[Duration, 2_000, 600_000]
-    """How long it keeps its jobs without contact to a server. Default: the cluster's."""
+    """After this long without contact, servers reassign its jobs. Default: the cluster's."""
     drain_timeout: Duration
     """Then a graceful shutdown stops the running jobs. Default: none."""
     source: str
@@ -149,6 +149,11 @@ class Settings:
 
     def serves(self, task: str, queue: str) -> bool:
         return task in self.tasks and queue in self.hello.queues
+
+    def aborts_on_lease_expiry(self, task: str) -> bool:
+        code = self._found.get(task)
+        own = code._abort_on_lease_expiry if code else None
+        return defaults_of(code).aborts_on_lease_expiry if own is None else own
 
     def add_queues(self, queues: Iterable[str]) -> None:
         """They count from the next `add`."""

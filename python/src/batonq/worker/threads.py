@@ -25,7 +25,10 @@ class _Work:
     value: Any = None
     error: BaseException | None = None
 
-    def __init__(self, function: Callable[[], object], done: asyncio.Future[None]) -> None:
+    def __init__(
+        self, function: Callable[[], object], done: asyncio.Future[None], under_way: set[object]
+    ) -> None:
+        self.under_way = under_way
         self.function = function
         self.done = done
         self.context = contextvars.copy_context()
@@ -44,17 +47,24 @@ class Threads:
         self._abandoned: list[threading.Thread] = []
 
     async def run(
-        self, function: Callable[[], T], interrupters: list[Callable[[], object]] | None = None
+        self,
+        function: Callable[[], T],
+        interrupters: list[Callable[[], object]] | None = None,
+        under_way: set[object] | None = None,
     ) -> T:
         """Cancelling it raises `Abandoned` in the thread, at its next line of Python.
 
         `interrupters` gets a function that does the same, but lets this call wait for the thread.
+        `under_way` has a member until the function has ended, also after a cancellation.
         """
         if self._idle_count:
             self._idle_count -= 1
         else:
             threading.Thread(target=self.serve, name="baton-handler", daemon=True).start()
-        work = _Work(function, self._loop.create_future())
+        work = _Work(
+            function, self._loop.create_future(), set() if under_way is None else under_way
+        )
+        work.under_way.add(work)
         if interrupters is not None:
             interrupters.append(lambda: self._interrupt(work))
         self._queue.put(work)
@@ -107,6 +117,7 @@ class Threads:
 
     def _deliver(self, finished: list[_Work]) -> None:
         for work in finished:
+            work.under_way.discard(work)
             self._idle_count += work.is_thread_reused
             if not work.done.done():
                 work.done.set_result(None)

@@ -1,0 +1,283 @@
+"""An expired lease is a suspicion, not a verdict. See docs/adr/0035."""
+
+import asyncio
+import os
+import signal
+from collections import Counter
+from contextlib import ExitStack, contextmanager
+from threading import Event
+from types import SimpleNamespace
+from urllib.parse import quote
+
+import pytest
+from clients.peers import listed, typescript, until
+from relay import Relay
+
+import batonq
+from batonq import BatchItem, BatonError, Client, Worker, current_job, current_step, v2
+from batonq.link import lease as lease_module
+from batonq.link.lease import Lease
+
+EXPIRED = "the lease has expired"
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    """Two servers, which reach their database through a relay."""
+    with ExitStack() as stack:
+        postgres = stack.enter_context(typescript("postgres"))
+        path = f"{postgres['host']}/.s.PGSQL.{postgres.get('port', 5432)}"
+        database = stack.enter_context(Relay(path))
+        login = f"{postgres['user']}:{quote(postgres['password'], safe='')}"
+        url = f"postgres://{login}@{database.address}/{postgres['database']}"
+        servers = [stack.enter_context(typescript("bare server", url)) for _ in range(2)]
+        yield SimpleNamespace(database=database, servers=servers)
+
+
+class Work:
+    """Code that counts its starts, and runs until it is released."""
+
+    def __init__(self):
+        self.starts = Counter()
+        self.released = Event()
+
+    def block(self, name):
+        self.starts[name] += 1
+        self.released.wait(200)
+        return "done"
+
+    async def wait(self, name):
+        self.starts[name] += 1
+        while not self.released.is_set():
+            await asyncio.sleep(0.02)
+        return "done"
+
+    def watch(self, name, context):
+        self.starts[name] += 1
+        while not context.stop_reason:
+            if self.released.wait(0.02):
+                return "done"
+        return "half done"
+
+
+@pytest.fixture
+def work():
+    own = Work()
+    yield own
+    own.released.set()
+
+
+@contextmanager
+def working(tasks, **options):
+    with Worker(list(tasks), lease="2s", slots=20, **options) as worker:
+        try:
+            yield worker
+        finally:
+            worker.stop()
+
+
+def client_of(server):
+    return Client(url=f"http://127.0.0.1:{server['httpPort']}", namespace=os.urandom(6).hex())
+
+
+def relay_to(baton):
+    return Relay(int(baton.address.rpartition(":")[2]))
+
+
+def test_a_database_stall_repeats_only_the_code_that_relies_on_an_abort(cluster, work, caplog):
+    server, early = cluster.servers[0], Work()
+
+    def blocks(name: str) -> str:
+        return work.block(name)
+
+    async def waits(name: str) -> str:
+        return await work.wait(name)
+
+    def watches(name: str) -> str:
+        return work.watch(name, current_job())
+
+    def watches_late(name: str) -> str:
+        early.block(name)
+        return work.watch(name, current_job())
+
+    def watches_an_item(items: list[BatchItem[str, str]]) -> None:
+        for item in items:
+            item.succeed(work.watch(item.input, item.job))
+
+    async def blocking_step(ctx, name: str) -> str:
+        return await ctx.step("work", lambda: work.block(name))
+
+    async def waiting_step(ctx, name: str) -> str:
+        return await ctx.step("work", work.wait, name)
+
+    async def watching_step(ctx, name: str) -> str:
+        return await ctx.step("work", lambda: work.watch(name, current_step()))
+
+    async def goes_on_in_the_stall(ctx, name: str) -> str:
+        await ctx.step("first", lambda: early.block(name))
+        return await ctx.step("charge", lambda: work.block(name), idempotent=False)
+
+    ordered = [{"key": "${input.name}", "ordered": True}]
+    kept = [
+        v2.task(waits, name="v2-async"),
+        v2.task(watches, name="v2-thread"),
+        v2.durable(waiting_step, name="v2-async-step"),
+        v2.durable(watching_step, name="v2-thread-step"),
+        v2.durable(goes_on_in_the_stall, name="v2-next-step"),
+        batonq.task(blocks, name="plain", max_attempts=1),
+        batonq.task(blocks, name="at-most-once", idempotent=False),
+        batonq.task(blocks, name="ordered", limits=ordered),
+        batonq.task(waits, name="opted-out", abort_on_lease_expiry=False),
+        batonq.durable(blocking_step, name="thread-step"),
+        batonq.durable(waiting_step, name="opted-out-step", abort_on_lease_expiry=False),
+    ]
+    aborted = [
+        batonq.task(waits, name="async", max_attempts=1),
+        batonq.task(watches, name="watching"),
+        batonq.task(watches_late, name="watching-late"),
+        batonq.task(watches_an_item, name="batch", batch={"size": 2}),
+        batonq.durable(waiting_step, name="async-step"),
+        batonq.durable(watching_step, name="watching-step"),
+        v2.task(waits, name="opted-in", abort_on_lease_expiry=True),
+    ]
+    client = client_of(server)
+    address = f"127.0.0.1:{server['grpcPort']}"
+
+    with working([*kept, *aborted], address=address, namespace=client._api.settings.namespace):
+        bound = [one.using(client=client) for one in (*kept, *aborted)]
+        handles = [(getattr(one, "start", None) or one.enqueue)(one.name) for one in bound]
+        until(lambda: len(work.starts) + len(early.starts) == len(handles))
+        with cluster.database.stalled():
+            until(lambda: EXPIRED in caplog.text)
+            early.released.set()
+            until(lambda: work.starts["watching-late"])
+        until(lambda: all(work.starts[one.name] > 1 for one in aborted))
+        work.released.set()
+
+        assert {handle.result(60) for handle in handles} == {"done"}
+    assert {one.name: work.starts[one.name] for one in kept} == {one.name: 1 for one in kept}
+
+
+@pytest.mark.parametrize("way", ["list", "url"])
+def test_a_frozen_server_beside_a_healthy_one_costs_no_job(cluster, work, way):
+    @v2.task(idempotent=False)
+    async def charge() -> str:
+        return await work.wait("charge")
+
+    @v2.task
+    def probe() -> None:
+        pass
+
+    with ExitStack() as stack:
+        if way == "list":
+            relays = [stack.enter_context(Relay(one["grpcPort"])) for one in cluster.servers]
+            address = ",".join(relay.address for relay in relays)
+        else:
+            relays = [stack.enter_context(Relay(*(one["httpPort"] for one in cluster.servers)))]
+            address = f"http://{relays[0].address}"
+        namespace = os.urandom(6).hex()
+        stack.enter_context(working([charge, probe], address=address, namespace=namespace))
+        frozen, healthy = cluster.servers[:: 1 if relays[0].connection_count else -1]
+        client = Client(url=f"http://127.0.0.1:{healthy['httpPort']}", namespace=namespace)
+        job = client.enqueue(charge)
+        until(lambda: work.starts)
+
+        os.kill(frozen["pid"], signal.SIGSTOP)
+        stack.callback(os.kill, frozen["pid"], signal.SIGCONT)
+        client.enqueue(probe).result(60)
+        work.released.set()
+
+        assert (job.result(60), job.get().attempt) == ("done", 1)
+
+
+def test_a_cut_off_async_handler_is_cancelled_before_its_job_starts_elsewhere(baton, work):
+    events = []
+
+    @batonq.task
+    async def exclusive() -> None:
+        events.append("start")
+        try:
+            await work.wait("exclusive")
+        finally:
+            events.append("end")
+
+    with relay_to(baton) as network, working([exclusive], address=network.address):
+        job = exclusive.enqueue()
+        until(lambda: events)
+        with network.stalled():
+            baton.worker([exclusive])
+            until(lambda: work.starts["exclusive"] == 2)
+            work.released.set()
+            job.result(60)
+
+    assert events == ["start", "end", "start", "end"]
+
+
+@pytest.mark.parametrize("is_step", [False, True])
+def test_a_reassigned_job_waits_for_its_abandoned_handler(baton, work, is_step):
+    @v2.task
+    def handler() -> str:
+        return work.block("stuck")
+
+    @v2.durable
+    async def function(ctx) -> str:
+        return await ctx.step("work", lambda: work.block("stuck"))
+
+    def job():
+        return listed(baton)[0]
+
+    with relay_to(baton) as network, working([handler, function], address=network.address):
+        handle = function.start() if is_step else handler.enqueue()
+        until(lambda: work.starts)
+        with network.stalled():
+            until(lambda: job()["state"] != "running")
+        until(lambda: job()["attempt"] > 1 and job()["state"] != "running")
+
+        assert work.starts["stuck"] == 1
+        work.released.set()
+        assert handle.result(60) == "done"
+
+
+def test_an_orphaned_worker_aborts_every_task(baton, work):
+    @v2.task
+    def spin() -> int:
+        work.starts["spin"] += 1
+        while current_job().attempt == 1 and not work.released.wait(0.02):
+            pass
+        return current_job().attempt
+
+    runner = baton.worker([spin])._runner
+    job = spin.enqueue()
+    until(lambda: work.starts)
+
+    # What its link says after five minutes.
+    runner.loop.call_soon_threadsafe(runner.on_lease_expired, True)
+
+    assert (job.result(60), job.get().failure_count) == (2, 0)
+
+
+def test_only_silence_makes_a_worker_an_orphan(monkeypatch):
+    clock, told = SimpleNamespace(at=1_000), []
+    monkeypatch.setattr(lease_module, "now", lambda: clock.at)
+    lease = Lease(lambda: 7, told.append)
+    lease.confirm(clock.at + 7)
+
+    for _ in range(100):
+        clock.at += 8
+        lease.renew(clock.at + 7)
+    assert (told, lease.is_valid, lease.is_in_contact) == ([False], False, True)
+
+    clock.at += 300
+    lease.check()
+    lease.check()
+    assert (told, lease.is_in_contact) == ([False, True], False)
+
+
+@pytest.mark.parametrize("define", [batonq.task, batonq.durable])
+def test_the_option_is_a_bool_that_stays_in_the_worker(define):
+    async def code(ctx) -> None:
+        pass
+
+    assert "abortOn" not in str(define(code, abort_on_lease_expiry=True).definition())
+    with pytest.raises(BatonError, match="abort_on_lease_expiry must be a bool"):
+        define(code, abort_on_lease_expiry="no")
