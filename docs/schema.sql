@@ -1841,6 +1841,7 @@ create table baton.server (
   keeps_order boolean default false not null,
   has_app_events boolean default false not null,
   has_at_most_once boolean default false not null,
+  honours_renewals boolean default false not null,
   constraint server_pkey PRIMARY KEY (id)
 );
 CREATE INDEX server_alive ON baton.server USING btree (id) WHERE (stopped_at IS NULL);
@@ -2128,6 +2129,7 @@ create table baton.worker (
   at_most_once_tasks text[],
   ends_at timestamp with time zone,
   lifetime_ms bigint,
+  renewed_at timestamp with time zone,
   constraint worker_pkey PRIMARY KEY (id),
   constraint worker_instance_key UNIQUE (namespace_id, instance)
 );

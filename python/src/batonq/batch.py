@@ -104,7 +104,7 @@ def call_handler(handler: Callable[..., Any], items: list[BatchItem]) -> Awaitab
             return
         if isinstance(returned, list) and any(one is not None for one in returned):
             code, message = "invalid_result", _RETURNED
-        elif any(getattr(item._job, "stopped_by", None) for item in items):
+        elif any(getattr(item._job, "stop_reason", None) for item in items):
             return
         elif gives_no_outcome(handler):
             code, message = "outcome_missing", _MISSING

@@ -43,7 +43,9 @@ class Work:
 
     def block(self, name):
         self.starts[name] += 1
-        self.released.wait(200)
+        # An interruption reaches a thread only between two blocking calls.
+        while not self.released.wait(0.02):
+            pass
         return "done"
 
     async def wait(self, name):
@@ -96,10 +98,6 @@ def test_a_database_stall_repeats_only_the_code_that_relies_on_an_abort(cluster,
     def watches(name: str) -> str:
         return work.watch(name, current_job())
 
-    def watches_late(name: str) -> str:
-        early.block(name)
-        return work.watch(name, current_job())
-
     def watches_an_item(items: list[BatchItem[str, str]]) -> None:
         for item in items:
             item.succeed(work.watch(item.input, item.job))
@@ -124,9 +122,9 @@ def test_a_database_stall_repeats_only_the_code_that_relies_on_an_abort(cluster,
         v2.durable(waiting_step, name="v2-async-step"),
         v2.durable(watching_step, name="v2-thread-step"),
         v2.durable(goes_on_in_the_stall, name="v2-next-step"),
-        batonq.task(blocks, name="plain", max_attempts=1),
-        batonq.task(blocks, name="at-most-once", idempotent=False),
-        batonq.task(blocks, name="ordered", limits=ordered),
+        v2.task(blocks, name="plain", max_attempts=1),
+        v2.task(blocks, name="at-most-once", idempotent=False),
+        v2.task(blocks, name="ordered", limits=ordered),
         batonq.task(waits, name="opted-out", abort_on_lease_expiry=False),
         batonq.durable(blocking_step, name="thread-step"),
         batonq.durable(waiting_step, name="opted-out-step", abort_on_lease_expiry=False),
@@ -134,7 +132,7 @@ def test_a_database_stall_repeats_only_the_code_that_relies_on_an_abort(cluster,
     aborted = [
         batonq.task(waits, name="async", max_attempts=1),
         batonq.task(watches, name="watching"),
-        batonq.task(watches_late, name="watching-late"),
+        batonq.task(blocks, name="interrupted", max_attempts=1),
         batonq.task(watches_an_item, name="batch", batch={"size": 2}),
         batonq.durable(waiting_step, name="async-step"),
         batonq.durable(watching_step, name="watching-step"),
@@ -150,7 +148,6 @@ def test_a_database_stall_repeats_only_the_code_that_relies_on_an_abort(cluster,
         with cluster.database.stalled():
             until(lambda: EXPIRED in caplog.text)
             early.released.set()
-            until(lambda: work.starts["watching-late"])
         until(lambda: all(work.starts[one.name] > 1 for one in aborted))
         work.released.set()
 

@@ -148,13 +148,16 @@ describe("subscribers", () => {
       events.map(([id, key]) => baton.client.emit("many", { id: key }, { id })),
     );
 
+    const [first, taken, refused, repeated, last] = answers.map((one) =>
+      one.status === "rejected"
+        ? one.reason.code
+        : [one.value.isDuplicate, one.value.quarantinedCount],
+    );
+    // The two equal calls are concurrent, so either can be the duplicate.
+    const twins = first[0] === true ? [repeated, first] : [first, repeated];
     assert.deepEqual(
-      answers.map((one) =>
-        one.status === "rejected"
-          ? one.reason.code
-          : [one.value.isDuplicate, one.value.quarantinedCount],
-      ),
-      [[false, 0], "idempotency_conflict", [false, 1], [true, 0], [false, 0]],
+      [...twins, taken, refused, last],
+      [[false, 0], [true, 0], "idempotency_conflict", [false, 1], [false, 0]],
     );
     assert.equal(
       (await baton.pool.query("select from baton.run where workflow = 'one'")).rowCount,

@@ -116,7 +116,10 @@ describe("an item", () => {
     const { jobs } = await enqueueAll(baton.client, made, inputs(3));
 
     await jobs[0]?.result();
-    const [, second, third] = await Promise.all(jobs.map((job) => job.get()));
+    // The success can commit before the two retries do.
+    const readAll = () => Promise.all(jobs.map((job) => job.get()));
+    await until(async () => (await readAll()).every(({ state }) => state !== "running"));
+    const [, second, third] = await readAll();
     assert.deepEqual(
       [second?.state, second?.failureCount, second?.runAt],
       ["scheduled", 0, third?.runAt],

@@ -211,6 +211,9 @@ class Attempts:
                 self.give_up(held, "lease_lost", order.message)
             else:
                 self._disown(held, order.message)
+        elif held.phase == "waiting" and order.reason in TIMEOUTS[:2] and not self._lease.is_valid:
+            # A job that has only waited for a lease has not used its time.
+            self._give_back(held)
         elif held.phase == "waiting":
             self.report(held, outcome_of_stop(order.reason, order.message))
         elif held.is_overdue or held.is_lingering:
@@ -226,6 +229,9 @@ class Attempts:
 
     def drain(self) -> None:
         self.is_taking = False
+        self.give_back_waiting()
+
+    def give_back_waiting(self) -> None:
         for held in self._waiting():
             self._give_back(held)
 

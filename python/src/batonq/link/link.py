@@ -36,6 +36,7 @@ _LEASE_MS_DEFAULT = 7_000
 _HELD = wire.CheckpointAck(is_held=True).SerializeToString()
 _RENEWED = "the worker has changed"
 _CRASHED = "the worker's process was killed, or has crashed"
+_OUT_OF_CONTACT = "the worker is shutting down, and no server has answered within its lease"
 _ORPHANED = "no server has answered for minutes"
 
 
@@ -155,11 +156,11 @@ class Link:
             self._worked_at, self._overdue_at = now(), math.inf
         elif now() > self._worked_at + self._outcomes_s_max:
             self._overdue_at = min(self._overdue_at, now())
-        if not attempts.is_taking and self._lease.is_orphaned:
+        if not (attempts.is_taking or self._session.is_open or self._lease.is_in_contact):
             # A function would wait for the acknowledgement of its checkpoint for ever.
             for held in list(attempts.running.values()):
                 if not held.has_returned:
-                    attempts.give_up(held, "lease_lost", _ORPHANED)
+                    attempts.give_up(held, "lease_lost", _OUT_OF_CONTACT)
 
     def _pause(self, unbegun: list[Held]) -> None:
         """To its server, a blocked worker drains. A new connection takes that back."""
@@ -277,6 +278,8 @@ class Link:
 
     def _tell_expiry(self, is_orphaned: bool) -> None:
         if self._attempts.running:
+            # The server would count their timeouts, although nothing starts without a lease.
+            self._attempts.give_back_waiting()
             text = "the lease has expired; running jobs are kept, but no job starts without a lease"
             text = f"{_ORPHANED}; aborting all handlers" if is_orphaned else text
             self._pipe.send("say", logging.WARNING, text)

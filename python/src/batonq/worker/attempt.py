@@ -31,8 +31,7 @@ _UNREPORTED_S = 0.01
 
 
 class Attempt:
-    stopped_by: Exception | None = None
-    """The `stop_reason` for Baton's own code, whose look must not count as the handler's."""
+    stop_reason: Exception | None = None
     is_expired = False
     """The lease has expired and is not confirmed again, and its task wants an abort for that."""
     is_void = False
@@ -41,8 +40,6 @@ class Attempt:
     """The abandoned handler of an earlier attempt of its job still runs."""
     on_expiry: Callable[[], object] | None = None
     """Of a function, which aborts single steps."""
-    peers: "Sequence[Attempt]" = ()
-    """The items of its batch, which share one handler."""
     is_over = False
     has_returned = False
     raised: BaseException | None = None
@@ -56,7 +53,6 @@ class Attempt:
     """Of a concurrency limit. The server says so only with a cancel or timeout."""
     has_writers = False
     seal_chunks: Callable[[wire.StreamAppend], Awaitable[None]] | None = None
-    _is_watched = False
     _stop_code = ""
     _progress: bytes | None = None
     _reported_at = 0.0
@@ -99,22 +95,11 @@ class Attempt:
     def redactor(self) -> Redactor | None:
         return Redactor(self.job.secrets.secrets) if self.job.secrets.secrets else None
 
-    @property
-    def stop_reason(self) -> Exception | None:
-        """Only a handler that looks at it counts as one that can notice an abort."""
-        if not self._is_watched:
-            self._is_watched = True
-            for one in self.peers or (self,):
-                one._is_watched = True
-                if one.is_expired:
-                    one._make_void()
-        return self.stopped_by
-
     def raise_if_stopped(self) -> None:
         if (reason := self.stop_reason) is not None:
             raise reason
 
-    def expire(self, is_orphaned: bool) -> bool:
+    def expire(self) -> bool:
         """The lease has expired. Returns whether the handler must be interrupted.
 
         The attempt keeps its slot until the handler has ended.
@@ -122,14 +107,8 @@ class Attempt:
         self.is_expired = True
         if self.on_expiry:
             self.on_expiry()
-        # A handler that has begun has an interrupter.
-        is_aborted = (
-            bool(self.interrupters) if is_orphaned else self._is_watched and not self.is_void
-        )
-        return is_aborted and self._make_void()
-
-    def _make_void(self) -> bool:
-        if self.has_returned or self.is_over:
+        # A handler that has begun has an interrupter. One that has not waits for a lease.
+        if not self.interrupters or self.has_returned or self.is_over:
             return False
         self.is_void = True
         self.stop("lease_lost", LEASE_EXPIRED)
@@ -223,15 +202,15 @@ class Attempt:
                 report(-1)
 
     def stop(self, code: str, message: str, holds_permits: bool = False) -> None:
-        if self.stopped_by is None:
+        if self.stop_reason is None:
             self._stop_code, self.holds_permits = code, holds_permits
-            self.stopped_by = _STOPS[code](message) if code in _STOPS else TimedOut(code, message)
+            self.stop_reason = _STOPS[code](message) if code in _STOPS else TimedOut(code, message)
             for listener in list(self.listeners):
-                listener(self.stopped_by)
+                listener(self.stop_reason)
 
     @property
     def stop_order(self) -> tuple[str, str]:
-        return self._stop_code, str(self.stopped_by)
+        return self._stop_code, str(self.stop_reason)
 
     def enter(self) -> None:
         """Makes it the job of the current context."""
@@ -251,7 +230,7 @@ class Attempt:
             if self.is_over:
                 return outcome_of_stop(*self.stop_order)
             self.raised = raised
-            if self.stopped_by is None:
+            if self.stop_reason is None:
                 outcome = outcome_of_error(raised, () if self.has_returned else self.fatal)
             else:
                 error = raised.outcome.error if isinstance(raised, Ended) else error_of(raised)

@@ -133,8 +133,8 @@ class FailureLog:
 
 def _exception_of(attempt: Attempt | None, reported: wire.JobError) -> BaseException:
     raised = attempt.raised if attempt else None
-    if attempt and attempt.stopped_by and not isinstance(raised, Exception):
-        return attempt.stopped_by.with_traceback(raised.__traceback__ if raised else None)
+    if attempt and attempt.stop_reason and not isinstance(raised, Exception):
+        return attempt.stop_reason.with_traceback(raised.__traceback__ if raised else None)
     if raised is not None and not isinstance(raised, Ended):
         return raised
     # Error trackers group by class.

@@ -74,7 +74,7 @@ class _Activation:
 
     @property
     def stop_reason(self) -> Exception | None:
-        return self._attempt.stopped_by
+        return self._attempt.stop_reason
 
     @property
     def is_draining(self) -> bool:

@@ -26,8 +26,7 @@ async def run_handler(task: Task[..., Any], attempt: Attempt) -> bytes | None:
 
     def begin() -> Any:
         args, kwargs = arguments_of(task, job)
-        if attempt.stopped_by:
-            raise attempt.stopped_by
+        attempt.raise_if_stopped()
         value = task.function(*args, **kwargs)
         return finish(value) if inspect.isawaitable(value) else result_json(task, job, value)
 
@@ -58,7 +57,6 @@ async def call_function(
 async def _until_stopped(attempt: Attempt, begin: Callable[[], Any]) -> bytes | None:
     own = asyncio.current_task()
     assert own is not None
-    # A coroutine always notices its cancellation, so this counts as its look at the stop.
     attempt.raise_if_stopped()
     attempt.under_way.add(own)
     attempt.listeners.append(listener := lambda reason: own.cancel(str(reason)))

@@ -35,13 +35,13 @@ class _Whole(Attempt):
 
     def __init__(self, items: list[Attempt]) -> None:
         super().__init__(items[0].host, items[0].serial, items[0].job)
-        self.items = self.peers = items
+        self.items = items
         for item in items:
-            item.peers, item.under_way = items, self.under_way
+            item.under_way = self.under_way
             item.listeners.append(self._note_stop)
 
     def _note_stop(self, _: object) -> None:
-        if self.items and all(item.stopped_by for item in reversed(self.items)):
+        if self.items and all(item.stop_reason for item in reversed(self.items)):
             self.is_void = any(item.is_void for item in self.items)
             self.stop(*self.items[0].stop_order, any(item.holds_permits for item in self.items))
 
@@ -115,7 +115,7 @@ class HeldBatch:
 
     def judge(self, attempt: Attempt, outcome: wire.Outcome) -> None:
         """An error of the whole batch ends no item: even a fatal one can be about another."""
-        if attempt in self._sharing and not attempt.stopped_by and outcome.kind != "snoozed":
+        if attempt in self._sharing and not attempt.stop_reason and outcome.kind != "snoozed":
             outcome.kind, outcome.is_shared = "retry", True
         elif outcome.kind == "timed_out":
             # For the log of failures. The server knows it.
@@ -164,8 +164,8 @@ class HeldBatch:
     def _begin(self, task: Task[..., Any], whole: _Whole) -> Awaitable[None] | None:
         for attempt in whole.items:
             item = self._items[attempt] = item_of(task, attempt, attempt.job)
-            if attempt.stopped_by and not item.has_outcome:
-                item.fail(attempt.stopped_by)
+            if attempt.stop_reason and not item.has_outcome:
+                item.fail(attempt.stop_reason)
         self._cut_at_gap()
         whole.items = [one for one in whole.items if not self._items[one].has_outcome]
         items = [self._items[one] for one in whole.items]

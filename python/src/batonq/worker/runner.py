@@ -191,7 +191,7 @@ class Runner(ConnectedHost):
         self._lease_ends_at = ends_at
         self._lease_told.set()
         if self._is_expired and self.has_lease:
-            # A handler that first looks at its stop from now on is not aborted.
+            # A step that first looks at its stop from now on is not aborted.
             self._is_expired = False
             for attempt, _ in self._attempts.values():
                 attempt.is_expired = False
@@ -213,7 +213,7 @@ class Runner(ConnectedHost):
         aborts = self.settings.aborts_on_lease_expiry
         doomed = [one for one in running if is_orphaned or aborts(one.job.task)]
         # All are stopped first: the handler of a batch has a stop only when all its items have.
-        for attempt in [one for one in doomed if one.expire(is_orphaned)]:
+        for attempt in [one for one in doomed if one.expire()]:
             attempt.interrupt()
 
     def on_draining(self) -> None:
@@ -271,7 +271,7 @@ class Runner(ConnectedHost):
             self._abandoned.add(attempt, task)
         # Without these cycles, it is freed at once.
         attempt.raised, attempt.interrupters = None, []
-        attempt.peers, attempt.on_expiry = (), None
+        attempt.on_expiry = None
         self._waits.forget(attempt.serial)
         if self._monitoring:
             self._monitoring.count(attempt.job.task, outcome.kind, now() - began_at)
@@ -288,7 +288,7 @@ class Runner(ConnectedHost):
 
     def _begin(self, attempt: Attempt, begin_by: float) -> bool:
         """The link returns a job that has not begun in time. The second check excludes a race."""
-        has_timed_out = attempt.stopped_by and attempt.stop_order[0] in TIMEOUTS[:2]
+        has_timed_out = attempt.stop_reason and attempt.stop_order[0] in TIMEOUTS[:2]
         if self._refusal or has_timed_out or now() > begin_by:
             return False
         self._loop_state.begun = attempt.serial

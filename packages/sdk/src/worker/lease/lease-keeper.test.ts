@@ -205,6 +205,18 @@ describe("a worker whose stream does not renew its lease", () => {
     );
   });
 
+  it("keeps the connection that has renewed the lease", async (t) => {
+    const { clock, renewals } = await aBusyWorker(t, { features: "renewals" });
+    clock.advance(LEASE_MS / 2);
+    const first = await renewals.take();
+    first.answer(RENEWED);
+    await until(() => clock.pendingMs.includes(LEASE_MS / 4));
+
+    clock.advance(LEASE_MS / 4);
+
+    assert.equal((await renewals.take()).peer, first.peer);
+  });
+
   it("asks again on a new connection while a call gets no answer", async (t) => {
     const { clock, renewals } = await aBusyWorker(t, { features: "renewals" });
     clock.advance(LEASE_MS / 2);

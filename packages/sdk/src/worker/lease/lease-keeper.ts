@@ -32,6 +32,8 @@ export class LeaseKeeper {
   leaseMs: number;
   readonly #options: LeaseKeeperOptions;
   readonly #lease = new Lease();
+  /** What the stream alone has granted. Renewals go on, on the connection that works, until the stream takes over again. */
+  readonly #streamLease = new Lease();
   readonly #renewer: Renewer;
   #thread: ThreadLink | undefined;
   /** Some server has offered `RenewLease`. During a rollback, older servers just refuse the call. */
@@ -56,7 +58,7 @@ export class LeaseKeeper {
       avoidedServer: streamServer,
       onAnswer: (sentAt, leaseMs) => {
         // After an expiry, the worker's jobs may have been reclaimed and its row attached anew. Only the stream can tell.
-        this.confirm(sentAt, this.isValid ? leaseMs : 0);
+        this.#extend(sentAt, this.isValid ? leaseMs : 0);
       },
     });
   }
@@ -86,8 +88,13 @@ export class LeaseKeeper {
       this.#thread ??= new ThreadLink(settings, { workerId, leaseMs: this.leaseMs });
   }
 
-  /** A server has answered something that was sent at `sentAt`: the lease lasts `leaseMs` from there. */
+  /** The stream has answered something that was sent at `sentAt`: the lease lasts `leaseMs` from there. */
   confirm(sentAt: number, leaseMs: number): void {
+    this.#streamLease.renew(sentAt, leaseMs);
+    this.#extend(sentAt, leaseMs);
+  }
+
+  #extend(sentAt: number, leaseMs: number): void {
     // A suspended process can read an answer before its timers run. Its handlers must still learn of the gap.
     this.check();
     this.#answeredAt = this.#options.clock.now();
@@ -136,7 +143,7 @@ export class LeaseKeeper {
 
   #request(): RenewLeaseRequest | undefined {
     const { clock, isHolding, workerId } = this.#options;
-    const isNeeded = isHolding() && this.#remainingMs(clock.now()) <= this.leaseMs / 2;
+    const isNeeded = isHolding() && this.#streamLease.remainingMs(clock.now()) <= this.leaseMs / 2;
     return isNeeded ? { workerId, leaseMs: this.leaseMs } : undefined;
   }
 

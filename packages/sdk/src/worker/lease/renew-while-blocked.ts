@@ -25,7 +25,8 @@ export function renewWhileBlocked(
   const request = (): RenewLeaseRequest | undefined => {
     const blockedMs = Math.round(now() - readCell(cells, "lapAt"));
     const isBlocked = blockedMs >= BLOCKED_MS_MIN && now() < readCell(cells, "coveredUntil");
-    const isNeeded = isBlocked && workers.get(workerId) === worker && remainingMs() <= leaseMs / 2;
+    const isRunningOut = readCell(cells, "mainLeaseEndsAt") - now() <= leaseMs / 2;
+    const isNeeded = isBlocked && isRunningOut && workers.get(workerId) === worker;
     return isNeeded ? { workerId, leaseMs, blockedMs } : undefined;
   };
   const renewer =

@@ -2,7 +2,6 @@
  * Renews the leases of workers whose streams do not: a worker that reconnects, whose server is frozen or has stopped reading, or whose
  * event loop is blocked. The worker may be connected to any server, or to none. See ADR 35.
  */
-import { batchCalls } from "../../../base/batch-calls.ts";
 import { AppError } from "../../../base/errors.ts";
 import { LOCAL_ADMINISTRATOR, type Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
@@ -13,6 +12,7 @@ import { checkRenewal, type RenewalRequest } from "../../domain/worker-hello.ts"
 import { incidentNote } from "../../store/risk.ts";
 import { workerRenew, type RenewedWorker, type WorkerRenewal } from "../../store/worker-renewal.ts";
 import type { ServerLease } from "../loops/server-lease.ts";
+import { batchCalls } from "./batch-calls.ts";
 
 export interface LeaseRenewalsOptions {
   readonly db: Database;

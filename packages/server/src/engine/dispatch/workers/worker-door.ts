@@ -1,5 +1,4 @@
 /** Where workers connect and leave: keeps their rows, and what they hold meanwhile. */
-import { batchCalls } from "../../../base/batch-calls.ts";
 import { AppError } from "../../../base/errors.ts";
 import {
   REBALANCE_REST_TIMES,
@@ -39,6 +38,7 @@ import { releaseWorker } from "../../transactions/sweep.ts";
 import type { RegisterParts, Registration } from "../manifests/register-worker.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";
 import type { Reports } from "../outcomes/reports.ts";
+import { batchCalls } from "./batch-calls.ts";
 import { HelloQueue } from "./hello-queue.ts";
 import { admits, referToNewerWorker } from "./opaque-jobs.ts";
 import { PrefetchBuffer } from "./prefetch-buffer.ts";

@@ -1,7 +1,6 @@
 /** The workers connected to this server, their groups, and the way jobs are delivered to them. */
 import { Histogram } from "@baton/sdk/metrics";
 
-import { batchCalls } from "../../../base/batch-calls.ts";
 import { STATEMENT_SECONDS } from "../../../base/batch-measure.ts";
 import { connectionReplaced } from "../../../base/errors.ts";
 import {
@@ -23,6 +22,7 @@ import { workerHolding } from "../../store/worker.ts";
 import type { JobSpans } from "../job-spans.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
+import { batchCalls } from "./batch-calls.ts";
 import { release, reservedAhead, reservedSlot, type ReservedSlot } from "./reserved-slot.ts";
 import { WorkerGroup } from "./worker-group.ts";
 import {

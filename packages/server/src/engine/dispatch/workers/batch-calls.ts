@@ -1,5 +1,5 @@
 /** Lets concurrent callers share one statement, each with its own answer. */
-import { Batcher } from "./batcher.ts";
+import { Batcher } from "../../../base/batcher.ts";
 
 const CALLS_PER_BATCH_MAX = 1_000;
 const CALLS_WAITING_MAX = 100_000;
