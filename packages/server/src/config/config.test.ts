@@ -193,7 +193,7 @@ describe("readConfig", () => {
       [defaults.retention, defaults.logLevel],
       [{ finishedDays: 7, deadDays: 30, auditDays: 90 }, "info"],
     );
-    assert.match(defaults.serverName, new RegExp(`-${process.pid}$`));
+    assert.match(defaults.serverName, new RegExp(`-${process.pid}-[0-9a-f]{8}$`));
   });
 
   it("names variables that look like settings and are none, without their values", () => {

@@ -1,6 +1,5 @@
 /** Builds the `Config` of a server from its settings, and refuses combinations that are unsafe. */
 import { isIPv4 } from "node:net";
-import { hostname } from "node:os";
 
 import type { ClaimRules, SingleSignOnConfig, TokenRules } from "../access/domain/access.ts";
 import { AppError } from "../base/errors.ts";
@@ -10,6 +9,7 @@ import { nearestName } from "../base/nearest-name.ts";
 import type { CallLimits } from "../base/token-bucket.ts";
 import { passwordByCommand, type CurrentPassword } from "../db/login/password.ts";
 import type { SchedulingPolicy } from "../engine/domain/scheduling-policy.ts";
+import { DEFAULT_SERVER_NAME } from "./default-server-name.ts";
 import type { PluginEntry } from "./plugin-entries.ts";
 import { settingDocs, Settings, type Profile, type Values } from "./settings.ts";
 import { sharedConfigOf, statedOf, type SharedConfig, type Stated } from "./shared-settings.ts";
@@ -240,7 +240,7 @@ export function readConfig(
     metricsPort: settings.BATON_METRICS_PORT,
     metricsHost: settings.BATON_METRICS_HOST,
     metricsPrefix: settings.BATON_METRICS_PREFIX,
-    serverName: settings.BATON_SERVER_NAME ?? `${hostname()}-${process.pid}`.slice(-128),
+    serverName: settings.BATON_SERVER_NAME ?? DEFAULT_SERVER_NAME,
     schedulingPolicy: settings.BATON_SCHEDULING_POLICY,
     stopDelayMs: settings.BATON_STOP_DELAY_MS,
     clockDifferenceMsMax: settings.BATON_CLOCK_DIFFERENCE_MS_MAX,

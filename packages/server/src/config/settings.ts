@@ -338,7 +338,7 @@ const SETTINGS = {
     .max(128)
     .optional()
     .meta({
-      description: "Name of this server. Default: host name and process id.",
+      description: "Name of this server. Default: host name, process id and a random suffix.",
       otherKeys: ["cluster.node_id"],
     }),
   BATON_SCHEDULING_POLICY: z
