@@ -23,6 +23,7 @@ import type { Decoded } from "./decode.ts";
 import { requestOf, type IncomingCall } from "./entrance-request.ts";
 import { errorStatus, type ErrorStatus, type Logger } from "./error-status.ts";
 import { operationsOf } from "./intake/admitted.ts";
+import { BULK_PATHS, bulkTurn } from "./intake/bulk-turn.ts";
 import { receiver, type Decoder, type Received } from "./intake/received.ts";
 import { fromPeer, isPlainPeer, withNames, withValues } from "../values/plain-peer.ts";
 
@@ -77,6 +78,7 @@ export function unary<Request, Response>(
 ): Method {
   const { path, callsOf } = definition;
   const receive = receiver(path, decode);
+  const takesBulks = BULK_PATHS.has(path);
   // Not in the asynchronous function: what that has had in its hands, it may keep until it ends.
   const start = (
     request: Received<Request>,
@@ -96,10 +98,14 @@ export function unary<Request, Response>(
     const onEnd = context.watch?.(path, call);
     let operations: Operations | undefined;
     let claim: Claim | undefined;
+    let turn: Disposable | undefined;
     try {
       // A multiplexed call enters by itself, because the gate has seen only its stream.
       operations = call.entering ? await context.entrance.enter(call.entering) : operationsOf(call);
-      if (!request.isSmall) claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
+      const caller = operations.callerName;
+      if (!request.isSmall) claim = PROCESS_BUDGET.claim(caller, "unavailable");
+      const waiting = takesBulks && bulkTurn(request, { caller, code: "unavailable" }, call);
+      if (waiting) turn = await waiting;
       const bytes = encodeFor(
         call,
         operations,
@@ -115,6 +121,7 @@ export function unary<Request, Response>(
       onEnd?.({ status: Rpc[status.code], operations, error });
     } finally {
       claim?.resize(0);
+      turn?.[Symbol.dispose]();
     }
   };
   return (server) => {

@@ -6,10 +6,13 @@ import { PART_BYTES, tooLarge, type ValueLimits } from "@baton/sdk/internal";
 import type { FastifyReply, FastifyRequest } from "fastify";
 
 import type { Operations } from "../../app/operations.ts";
-import { REQUEST_ENVELOPE_BYTES } from "../../base/limits.ts";
+import { listedObjectCount } from "../../base/json/json-outline.ts";
+import { BULK_JOBS_MAX, REQUEST_ENVELOPE_BYTES } from "../../base/limits.ts";
+import { UNQUEUED_ITEMS_MAX } from "../../base/memory/bulk-queue.ts";
 import {
   TEXT_FACTOR,
   UNCOUNTED_BYTES,
+  UNPARSED_BULKS_BUDGET,
   type Claim,
   type MemoryBudget,
 } from "../../base/memory/memory-budget.ts";
@@ -28,11 +31,16 @@ declare module "fastify" {
   interface FastifyContextConfig {
     /** Its handler calls {@link readBody}. */
     readonly readsBody?: true;
+    /** Its body is a list of jobs or runs. A long one waits in the queue of bulks before it is parsed. */
+    readonly isBulk?: true;
   }
 }
 
 /** A download has two parts in flight, and one in the socket. */
 export const DOWNLOAD_BYTES = 3 * PART_BYTES;
+
+/** A shorter body is read even while the queue of bulks is full: it costs little, and may have too few jobs to wait there. */
+const UNREAD_BULK_BYTES_MIN = 64 * 1024;
 
 /** For all routes of `app`. */
 export function chargeRequests(app: HttpApp, budget: MemoryBudget, limits: ValueLimits): void {
@@ -58,6 +66,10 @@ export function chargeRequests(app: HttpApp, budget: MemoryBudget, limits: Value
     };
   });
   app.addHook("onSend", (request, reply, body, done) => {
+    // Here, and not when the response has been read: a slow reader would hold up the bulks of others.
+    // A request that an earlier hook has answered has no claim.
+    const claim: RequestClaim | undefined = request.memory;
+    claim?.endBulkTurn();
     // The response to a change must not be refused, and other APIs hand out jobs with GET.
     const isNative = request.routeOptions.url?.startsWith("/api/v1/") === true;
     if (request.method === "GET" && reply.statusCode === 200 && isNative) {
@@ -82,7 +94,8 @@ async function receive(
   const storedMax = valueBytesMax > 0 ? valueBytesMax + REQUEST_ENVELOPE_BYTES : 0;
   const bytesMax = Math.max(bodyLimit, storedMax);
   const length = Number(request.headers["content-length"]);
-  const whole = length > bytesMax ? undefined : await readBody(request, body, bytesMax);
+  const read = request.routeOptions.config.isBulk ? readBulk : readBody;
+  const whole = length > bytesMax ? undefined : await read(request, body, bytesMax);
   const bytes = whole?.length ?? length;
   if (bytes > bytesMax && storedMax > 0)
     throw tooLarge(
@@ -99,9 +112,28 @@ async function receive(
   return Readable.from([rest], { objectMode: false });
 }
 
+/** Reads a bulk as {@link readBody} does, and waits until it may be parsed. @throws AppError resource_exhausted */
+async function readBulk(
+  request: FastifyRequest,
+  body: Readable,
+  bytesMax: number,
+): Promise<Buffer> {
+  const { memory, headers } = request;
+  if (Number(headers["content-length"]) >= UNREAD_BULK_BYTES_MIN) memory.requireBulkRoom();
+  using unparsed = UNPARSED_BULKS_BUDGET.claim(memory.caller, "resource_exhausted");
+  const whole = await readBody(request, body, bytesMax, unparsed);
+  if (whole.length > bytesMax) return whole;
+  // The queue may have filled while the body arrived. Counting its items would then be wasted.
+  if (whole.length >= UNREAD_BULK_BYTES_MIN) memory.requireBulkRoom();
+  const itemCount = listedObjectCount(whole, BULK_JOBS_MAX);
+  if (itemCount > UNQUEUED_ITEMS_MAX) await memory.awaitBulkTurn(itemCount, whole.length);
+  return whole;
+}
+
 /**
  * Counts bytes as they arrive, so that a slow or announced body reserves nothing.
  *
+ * @param second is charged too, besides the claim of the request
  * @returns the body, or its start if that is longer than `bytesMax`
  * @throws AppError resource_exhausted
  */
@@ -109,6 +141,7 @@ export async function readBody(
   { memory, headers }: FastifyRequest,
   body: Readable,
   bytesMax: number,
+  second?: Claim,
 ): Promise<Buffer> {
   const expected = Number(headers["content-length"]) || bytesMax;
   const chunks: AsyncIterable<Buffer> = body.iterator({ destroyOnReturn: false });
@@ -117,6 +150,7 @@ export async function readBody(
     for await (const chunk of chunks) {
       const needed = bytes + chunk.length;
       memory.resize(needed);
+      second?.resize(needed);
       if (needed > buffer.length) {
         // Its unused pages take no memory. Joining chunks at the end would take twice the body's size.
         const larger = Buffer.allocUnsafeSlow(Math.max(needed, Math.min(8 * needed, expected)));
@@ -139,6 +173,9 @@ class RequestClaim {
   readonly #budget: MemoryBudget;
   readonly #reply: FastifyReply;
   #claim: Claim | undefined;
+  #bulkTurn: Disposable | undefined;
+  /** Aborts when the client leaves a bulk. */
+  #left: AbortController | undefined;
   #isOpen = false;
   #workCount = 0;
 
@@ -153,6 +190,29 @@ class RequestClaim {
     this.#claim ??= this.#open();
     this.#claim.resize(textBytes, parsedBytes);
     this.#settle();
+  }
+
+  /** @throws AppError resource_exhausted */
+  requireBulkRoom(): void {
+    this.#budget.bulks.requireRoom(this.caller, "resource_exhausted");
+  }
+
+  /** The turn lasts until {@link endBulkTurn}, or the end of the request. @throws AppError resource_exhausted */
+  async awaitBulkTurn(itemCount: number, bytes: number): Promise<void> {
+    this.#claim ??= this.#open();
+    this.#left = new AbortController();
+    if (!this.#isOpen) this.#left.abort();
+    this.#bulkTurn = await this.#budget.bulks.enter({
+      caller: this.caller,
+      code: "resource_exhausted",
+      itemCount,
+      bytes,
+      signal: this.#left.signal,
+    });
+  }
+
+  endBulkTurn(): void {
+    this.#bulkTurn?.[Symbol.dispose]();
   }
 
   during<Result>(work: Promise<Result>): Promise<Result> {
@@ -171,6 +231,7 @@ class RequestClaim {
     const close = (): void => {
       socket.off("close", close);
       this.#isOpen = false;
+      this.#left?.abort();
       this.#settle();
     };
     this.#isOpen = !raw.destroyed && !socket.destroyed;
@@ -179,13 +240,20 @@ class RequestClaim {
       // The responses to pipelined requests do not hear of it.
       socket.setMaxListeners(0).once("close", close);
     }
+    return this.#budget.claim(this.caller, "resource_exhausted");
+  }
+
+  /** Whose share it uses. */
+  get caller(): string {
+    const { request } = this.#reply;
     // Absent on public routes.
     const operations: Operations | undefined = request.operations;
-    const caller = request.claimant ?? operations?.callerName ?? `\n${request.ip}`;
-    return this.#budget.claim(caller, "resource_exhausted");
+    return request.claimant ?? operations?.callerName ?? `\n${request.ip}`;
   }
 
   #settle(): void {
-    if (!this.#isOpen && this.#workCount === 0) this.#claim?.resize(0);
+    if (this.#isOpen || this.#workCount > 0) return;
+    this.#claim?.resize(0);
+    this.endBulkTurn();
   }
 }

@@ -48,6 +48,18 @@ export function payloadPlaces(json: Buffer, bytesMin: number): readonly PayloadP
   return places;
 }
 
+/** The number of objects in the list of a body such as `{"jobs":[{…},{…}]}`. Counting stops at `countMax`. */
+export function listedObjectCount(json: Uint8Array, countMax: number): number {
+  let count = 0;
+  for (let at = 0, depth = 0; at < json.length && count < countMax; at += 1) {
+    const byte = json[at];
+    if (byte === QUOTE) at = closingQuote(json, at);
+    else if (isClosing(byte)) depth -= 1;
+    else if (isOpening(byte) && (depth += 1) === 3) count += 1;
+  }
+  return count;
+}
+
 function nameOf(json: Buffer, start: number, end: number): string {
   if (end - start > NAME_BYTES_MAX) return "";
   return json

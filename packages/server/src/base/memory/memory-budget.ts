@@ -7,6 +7,8 @@
 import { Semaphore, HEAP_BYTES } from "@baton/sdk/internal";
 
 import { AppError } from "../errors.ts";
+import { INTAKE_PENDING_BYTES_MAX } from "../limits.ts";
+import { BulkQueue } from "./bulk-queue.ts";
 
 /** Of each call. Ordinary calls stay below it, and so are never refused. */
 export const UNCOUNTED_BYTES = 16 * 1024;
@@ -32,6 +34,8 @@ export interface Claim extends Disposable {
 }
 
 export class MemoryBudget {
+  /** Bytes say little about the cost of many tiny jobs, so bulks also wait here before they are parsed. */
+  readonly bulks = new BulkQueue();
   readonly #bytesMax: number;
   readonly #byCaller = new Map<string, number>();
   readonly #intakes = new Map<Intake, Semaphore>();
@@ -86,6 +90,12 @@ export class MemoryBudget {
 
 /** The servers of a process share its heap. The minimum has room for a bulk call of 64 MiB. */
 export const PROCESS_BUDGET = new MemoryBudget(Math.max(256 * 1024 * 1024, HEAP_BYTES / 4));
+
+/**
+ * For the bytes of bulks that are arriving, or wait to be parsed. A budget that follows the heap would let a flood of large bulks take
+ * gigabytes. One caller's share is what the intake takes, because earlier releases accepted that much at once.
+ */
+export const UNPARSED_BULKS_BUDGET = new MemoryBudget(INTAKE_PENDING_BYTES_MAX / SHARE);
 
 function exhausted(code: AppError["code"]): AppError {
   const message = "Too many large requests and responses are open on this server. Try again.";

@@ -14,12 +14,18 @@ import {
 
 import type { Operations } from "../../../app/operations.ts";
 import { MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
-import { MemoryBudget, UNCOUNTED_BYTES, type Claim } from "../../../base/memory/memory-budget.ts";
+import {
+  MemoryBudget,
+  UNCOUNTED_BYTES,
+  UNPARSED_BULKS_BUDGET,
+  type Claim,
+} from "../../../base/memory/memory-budget.ts";
 import { requestOf, type IncomingCall } from "../entrance-request.ts";
 import { errorStatus } from "../error-status.ts";
 import type { MethodContext } from "../methods.ts";
 import { noteAdmitted } from "./admitted.ts";
 import { PREFIX_BYTES, stopBuffering, watchArrivingBytes } from "./arriving-bytes.ts";
+import { BULK_PATHS } from "./bulk-turn.ts";
 import { Received } from "./received.ts";
 
 type Listener = Parameters<ServerInterceptingCallInterface["start"]>[0];
@@ -148,7 +154,8 @@ class GatedCall extends ServerInterceptingCall {
     const caller = this.#operations;
     this.#arrivedBytes += caller ? count : Math.max(0, count) * PUBLIC_FACTOR;
     if (this.#claim === undefined && this.#arrivedBytes <= UNCOUNTED_BYTES) return;
-    const budget = caller ? ARRIVING_BUDGET : PUBLIC_BUDGET;
+    const ofCallers = BULK_PATHS.has(this.#method.path) ? UNPARSED_BULKS_BUDGET : ARRIVING_BUDGET;
+    const budget = caller ? ofCallers : PUBLIC_BUDGET;
     this.#claim ??= budget.claim(caller?.callerName ?? "", "unavailable");
     this.#claim.resize(0, this.#arrivedBytes);
   }

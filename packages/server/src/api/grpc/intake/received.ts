@@ -40,6 +40,12 @@ export class Received<Request> {
     return this.byteCount <= UNMEASURED_BYTES_MAX;
   }
 
+  /** Lets `read` look at the undecoded bytes. */
+  peek<Result>(read: (bytes: Buffer) => Result): Result {
+    assert(this.#bytes !== undefined, "the request was taken already");
+    return read(this.#bytes);
+  }
+
   /** Frees the bytes of a request that no handler will get. */
   drop(): void {
     this.#bytes = undefined;

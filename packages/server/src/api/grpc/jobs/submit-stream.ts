@@ -12,6 +12,7 @@ import { PROCESS_BUDGET, type Claim } from "../../../base/memory/memory-budget.t
 import type { Decoded } from "../decode.ts";
 import { asciiJson, boundDetails, boundMessage } from "../error-bounds.ts";
 import { type Logger, publicError } from "../error-status.ts";
+import { bulkTurn } from "../intake/bulk-turn.ts";
 import type { Received } from "../intake/received.ts";
 import { messageOf } from "../methods.ts";
 import { fromPeer } from "../../values/plain-peer.ts";
@@ -50,10 +51,15 @@ export function submitStream(
   let inFlight = 0;
   let isOver = false;
   let areAccepted = Promise.resolve(true);
+  let lastTurn: Promise<unknown> = Promise.resolve();
+  const asker = { caller: options.operations.callerName, code: "resource_exhausted" } as const;
 
   const submitNext = async (batch: Received<SubmitManyRequest>): Promise<void> => {
+    // A small batch needs no turn, but must not overtake a large one that waits: of debounced jobs, the last wins.
+    const turn = lastTurn.then(() => bulkTurn(batch, asker));
+    lastTurn = turn.catch(() => undefined);
     const decode = (claim: Claim) => fromPeer(call, batch.take(claim));
-    const submitting = submitBatch(decode, nextIndex++, answer, options, areAccepted);
+    const submitting = submitBatch({ turn, decode }, nextIndex++, answer, options, areAccepted);
     areAccepted = Promise.all([areAccepted, submitting]).then((both) => both.every(Boolean));
     await submitting;
     inFlight -= 1;
@@ -117,9 +123,15 @@ async function submitInOrder(
   }
 }
 
+interface UndecodedBatch {
+  /** In the queue of bulks. */
+  readonly turn: Promise<Disposable | undefined>;
+  readonly decode: (claim: Claim) => Decoded<SubmitManyRequest>;
+}
+
 /** @returns whether it was accepted */
 async function submitBatch(
-  decode: (claim: Claim) => Decoded<SubmitManyRequest>,
+  { turn, decode }: UndecodedBatch,
   index: number,
   answer: SubmitStreamResponse,
   options: SubmitStreamOptions,
@@ -127,6 +139,7 @@ async function submitBatch(
 ): Promise<boolean> {
   const { operations, payloadBytesMax, path, logger } = options;
   try {
+    using _turn = await turn;
     // Only objects are charged. The intake bounds the text of the inputs.
     using claim = PROCESS_BUDGET.claim(operations.callerName, "resource_exhausted");
     const { jobs } = messageOf(decode(claim), path);

@@ -79,7 +79,7 @@ export function submitRoutes(app: HttpApp): void {
       {
         bodyLimit: MESSAGE_BYTES_MAX,
         validatorCompiler: listCompiler("jobs", { minItems: 1, maxItems: BULK_JOBS_MAX }),
-        config: { calls: ["submit"] },
+        config: { calls: ["submit"], isBulk: true },
         schema: {
           operationId: "submitJobs",
           summary: "Submits 1 to 10,000 jobs atomically",

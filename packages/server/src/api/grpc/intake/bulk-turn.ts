@@ -1,0 +1,67 @@
+/** Makes gRPC requests with long lists of jobs, runs or events wait in the queue of bulks before they are decoded. */
+import { EventEmitter } from "node:events";
+
+import { AppEventServiceService, JobServiceService, RunServiceService } from "@baton/sdk/contract";
+import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
+
+import { BULK_JOBS_MAX } from "../../../base/limits.ts";
+import { UNQUEUED_ITEMS_MAX, type Bulk } from "../../../base/memory/bulk-queue.ts";
+import { PROCESS_BUDGET } from "../../../base/memory/memory-budget.ts";
+import type { IncomingCall } from "../entrance-request.ts";
+import type { Received } from "./received.ts";
+
+/** The unary methods whose request is a list. The batches of a submit stream wait too. */
+export const BULK_PATHS: ReadonlySet<string> = new Set([
+  JobServiceService.submitMany.path,
+  JobServiceService.submitGroup.path,
+  RunServiceService.startMany.path,
+  RunServiceService.startUnique.path,
+  RunServiceService.startGroup.path,
+  AppEventServiceService.emitGroup.path,
+]);
+
+/** In all of these requests. */
+const LIST_FIELD = 1;
+
+/**
+ * @param call its cancellation ends the wait. Absent: the request is served even if its client leaves
+ * @returns undefined if the list is short, and need not wait
+ * @throws AppError as {@link BulkQueue.enter}; the request is then dropped
+ */
+export function bulkTurn(
+  request: Received<unknown>,
+  { caller, code }: Pick<Bulk, "caller" | "code">,
+  call?: IncomingCall,
+): Promise<Disposable> | undefined {
+  if (request.isSmall) return undefined;
+  const itemCount = request.peek(listLength);
+  if (itemCount <= UNQUEUED_ITEMS_MAX) return undefined;
+  const left = new AbortController();
+  // A multiplexed call cannot be cancelled by itself.
+  if (call instanceof EventEmitter) call.once("cancelled", () => left.abort());
+  return PROCESS_BUDGET.bulks
+    .enter({ caller, code, itemCount, bytes: request.byteCount, signal: left.signal })
+    .catch((error: unknown) => {
+      request.drop();
+      request.onTaken?.();
+      throw error;
+    });
+}
+
+/** Counts without decoding, up to about the longest valid list. */
+function listLength(bytes: Buffer): number {
+  const reader = new BinaryReader(bytes);
+  let count = 0;
+  try {
+    // Other fields count towards the end too: skipping millions of them would block the server.
+    for (let fields = 0; reader.pos < reader.len && fields <= BULK_JOBS_MAX; fields += 1) {
+      const [number, wireType] = reader.tag();
+      if (wireType === WireType.StartGroup) break;
+      if (number === LIST_FIELD) count += 1;
+      reader.skip(wireType);
+    }
+  } catch {
+    // Decoding tells the caller what is malformed.
+  }
+  return count;
+}

@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { setImmediate as nextIteration } from "node:timers/promises";
+
+import { BulkQueue, type Bulk } from "./bulk-queue.ts";
+
+function aBulk(fields: Partial<Bulk> = {}): Bulk {
+  return { caller: "flood", code: "unavailable", itemCount: 10_000, bytes: 400_000, ...fields };
+}
+
+/** Takes all room for running bulks. */
+function occupy(queue: BulkQueue): Promise<readonly Disposable[]> {
+  const huge = aBulk({ bytes: 60_000_000 });
+  return Promise.all([queue.enter(huge), queue.enter(huge)]);
+}
+
+describe("the queue of bulks", () => {
+  it("lets the event loop run between two bulks", async () => {
+    const queue = new BulkQueue();
+    const order: string[] = [];
+    const run = async (): Promise<void> => {
+      using _turn = await queue.enter(aBulk());
+      order.push("bulk");
+    };
+
+    const all = Promise.all([run(), run(), run()]);
+    for (let count = 0; count < 3; count += 1) order.push(await nextIteration("loop"));
+    await all;
+
+    assert.deepEqual(order, ["bulk", "loop", "bulk", "loop", "bulk", "loop"]);
+  });
+
+  it("refuses a caller beyond its share, and serves another caller before most of that share", async () => {
+    const queue = new BulkQueue();
+    const order: string[] = [];
+    const run = async (caller: string): Promise<void> => {
+      using _turn = await queue.enter(aBulk({ caller }));
+      order.push(caller);
+    };
+
+    const flood = Array.from({ length: 30 }, () => run("flood"));
+    const outcomes = await Promise.allSettled([...flood, run("other")]);
+
+    assert.equal(outcomes.filter(({ status }) => status === "rejected").length, 11);
+    assert.deepEqual(order.slice(0, 3), ["flood", "other", "flood"]);
+  });
+
+  it("drops a waiting bulk whose client has left", async () => {
+    const queue = new BulkQueue();
+    await occupy(queue);
+    const client = new AbortController();
+    const waiting = queue.enter(aBulk({ signal: client.signal }));
+
+    client.abort();
+
+    await assert.rejects(waiting, { code: "unavailable" });
+  });
+
+  it("refuses a bulk that has waited too long, and serves later ones", async (t) => {
+    t.mock.timers.enable({ apis: ["setTimeout"] });
+    const queue = new BulkQueue();
+    const turns = await occupy(queue);
+    const waiting = queue.enter(aBulk({ code: "resource_exhausted" }));
+
+    t.mock.timers.runAll();
+
+    await assert.rejects(waiting, { code: "resource_exhausted" });
+    for (const turn of turns) turn[Symbol.dispose]();
+    await occupy(queue);
+  });
+});
