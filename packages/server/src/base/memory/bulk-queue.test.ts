@@ -19,7 +19,7 @@ describe("the queue of bulks", () => {
     const queue = new BulkQueue();
     const order: string[] = [];
     const run = async (): Promise<void> => {
-      using _turn = await queue.enter(aBulk());
+      using _ = await queue.enter(aBulk());
       order.push("bulk");
     };
 
@@ -34,7 +34,7 @@ describe("the queue of bulks", () => {
     const queue = new BulkQueue();
     const order: string[] = [];
     const run = async (caller: string): Promise<void> => {
-      using _turn = await queue.enter(aBulk({ caller }));
+      using _ = await queue.enter(aBulk({ caller }));
       order.push(caller);
     };
 

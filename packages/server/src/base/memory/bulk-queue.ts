@@ -82,9 +82,9 @@ export class BulkQueue {
     this.#byCaller.set(caller, (this.#byCaller.get(caller) ?? new Set<Waiting>()).add(waiting));
     this.#waitingItemCount += itemCount;
     this.#schedule();
-    using _timer = setTimeout(giveUp, this.#waitMsMax);
-    using _listener = signal && addAbortListener(signal, giveUp);
-    return await promise;
+    const timer = setTimeout(giveUp, this.#waitMsMax);
+    using _ = signal && addAbortListener(signal, giveUp);
+    return await promise.finally(() => clearTimeout(timer));
   }
 
   #turnOf(weight: number): Disposable {

@@ -139,7 +139,7 @@ async function submitBatch(
 ): Promise<boolean> {
   const { operations, payloadBytesMax, path, logger } = options;
   try {
-    using _turn = await turn;
+    using _ = await turn;
     // Only objects are charged. The intake bounds the text of the inputs.
     using claim = PROCESS_BUDGET.claim(operations.callerName, "resource_exhausted");
     const { jobs } = messageOf(decode(claim), path);
