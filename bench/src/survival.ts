@@ -94,7 +94,6 @@ async function killServersUnderLoad(site: TortureSite, client: Client): Promise<
       },
     },
     journals,
-    halts: site.halts,
     only: "kill a server",
     seed: Date.now() % 1_000_000,
     durationMs: Number.POSITIVE_INFINITY,

@@ -3,11 +3,15 @@ import { copyFile, mkdir, rm } from "node:fs/promises";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { OUTBOX_SQL } from "@baton/sdk";
+import type pg from "pg";
+
 import {
   startEmbeddedPostgres,
   type EmbeddedPostgres,
   type EmbeddedPostgresOptions,
 } from "../db/embedded/embedded.ts";
+import { applicationTransaction } from "../db/embedded/application-transaction.ts";
 import { damageRows } from "../db/embedded/damage.ts";
 import { childrenOf, commandLine } from "../db/embedded/postmaster.ts";
 import {
@@ -36,6 +40,11 @@ export interface DatabaseVictim {
   signalBackend(index: number, signal: NodeJS.Signals): Promise<() => void>;
   /** Makes every change of these jobs, runs and schedules fail. @returns what repairs them */
   damage(ids: readonly string[]): Promise<() => Promise<void>>;
+  /** As an application that shares it would make one. It has the outbox. */
+  transaction<Result>(
+    end: "commit" | "rollback",
+    work: (tx: pg.Client) => Promise<Result>,
+  ): Promise<Result>;
   /** Absent: it cannot be set here. */
   readonly setClock: ((seconds: number) => Promise<void>) | undefined;
   /** Absent: it has no disk of its own. */
@@ -76,6 +85,7 @@ export async function aDatabaseVictim(
     // Its disk goes; what it said may be needed.
     await copyFile(postgres.logFile, path.join(directory, "logs", "postgres.log"));
   });
+  await applicationTransaction(postgres, "commit", (tx) => tx.query(OUTBOX_SQL));
   const proxies = await Promise.all(
     Array.from({ length: serverCount }, () => aTcpProxy(stage, socketOf(postgres))),
   );
@@ -115,6 +125,7 @@ export async function aDatabaseVictim(
       return () => sendSignal(chosen, "SIGCONT");
     },
     damage: (ids) => damageRows(postgres, ids),
+    transaction: (end, work) => applicationTransaction(postgres, end, work),
     setClock: clock?.set,
     fillDisk: disk?.fill,
     failWrites: (await canFailWrites()) ? () => failWrites(postgres.pid) : undefined,

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { PLATFORM } from "@baton/sdk/internal";
 
 import type { DatabaseVictim } from "./database-victim.ts";
+import type { OutageLog } from "./costs/outages.ts";
 import { randomOf, shuffled } from "./random.ts";
 import type { TcpProxy } from "./tcp-proxy.ts";
 
@@ -16,13 +17,30 @@ export interface Victims {
   readonly serverProxies: readonly TcpProxy[];
   /** Absent: it is left alone. */
   readonly database: DatabaseVictim | undefined;
+  /** Absent: the servers are the user's. */
+  readonly cluster: OwnCluster | undefined;
+  /** `signal`, `stop` and `restart` write to it. */
+  readonly outages: OutageLog;
   signal(name: string, signal: NodeJS.Signals): Promise<void>;
   /** Asks a process to stop, and resolves when it is gone. */
   stop(name: string): Promise<void>;
-  /** Starts again what does not run. */
-  restart(): Promise<void>;
+  /** Starts these processes again, unless they run. @default all that were killed or stopped */
+  restart(names?: readonly string[]): Promise<void>;
+  /** Starts the database again, and the processes that have ended by themselves. Those that another fault has ended stay down. */
+  recover(): Promise<void>;
   /** Sets a server's clock this number of seconds ahead of the real time. Absent: it cannot be set here. */
   readonly setClock: ((name: string, seconds: number) => Promise<void>) | undefined;
+}
+
+/** Servers that the torture has started, and may reach without their proxies. */
+export interface OwnCluster {
+  readonly directory: string;
+  /** `http://host:port` of each server. */
+  readonly origins: readonly string[];
+  /** `host:port` of each server's gRPC. */
+  readonly addresses: readonly string[];
+  /** Its program. Absent: it is not installed. */
+  readonly haproxy: string | undefined;
 }
 
 export interface Fault {
@@ -34,11 +52,27 @@ export interface Fault {
   readonly afterMs: number;
 }
 
-/** What makes a kind of fault happen, and resolves when it is over. */
-type Inflict = (fault: Fault) => Promise<void>;
+/** What makes a kind of fault happen, and resolves when it is over. @returns what it has measured, if anything */
+type Inflict = (fault: Fault) => Promise<string | void>;
+
+/** What a fault hurts. Faults overlap only if they have no part in common. */
+export type Part =
+  | "servers"
+  | "workers"
+  | "database"
+  | "network of the servers"
+  | "network of the database"
+  | "clocks of the servers"
+  | "intake";
+
+export interface FaultKind {
+  readonly parts: readonly Part[];
+  readonly inflict: Inflict;
+}
 
 /** By name. */
-export type Faults = ReadonlyMap<string, Inflict>;
+export type Faults = ReadonlyMap<string, FaultKind>;
+export type Kinds = readonly (readonly [name: string, kind: FaultKind])[];
 
 /** Ends a fault that lasts. */
 type End = () => unknown;
@@ -48,19 +82,49 @@ const LONG_HALT_MS = 10_000;
 /** Below both. */
 const SHORT_HALT_MS_MAX = 2_000;
 const DELAY_MS = 100;
+/** Just above a worker's lease, a usual failover of a managed database, and the longest stall that must repeat no job. */
+const STALLS_MS = [8_000, 30_000, 120_000];
+/** Shorter stalls are always planned, and longer ones only in a torture that lasts as long. */
+const USUAL_STALL_MS_MAX = 30_000;
+/** For each statement, and for so long that leases must be renewed several times at that speed. */
+const CRAWL = { roundTripMs: 2_000, lastsMs: 20_000 };
 /** Servers with clocks that are minutes wrong are not let in. */
 const CLOCK_STEP_S = 40;
 
-/** All kinds that are possible here. */
-export function possibleFaults(victims: Victims): Faults {
-  const { servers, workers, serverProxies, database } = victims;
-  return new Map([
-    ...processFaults(victims, "server", servers),
-    ...processFaults(victims, "worker", workers),
-    ...networkFaults("a server", (index) => pick(serverProxies, index)),
-    ...(servers.length > 0 ? clockFaults(victims) : []),
-    ...(database === undefined ? [] : databaseFaults(victims, database)),
-  ]);
+/** The faults of processes, networks, clocks and disks that are possible here. @param durationMs of the torture */
+export function possibleFaults(victims: Victims, durationMs: number): Kinds {
+  const { servers, workers, serverProxies, database, outages } = victims;
+  const cutOff = (proxy: TcpProxy): End =>
+    outages.begin("cut off", { server: serverProxies.indexOf(proxy) });
+  return [
+    ...of("servers", processFaults(victims, "server", servers)),
+    ...of("workers", processFaults(victims, "worker", workers)),
+    ...of(
+      "network of the servers",
+      networkFaults("a server", (index) => pick(serverProxies, index), cutOff),
+    ),
+    ...of("clocks of the servers", servers.length > 0 ? clockFaults(victims) : []),
+    ...(database === undefined
+      ? []
+      : [
+          ...of("network of the database", databaseNetworkFaults(database.proxies, durationMs)),
+          ...of("database", databaseFaults(victims, database)),
+        ]),
+  ];
+}
+
+/** Runs `work` while each statement through these proxies takes this much longer. */
+export async function whileSlow<Result>(
+  proxies: readonly TcpProxy[],
+  roundTripMs: number,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  for (const proxy of proxies) proxy.delay(roundTripMs / 2);
+  try {
+    return await work();
+  } finally {
+    for (const proxy of proxies) proxy.delay(0);
+  }
 }
 
 /** An endless plan: each possible kind once before any comes again. */
@@ -78,9 +142,13 @@ export function* planFaults(seed: number, kinds: readonly string[]): Generator<F
   }
 }
 
-type Kinds = readonly (readonly [string, Inflict])[];
+type Inflicts = readonly (readonly [name: string, inflict: Inflict])[];
 
-function processFaults(victims: Victims, what: string, names: readonly string[]): Kinds {
+function of(part: Part, inflicts: Inflicts): Kinds {
+  return inflicts.map(([name, inflict]) => [name, { parts: [part], inflict }]);
+}
+
+function processFaults(victims: Victims, what: string, names: readonly string[]): Inflicts {
   if (names.length === 0) return [];
   const toEach = async (chosen: readonly string[], signal: NodeJS.Signals): Promise<void> => {
     await Promise.all(chosen.map((name) => victims.signal(name, signal)));
@@ -93,27 +161,27 @@ function processFaults(victims: Victims, what: string, names: readonly string[])
     [`a ${what}`, (index: number) => pick(names, index)],
     [`all ${what}s`, () => names],
   ] as const;
-  return some.flatMap(([whom, choose]): Kinds => [
+  return some.flatMap(([whom, choose]): Inflicts => [
     [
       `kill ${whom}`,
       async ({ index, lastsMs }) => {
         await toEach(choose(index), "SIGKILL");
         await sleep(lastsMs);
-        await victims.restart();
+        await victims.restart(choose(index));
       },
     ],
     [
       `stop ${whom}`,
       async ({ index }) => {
         await Promise.all(choose(index).map((name) => victims.stop(name)));
-        await victims.restart();
+        await victims.restart(choose(index));
       },
     ],
     ...haltFaults(whom, (index) => halt(choose(index))),
   ]);
 }
 
-function haltFaults(whom: string, halt: (index: number) => Promise<End>): Kinds {
+function haltFaults(whom: string, halt: (index: number) => Promise<End>): Inflicts {
   if (!PLATFORM.hasSignals) return [];
   return [
     [
@@ -124,30 +192,37 @@ function haltFaults(whom: string, halt: (index: number) => Promise<End>): Kinds 
   ];
 }
 
-function networkFaults(whom: string, choose: (index: number) => readonly TcpProxy[]): Kinds {
+/** @param onCutOff is told when nothing passes a proxy any more, and what it returns when that is over */
+function networkFaults(
+  whom: string,
+  choose: (index: number) => readonly TcpProxy[],
+  onCutOff?: (proxy: TcpProxy) => End,
+): Inflicts {
   const on =
     (hurt: (proxy: TcpProxy, lastsMs: number) => unknown): Inflict =>
     async ({ index, lastsMs }) => {
       await Promise.all(choose(index).map(async (proxy) => hurt(proxy, lastsMs)));
     };
+  const cutOff = (begin: (proxy: TcpProxy) => End | Promise<End>): Inflict =>
+    on(async (proxy, lastsMs) => {
+      const onEnd = onCutOff?.(proxy);
+      await lasting(lastsMs, begin(proxy));
+      onEnd?.();
+    });
   return [
     [`reset connections to ${whom}`, on((proxy) => proxy.cut())],
     [`reset connections to ${whom} in the middle of a message`, on((proxy) => proxy.cutMidway())],
     [`leave connections to ${whom} half open`, on((proxy) => proxy.abandon())],
-    [`refuse connections to ${whom}`, on((proxy, lastsMs) => lasting(lastsMs, proxy.refuse()))],
-    [`silence ${whom}`, on((proxy, lastsMs) => lasting(lastsMs, proxy.silence()))],
+    [`refuse connections to ${whom}`, cutOff((proxy) => proxy.refuse())],
+    [`silence ${whom}`, cutOff((proxy) => proxy.silence())],
     [
       `slow ${whom}`,
-      on(async (proxy, lastsMs) => {
-        proxy.delay(DELAY_MS);
-        await sleep(lastsMs);
-        proxy.delay(0);
-      }),
+      on((proxy, lastsMs) => whileSlow([proxy], 2 * DELAY_MS, () => sleep(lastsMs))),
     ],
   ];
 }
 
-function clockFaults({ servers, setClock }: Victims): Kinds {
+function clockFaults({ servers, setClock }: Victims): Inflicts {
   if (setClock === undefined) return [];
   return [
     [
@@ -159,13 +234,29 @@ function clockFaults({ servers, setClock }: Victims): Kinds {
   ];
 }
 
-function databaseFaults(victims: Victims, database: DatabaseVictim): Kinds {
-  const { proxies, setClock, fillDisk, failWrites } = database;
+function databaseNetworkFaults(proxies: readonly TcpProxy[], durationMs: number): Inflicts {
+  const stall = (stallMs: number) => async (): Promise<void> => {
+    await Promise.all(proxies.map((proxy) => lasting(stallMs, proxy.stall())));
+  };
+  const stallsMs = STALLS_MS.filter((ms) => ms <= Math.max(USUAL_STALL_MS_MAX, durationMs));
+  return [
+    ...networkFaults("the database", () => proxies),
+    ...networkFaults("the database for one server", (index) => pick(proxies, index)),
+    ...stallsMs.map((ms) => [`stall the database for ${ms / 1_000} s`, stall(ms)] as const),
+    [
+      `slow the database to ${CRAWL.roundTripMs / 1_000} s for each statement`,
+      () => whileSlow(proxies, CRAWL.roundTripMs, () => sleep(CRAWL.lastsMs)),
+    ],
+  ];
+}
+
+function databaseFaults(victims: Victims, database: DatabaseVictim): Inflicts {
+  const { setClock, fillDisk, failWrites } = database;
   const thenRestart =
     (hurt: (fault: Fault) => Promise<unknown>): Inflict =>
     async (fault) => {
       await hurt(fault);
-      await victims.restart();
+      await victims.recover();
     };
   const others: Readonly<Record<string, Inflict | undefined>> = {
     "end a connection of the database": async ({ index }) => {
@@ -183,11 +274,9 @@ function databaseFaults(victims: Victims, database: DatabaseVictim): Kinds {
       failWrites && thenRestart(({ lastsMs }) => lasting(lastsMs, failWrites())),
   };
   return [
-    ...networkFaults("the database", () => proxies),
-    ...networkFaults("the database for one server", (index) => pick(proxies, index)),
     ...haltFaults("the database", () => database.halt()),
     ...haltFaults("a process of the database", (index) => database.signalBackend(index, "SIGSTOP")),
-    ...Object.entries(others).flatMap(([kind, inflict]): Kinds =>
+    ...Object.entries(others).flatMap(([kind, inflict]): Inflicts =>
       inflict ? [[kind, inflict]] : [],
     ),
   ];

@@ -1,33 +1,30 @@
 /** When handlers worked, from what they wrote down. */
 import { END_KINDS, fenceOf, type JournalEntry } from "./journal.ts";
-
-/** A time in which a worker's process was halted. */
-export interface Halt {
-  readonly pid: number;
-  readonly fromMs: number;
-  readonly toMs: number;
-}
+import type { WorkerOutage } from "./costs/outages.ts";
 
 /**
- * A journal in which handlers of a worker that was halted for longer than its lease end where the halt begins: the job is
+ * A journal in which handlers end where their worker was halted for longer than its lease, or was cut off from all servers: the job is
  * rightly given to another worker meanwhile, and what the old handler does before it hears of that cannot be kept from happening.
  */
-export function withoutHaltedTime(
+export function withoutAbsentTime(
   journal: readonly JournalEntry[],
-  halts: readonly Halt[],
+  outages: readonly WorkerOutage[],
   leaseMs: number,
 ): readonly JournalEntry[] {
-  const long = halts.filter(({ fromMs, toMs }) => toMs - fromMs >= leaseMs / 2);
-  if (long.length === 0) return journal;
+  const absences = outages.filter(
+    ({ kind, fromMs, toMs }) =>
+      kind === "cut off" || (kind === "halted" && toMs - fromMs >= leaseMs / 2),
+  );
+  if (absences.length === 0) return journal;
   const startedAtMs = new Map<string, number>();
   return journal.map((entry) => {
     if (entry.kind === "started") startedAtMs.set(fenceOf(entry), entry.atMs);
     if (!END_KINDS.has(entry.kind)) return entry;
     const sinceMs = startedAtMs.get(fenceOf(entry)) ?? 0;
-    const halt = long.find(
-      ({ pid, fromMs }) => pid === entry.pid && sinceMs <= fromMs && fromMs <= entry.atMs,
-    );
-    return halt === undefined ? entry : { ...entry, atMs: halt.fromMs };
+    const absentFromMs = absences
+      .filter(({ pid = entry.pid, toMs }) => pid === entry.pid && sinceMs < toMs)
+      .map(({ fromMs }) => Math.max(sinceMs, fromMs));
+    return { ...entry, atMs: Math.min(entry.atMs, ...absentFromMs) };
   });
 }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { handlerTimes, withoutHaltedTime } from "./handler-times.ts";
+import { handlerTimes, withoutAbsentTime } from "./handler-times.ts";
 import { limitFaults, pauseFaults } from "./hold-faults.ts";
 import type { EntryKind, JournalEntry } from "./journal.ts";
 
@@ -33,8 +33,8 @@ describe("limitFaults", () => {
 
   it("counts a handler only until its worker was halted for longer than its lease", () => {
     const journal = [...ran("a", 1, 20), ...ran("b", 1, 20), ...ran("c", 15, 16)];
-    const halts = [{ pid: 1, fromMs: 2_000, toMs: 12_000 }];
-    const times = handlerTimes(withoutHaltedTime(journal, halts, LEASE_MS));
+    const halts = [{ kind: "halted", pid: 1, fromMs: 2_000, toMs: 12_000 }] as const;
+    const times = handlerTimes(withoutAbsentTime(journal, halts, LEASE_MS));
     assert.deepEqual(limitFaults(times, keys, 2), []);
   });
 });

@@ -30,6 +30,8 @@ export interface TcpProxy {
   silence(): () => void;
   /** Everything takes this time in each direction, on present and new connections. */
   delay(delayMs: number): void;
+  /** Holds back everything, on present and new connections, and loses nothing. @returns lets it pass */
+  stall(): () => void;
   /**
    * Holds back the next data for the server that contain a text, with all that follow on the same connection.
    *
@@ -49,6 +51,7 @@ export async function aTcpProxy(stage: Stage, firstTarget: string): Promise<TcpP
   let delayMs = 0;
   let awaited: { readonly text: string; readonly come: (pass: () => void) => void } | undefined;
   let isCutMidway = false;
+  let stallEnd: Promise<void> | undefined;
   const sockets = new Set<net.Socket>();
   const upstreams = new Set<net.Socket>();
   /** Those whose peer learns nothing of them any more. */
@@ -56,6 +59,8 @@ export async function aTcpProxy(stage: Stage, firstTarget: string): Promise<TcpP
   const cut = (): void => {
     for (const socket of sockets) socket.destroy();
   };
+  const arrival = (): Promise<void> | undefined =>
+    stallEnd ?? (delayMs === 0 ? undefined : sleep(delayMs));
   const gate = (): Transform =>
     new Transform({
       transform: (data: Buffer, _encoding, done) => {
@@ -101,11 +106,8 @@ export async function aTcpProxy(stage: Stage, firstTarget: string): Promise<TcpP
         if (!silent.has(socket)) other.destroy();
       });
     }
-    client
-      .pipe(gate())
-      .pipe(delayed(() => delayMs))
-      .pipe(upstream);
-    upstream.pipe(delayed(() => delayMs)).pipe(client);
+    client.pipe(gate()).pipe(delayed(arrival)).pipe(upstream);
+    upstream.pipe(delayed(arrival)).pipe(client);
   });
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -149,6 +151,14 @@ export async function aTcpProxy(stage: Stage, firstTarget: string): Promise<TcpP
     delay: (nextMs) => {
       delayMs = nextMs;
     },
+    stall: () => {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      stallEnd = promise;
+      return () => {
+        stallEnd = undefined;
+        resolve();
+      };
+    },
     holdBack: (text) => new Promise((come) => (awaited = { text, come })),
   };
 }
@@ -165,12 +175,11 @@ async function listensOn(server: net.Server, port: number | undefined): Promise<
 }
 
 /** Passes on what it gets, later and in the same order. What is under way does not hold up what follows. */
-function delayed(delayMs: () => number): Transform {
+function delayed(arrival: () => Promise<void> | undefined): Transform {
   let previous = Promise.resolve();
   return new Transform({
     transform(chunk, _encoding, done) {
-      const arrival = delayMs() === 0 ? undefined : sleep(delayMs());
-      previous = Promise.all([previous, arrival]).then(() => void this.push(chunk));
+      previous = Promise.all([previous, arrival()]).then(() => void this.push(chunk));
       done();
     },
     async flush(done) {

@@ -6,14 +6,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { PLATFORM } from "@baton/sdk/internal";
 
-import { pidInBackground, stopInBackground } from "../cli/cluster/background-process.ts";
+import { stopInBackground } from "../cli/cluster/background-process.ts";
 import { addressOf, onFreePorts, usualPlan } from "../cli/cluster/cluster-plan.ts";
-import { startCluster, stopCluster } from "../cli/cluster/local-cluster.ts";
+import { startCluster } from "../cli/cluster/local-cluster.ts";
 import { aDatabaseVictim, type DatabaseVictim } from "./database-victim.ts";
 import { aFakeClock, fakeTimeLibrary, type FakeClock } from "./fake-clock.ts";
 import type { Victims } from "./faults.ts";
-import type { Halt } from "./handler-times.ts";
+import { HAPROXY, haproxyProgram, STOP_DELAY_MS } from "./herd/haproxy.ts";
+import { OutageLog } from "./costs/outages.ts";
 import { aTcpProxy } from "./tcp-proxy.ts";
+import { VictimProcesses } from "./hurting/victim-processes.ts";
 
 export interface TortureSite {
   readonly victims: Victims;
@@ -21,8 +23,6 @@ export interface TortureSite {
   readonly address: string;
   /** What handlers write down. */
   readonly journals: string;
-  /** Times in which processes were halted. */
-  readonly halts: readonly Halt[];
   /** Faults that cannot be made here, and why. */
   readonly impossible: readonly string[];
   /** Logs of all processes. */
@@ -39,8 +39,12 @@ export const TASK_FILE = path.join(
   import.meta.dirname,
   `torture-tasks${path.extname(import.meta.filename)}`,
 );
-const STOP_MS_MAX = 60_000;
-const START_FAILURES_MAX = 10;
+/** In the end nothing is left to finish, so the stop delay of a server is not waited for. */
+const CLEAN_UP_MS_MAX = 5_000;
+/** Above the longest fault. */
+const START_MS_MAX = 180_000;
+/** Without faults, a start that keeps failing is a mistake, such as a wrong address. */
+const FIRST_START_MS_MAX = 30_000;
 const START_AGAIN_MS = 1_000;
 
 /** @param address `host:port` of gRPC, several separated by commas. Absent: a cluster of its own */
@@ -95,70 +99,83 @@ async function open(
   const serverProxies = await Promise.all(targets.map((target) => aTcpProxy(stage, target)));
   const proxied = serverProxies.map((proxy) => proxy.address).join(",");
   const clocks = await clocksOf(servers, directory);
-  const startOnce = async (): Promise<void> => {
-    await database?.start();
-    await startCluster({
-      directory,
-      plan,
-      databaseUrl: database?.urls[0] ?? "",
-      taskFiles: [TASK_FILE],
-      slots: SLOTS,
-      address: proxied,
-      environmentOf: (name) => {
-        const url = database?.urls[servers.indexOf(name)];
-        return {
-          BATON_TORTURE_JOURNALS: journals,
-          ...(url !== undefined && { DATABASE_URL: url }),
-          ...clocks.get(name)?.environment,
-        };
-      },
-      onStep: () => undefined,
-    });
-  };
-  // A port may be taken for a moment by a connection that goes out: the system chooses any that is free.
-  const start = async (): Promise<void> => {
-    for (let failureCount = 0; ; failureCount += 1) {
-      try {
-        return await startOnce();
-      } catch (error) {
-        if (failureCount === START_FAILURES_MAX) throw error;
-        await sleep(START_AGAIN_MS);
-      }
-    }
-  };
-  stage.after(() => stopCluster(directory, () => undefined));
-  await start();
-  const halts: Halt[] = [];
-  const haltedAtMs = new Map<number, number>();
+  const workers = plan.workers.map(({ name }) => name);
+  const start = (names: readonly string[], waitMsMax: number = START_MS_MAX): Promise<void> =>
+    patiently(waitMsMax, () =>
+      startCluster({
+        directory,
+        plan: {
+          ...plan,
+          servers: plan.servers.filter(({ name }) => names.includes(name)),
+          workers: plan.workers.filter(({ name }) => names.includes(name)),
+        },
+        databaseUrl: database?.urls[0] ?? "",
+        taskFiles: [TASK_FILE],
+        slots: SLOTS,
+        address: proxied,
+        environmentOf: (name) => {
+          const url = database?.urls[servers.indexOf(name)];
+          return {
+            BATON_TORTURE_JOURNALS: journals,
+            ...(url !== undefined && { DATABASE_URL: url }),
+            // The others stop at once, so that both kinds of stop are tested.
+            ...(name === servers[0] && { BATON_STOP_DELAY_MS: String(STOP_DELAY_MS) }),
+            ...clocks.get(name)?.environment,
+          };
+        },
+        onStep: () => undefined,
+      }),
+    );
+  stage.after(async () => {
+    for (const names of [[HAPROXY, ...workers], servers])
+      await Promise.all(names.map((name) => stopInBackground(directory, name, CLEAN_UP_MS_MAX)));
+  });
+  await start([...servers, ...workers], FIRST_START_MS_MAX);
+  const outages = new OutageLog(targets.length);
+  const processes = new VictimProcesses({ directory, servers, workers, outages, start });
+  const haproxy = haproxyProgram();
+  const origins = plan.servers.map(({ httpPort }) => `http://127.0.0.1:${httpPort}`);
   return {
     victims: {
       servers,
-      workers: plan.workers.map(({ name }) => name),
+      workers,
       serverProxies,
       database,
-      signal: async (name, signal) => {
-        const pid = await pidInBackground(directory, name);
-        if (pid === undefined) return;
-        process.kill(pid, signal);
-        if (signal === "SIGSTOP") haltedAtMs.set(pid, Date.now());
-        const fromMs = haltedAtMs.get(pid);
-        if (signal === "SIGCONT" && fromMs !== undefined) {
-          halts.push({ pid, fromMs, toMs: Date.now() });
-        }
+      cluster: isOwn ? { directory, origins, addresses: targets, haproxy } : undefined,
+      outages,
+      signal: (name, signal) => processes.signal(name, signal),
+      stop: (name) => processes.stop(name),
+      restart: (names) => processes.restart(names),
+      recover: async () => {
+        await patiently(START_MS_MAX, async () => database?.start());
+        await processes.restartCrashed();
       },
-      stop: async (name) => void (await stopInBackground(directory, name, STOP_MS_MAX)),
-      restart: start,
       setClock:
         clocks.size === 0 ? undefined : async (name, seconds) => clocks.get(name)?.set(seconds),
     },
     address: proxied,
-    halts,
     impossible: [
       ...(PLATFORM.hasSignals ? [] : ["halting and draining workers, as Windows has no signals"]),
       ...(database === undefined ? [] : impossibleAt(database)),
+      ...(isOwn && haproxy === undefined
+        ? ["faults behind HAProxy, as haproxy is not installed"]
+        : []),
     ],
     logs: path.join(directory, "logs"),
   };
+}
+
+/** A start can fail while another fault keeps the database or all servers down, or while an outgoing connection has its port. */
+async function patiently(waitMsMax: number, start: () => Promise<unknown>): Promise<void> {
+  const endMs = performance.now() + waitMsMax;
+  for (;;) {
+    try {
+      return void (await start());
+    } catch (error) {
+      if (performance.now() > endMs) throw error;
+      await sleep(START_AGAIN_MS);
+    }
+  }
 }
 
 function impossibleAt({ setClock, fillDisk, failWrites }: DatabaseVictim): readonly string[] {

@@ -7,20 +7,29 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@baton/sdk";
 
 import { BAD_ITEMS, plantBadItems } from "./bad-items.ts";
+import { floodWithBulks, prepareFlood } from "./hurting/bulk-flood.ts";
 import { usageError } from "../cli/failure.ts";
 import { countText } from "../cli/output/count-text.ts";
+import { ConductorLoad } from "./loads/conductor-load.ts";
 import { driveOrders } from "./effects/order-runs.ts";
-import { planFaults, possibleFaults, type Faults, type Victims } from "./faults.ts";
-import { handlerTimes, withoutHaltedTime, type Halt } from "./handler-times.ts";
+import { Failures } from "./failures.ts";
+import { FaultLog, type FaultCost } from "./costs/fault-log.ts";
+import { possibleFaults, type Faults, type Kinds, type Victims } from "./faults.ts";
+import { handlerTimes, withoutAbsentTime } from "./handler-times.ts";
+import { herdFaults, herdJournalsIn } from "./herd/herd-faults.ts";
 import { checkHistory } from "./history.ts";
 import { limitFaults, pauseFaults } from "./hold-faults.ts";
+import { hurt, type HurtOptions } from "./hurting/hurt.ts";
 import { Interventions } from "./interventions.ts";
-import type { JournalReader } from "./journal.ts";
+import { JournalReader, type JournalEntry } from "./journal.ts";
 import { driveLaws } from "./laws/drive-laws.ts";
 import { PAUSED_TASK, PERMITS, TICK_TASK } from "./load-job.ts";
 import { Load } from "./load.ts";
+import { LongJobs } from "./loads/long-jobs.ts";
 import { driveModelRuns } from "./model-runs.ts";
+import { OutboxLoad } from "./loads/outbox-load.ts";
 import { ANY_PID, ledgerUntil, recordedAttempts, recordedJobs } from "./recorded.ts";
+import { findRepeats, repeatFaults } from "./costs/repeats.ts";
 import { runFaults } from "./run-faults.ts";
 import { tickFaults } from "./tick-faults.ts";
 import { TorturedRuns } from "./tortured-runs.ts";
@@ -28,22 +37,16 @@ import { TorturedRuns } from "./tortured-runs.ts";
 export interface TortureOptions extends TortureRun {
   readonly client: Client;
   readonly victims: Victims;
-  /** Grows while processes are halted. */
-  readonly halts: readonly Halt[];
+  /** Each fault waits until the one before can have no further effects. @default false */
+  readonly isIsolated?: boolean | undefined;
 }
 
 /** What a torture of one installation and one of several have in common. */
-export interface TortureRun {
+export interface TortureRun extends HurtOptions {
   readonly journals: JournalReader;
-  readonly seed: number;
-  readonly durationMs: number;
-  /** It ends earlier after this number of faults. */
-  readonly faultsMax?: number | undefined;
   readonly ratePerSecond: number;
   /** Only faults whose name contains this. @default all that are possible */
   readonly only?: string | undefined;
-  /** Told each fault, and what is waited for. */
-  readonly say: (text: string) => void;
 }
 
 export interface Verdict {
@@ -53,6 +56,7 @@ export interface Verdict {
   readonly runCount: number;
   readonly tickCount: number;
   readonly faultCount: number;
+  readonly faultCosts: readonly FaultCost[];
   /** How many cases each law of ordered jobs, batches and app events was checked in. */
   readonly checkCounts: ReadonlyMap<string, number>;
   /** Submissions that failed, by error code. */
@@ -80,17 +84,25 @@ const SCENARIOS_AT_ONCE = 2;
 
 /** @throws Error when no fault is possible */
 export async function torture(options: TortureOptions): Promise<Verdict> {
-  const { client, journals, halts, seed, ratePerSecond, say } = options;
+  const { client, journals, victims, seed, ratePerSecond, say, isIsolated = false } = options;
+  const { cluster, database } = victims;
   const tag = `torture-${seed}-${Date.now()}`;
+  const failures = new Failures();
   const ofBadItems: (readonly string[])[] = [];
   const plant = async (): Promise<void> => {
-    const planting = { client, tag, database: options.victims.database, failures: runs.failures };
+    const planting = { client, tag, database, failures };
     ofBadItems.push(await plantBadItems(planting, `${tag}-planted-${ofBadItems.length}`));
   };
   const faults = chooseFaults(
-    new Map([...possibleFaults(options.victims), [BAD_ITEMS, plant]]),
+    new Map([
+      ...possibleFaults(victims, options.durationMs),
+      // Bad items get a time limit, which must not be spent on an outage of everything.
+      [BAD_ITEMS, { parts: ["database", "network of the database", "servers"], inflict: plant }],
+      ...overloadFaults(options, failures),
+    ]),
     options,
   );
+  const faultLog = new FaultLog({ client, workerNames: victims.workers, isIsolated });
   const schedules = await startSchedules(client, tag);
   const inFlightMax = ratePerSecond * 5;
   const load = new Load({ client, seed, ratePerSecond, inFlightMax, tags: [tag] });
@@ -105,7 +117,16 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     tag,
     ratePerSecond: Math.min(ratePerSecond / JOBS_PER_RUN, RUNS_PER_SECOND_MAX),
   });
-  await runs.start();
+  const longJobs = new LongJobs({ client, tag, failures });
+  const outbox = database && new OutboxLoad({ client, database, tag, failures });
+  const conductor = cluster && new ConductorLoad(cluster.origins, failures);
+  await Promise.all([
+    runs.start(),
+    outbox?.start(),
+    conductor?.start(),
+    cluster && prepareFlood(client),
+  ]);
+  longJobs.start();
   load.start();
   others.start();
   let isHurting = true;
@@ -128,23 +149,30 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
   });
   const scenarios = driveLaws({
     ...driving,
-    address: options.victims.serverProxies.map(({ address }) => address).join(","),
+    address: victims.serverProxies.map(({ address }) => address).join(","),
     concurrency: SCENARIOS_AT_ONCE,
   });
   let faultCount: number;
   try {
-    faultCount = await hurt(faults, options);
+    faultCount = await hurt(faultLog.watching(faults), options);
+  } catch (error) {
+    await conductor?.stopPolling();
+    throw error;
   } finally {
     isHurting = false;
     setTimeout(() => stuck.abort(), QUIET_MS_MAX).unref();
     say("waiting until every call is answered");
-    await Promise.all([load.stop(), others.stop(), runs.stop(), generated, functions, scenarios]);
+    const stopping = [load, others, runs, longJobs, outbox, conductor].map(async (one) =>
+      one?.stop(),
+    );
+    await Promise.all([...stopping, generated, functions, scenarios, faultLog.settled()]);
   }
   say("waiting until everything has ended");
   await untilQuiet(client, tag, say, async () => {
     await others.finish();
-    return runs.finish();
-  });
+    const counts = await Promise.all([runs.finish(), outbox?.finish(), conductor?.finish()]);
+    return counts.reduce((sum: number, count = 0) => sum + count, 0);
+  }).finally(async () => conductor?.stopPolling());
   say("waiting for the last ticks of schedules");
   const ledgers = await Promise.all(
     schedules.map((name) => ledgerUntil(client, name, Date.now(), QUIET_MS_MAX)),
@@ -156,12 +184,14 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
   const jobs = await recordedJobs(client, tag);
   say(`reading the attempts of ${countText(jobs.length, "job")}`);
   const attempts = await recordedAttempts(client, jobs);
-  const journal = withoutHaltedTime(journals.read(), halts, LEASE_MS);
+  const outages = victims.outages.ofWorkers();
+  const written = journals.read();
+  const journal = withoutAbsentTime(written, outages, LEASE_MS);
   say("reading the runs");
   const recordedRuns = await runs.recorded(journal);
   const [model, orders, laws] = await Promise.all([generated, functions, scenarios]);
   say("checking the history");
-  const acknowledged = [...load.acknowledged, ...others.acknowledged];
+  const acknowledged = [load, others, longJobs, outbox].flatMap((one) => one?.acknowledged ?? []);
   const ofRuns = new Set(
     journal.flatMap(({ jobId, place }) => (place === undefined ? [] : [jobId])),
   );
@@ -172,10 +202,14 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     finishedIds: jobs.map(({ id }) => id),
     attempts,
     journal: journal.filter(({ jobId }) => !ofRuns.has(jobId)),
-    // Any worker may have been cut off for longer than its lease.
+    // The records do not name the process of an attempt. `findRepeats` judges lost attempts by the journals, which do.
     killedPids: new Set([ANY_PID]),
     leaseMs: LEASE_MS,
   });
+  // Operators retry the steps of runs, which would look like repeats.
+  const ofJobs = [...written.filter(({ jobId }) => !ofRuns.has(jobId)), ...herdJournal(journals)];
+  const repeats = findRepeats(ofJobs, outages, LEASE_MS);
+  const faultCosts = await faultLog.costs(repeats);
   const times = handlerTimes(journal);
   const keys = jobs.flatMap(({ id, limitKey }) =>
     limitKey === undefined ? [] : [[id, limitKey] as const],
@@ -192,17 +226,48 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
       ...orders.violations,
       ...laws.violations,
       ...ofBadItems.flat(),
+      ...((await outbox?.violations(jobs)) ?? []),
+      ...(conductor?.violations() ?? []),
       ...ledgers.flatMap((ticks, index) => tickFaults(`tick ${index}`, ticks, TICK_MS)),
+      // Last, because there can be hundreds, and only the first violations are shown.
+      ...repeatFaults(repeats),
     ],
     acceptedCount: new Set(acknowledged.map(({ jobId }) => jobId)).size,
     attemptCount: attempts.length,
     runCount: recordedRuns.runs.length + model.runCount + orders.runCount,
     tickCount: ledgers.flat().length,
     faultCount,
-    checkCounts: laws.checkCounts,
+    faultCosts,
+    checkCounts: new Map([laws, outbox, conductor].flatMap((one) => [...(one?.checkCounts ?? [])])),
     failures: load.failures,
-    otherFailures: new Map([...others.failures.counts, ...runs.failures.counts]),
+    otherFailures: Failures.sum([others.failures, runs.failures, failures]),
   };
+}
+
+/** Floods and herds. They go only to servers that the torture has started itself. */
+function overloadFaults({ client, victims, journals }: TortureOptions, failures: Failures): Kinds {
+  const { cluster } = victims;
+  if (cluster === undefined) return [];
+  const { origins } = cluster;
+  return [
+    [
+      "flood a server with bulks",
+      {
+        parts: ["intake"],
+        inflict: ({ index }) => floodWithBulks(origins[index % origins.length] ?? ""),
+      },
+    ],
+    ...herdFaults({ client, failures, victims, cluster, journals: journals.directory }),
+  ];
+}
+
+function herdJournal({ directory }: JournalReader): readonly JournalEntry[] {
+  const reader = new JournalReader(herdJournalsIn(directory));
+  try {
+    return reader.read();
+  } finally {
+    reader.close();
+  }
 }
 
 async function startSchedules(client: Client, tag: string): Promise<readonly string[]> {
@@ -225,24 +290,6 @@ export function chooseFaults(possible: Faults, { only = "" }: TortureRun): Fault
   throw usageError(
     `No fault contains "${only}". Possible here: ${[...possible.keys()].join(", ")}.`,
   );
-}
-
-/** One fault after the other until the time is up. @returns how many there were */
-export async function hurt(
-  faults: Faults,
-  { seed, durationMs, faultsMax, say }: TortureRun,
-): Promise<number> {
-  const startedAtMs = performance.now();
-  let count = 0;
-  for (const fault of planFaults(seed, [...faults.keys()])) {
-    await sleep(fault.afterMs);
-    const atMs = performance.now() - startedAtMs;
-    if (atMs > durationMs || count === faultsMax) break;
-    say(`${String(Math.round(atMs / 1_000)).padStart(5)} s  ${fault.kind}`);
-    await faults.get(fault.kind)?.(fault);
-    count += 1;
-  }
-  return count;
 }
 
 /** @param finish does what is left to operators. @returns how many runs have not ended */

@@ -8,6 +8,7 @@ import { usageError } from "../failure.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
 import { countText } from "../output/count-text.ts";
 import { note, writeLine } from "../output/output.ts";
+import { faultTable } from "../../torture/costs/fault-table.ts";
 import { openInstallations } from "../../torture/installations/site.ts";
 import { tortureInstallations } from "../../torture/installations/torture-installations.ts";
 import { JournalReader } from "../../torture/journal.ts";
@@ -17,6 +18,7 @@ import { torture, type TortureRun, type Verdict } from "../../torture/torture.ts
 interface Flags {
   readonly duration: number;
   readonly rate: number;
+  readonly overlap: number;
   readonly seed?: number;
   readonly address?: string;
   readonly only?: string;
@@ -25,6 +27,7 @@ interface Flags {
 
 const SEED_MAX = 2 ** 31 - 1;
 const RATE_MAX = 10_000;
+const OVERLAP_MAX = 5;
 const VIOLATIONS_SHOWN_MAX = 50;
 
 /** `baton torture` */
@@ -35,6 +38,12 @@ export function createCommand(): Command {
     )
     .option("--duration <duration>", "how long, such as 60s or 10m", parseDuration, 60_000)
     .option("--rate <n>", "jobs per second", parseInteger(1, RATE_MAX), 50)
+    .option(
+      "--overlap <n>",
+      "faults at the same time; with 1, each waits for the recovery from the one before",
+      parseInteger(1, OVERLAP_MAX),
+      2,
+    )
     .option("--seed <n>", "repeats the faults of an earlier run", parseInteger(0, SEED_MAX))
     .option("--only <text>", 'only faults whose name contains this, such as "the database"')
     .option(
@@ -78,17 +87,17 @@ async function runTorture(flags: Flags): Promise<void> {
   try {
     const run = { journals, only, seed, durationMs: duration, ratePerSecond: rate, say: note };
     const verdict = await ("victims" in site
-      ? tortureOne(site, run)
+      ? tortureOne(site, run, flags.overlap)
       : tortureInstallations(site, run));
     isGood = verdict.violations.length === 0;
     const also =
       "victims" in site
-        ? "no limit, pause or step order was violated"
-        : "each namespace has one home";
+        ? "no healthy worker lost a job, and no limit, pause or step order was violated"
+        : "and each namespace has one home";
     await report(verdict, {
       seed,
       logs: site.logs,
-      success: `Nothing was lost or duplicated, and ${also}.`,
+      success: `Nothing was lost or duplicated, ${also}.`,
     });
     if (address !== undefined) await deleteOrderedLimits(address);
   } finally {
@@ -99,12 +108,15 @@ async function runTorture(flags: Flags): Promise<void> {
 }
 
 function tortureOne(
-  { address, impossible, victims, halts }: TortureSite,
+  { address, impossible, victims }: TortureSite,
   run: TortureRun,
+  overlapMax: number,
 ): Promise<Verdict> {
   for (const what of impossible) note(`skipped: ${what}`);
   const client = createClient({ address, timeoutMs: 60_000 });
-  return torture({ ...run, client, victims, halts }).finally(() => client.close());
+  return torture({ ...run, client, victims, overlapMax, isIsolated: overlapMax === 1 }).finally(
+    () => client.close(),
+  );
 }
 
 /** They would keep servers of an earlier release from starting. */
@@ -126,6 +138,7 @@ async function report(
     success,
   }: { readonly seed: number; readonly logs: string; readonly success: string },
 ): Promise<void> {
+  for (const line of faultTable(verdict.faultCosts)) await writeLine(line);
   const failures = [...verdict.failures].map(([code, count]) => `${count} × ${code}`);
   await writeLine(
     `${countText(verdict.faultCount, "fault")}, ${countText(verdict.acceptedCount, "job")} accepted, ` +

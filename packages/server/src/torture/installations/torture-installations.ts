@@ -4,20 +4,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@baton/sdk";
 
 import { namespaceOf, STANDBY } from "../../cli/cluster/local-installations.ts";
-import type { Fault, Faults } from "../faults.ts";
+import type { FaultKind, Faults } from "../faults.ts";
 import { checkHistory } from "../history.ts";
+import { hurt } from "../hurting/hurt.ts";
 import type { JournalEntry } from "../journal.ts";
 import { TICK_TASK } from "../load-job.ts";
 import { Load } from "../load.ts";
 import { ANY_PID, recordedAttempts, recordedJobs } from "../recorded.ts";
-import {
-  chooseFaults,
-  hurt,
-  LEASE_MS,
-  untilQuiet,
-  type TortureRun,
-  type Verdict,
-} from "../torture.ts";
+import { chooseFaults, LEASE_MS, untilQuiet, type TortureRun, type Verdict } from "../torture.ts";
 import type { InstallationSite } from "./site.ts";
 import { StrayCalls } from "./stray-calls.ts";
 
@@ -82,7 +76,7 @@ export async function tortureInstallations(
       tenants.flatMap(({ load }) => load.acknowledged.map(({ jobId }) => jobId)),
     ).size,
     attemptCount: judged.reduce((sum, { attemptCount }) => sum + attemptCount, 0),
-    ...{ runCount: 0, tickCount: 0, faultCount },
+    ...{ runCount: 0, tickCount: 0, faultCount, faultCosts: [] },
     checkCounts: new Map([
       ["a misrouted call is refused", strays.refusedCount],
       ["a new namespace gets one home", strays.raceCount],
@@ -99,14 +93,16 @@ export async function tortureInstallations(
 
 /** @param probeOthers runs before the dead one comes back */
 function faultsOf(site: InstallationSite, probeOthers: (dead: string) => Promise<void>): Faults {
-  const lasting =
-    (begin: () => Promise<void>, dead?: string) =>
-    async ({ lastsMs }: Fault): Promise<void> => {
+  const lasting = (begin: () => Promise<void>, dead?: string): FaultKind => ({
+    // Each restarts everything, and would end any other fault.
+    parts: ["servers", "database"],
+    inflict: async ({ lastsMs }) => {
       await begin();
       await sleep(lastsMs);
       if (dead !== undefined) await probeOthers(dead);
       await site.restart();
-    };
+    },
+  });
   return new Map([
     ...site.installations.map((name) => {
       const kill = (): Promise<void> => site.kill(new RegExp(`^${name}-(server|postgres)`));

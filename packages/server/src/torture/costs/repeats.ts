@@ -1,0 +1,83 @@
+/**
+ * Finds the jobs that ran again although their handlers had not failed. That loses no work, but a payment may be made twice. Baton may do
+ * it only if the worker really was in trouble: never because Baton itself, or its database, was slow.
+ */
+import { END_KINDS, fenceOf, type JournalEntry } from "../journal.ts";
+import type { WorkerOutage } from "./outages.ts";
+
+export interface Repeat {
+  readonly jobId: string;
+  /** The attempt that was given up. */
+  readonly attempt: number;
+  /** Of its worker. */
+  readonly pid: number;
+  /** When its handler was aborted, or else when the next attempt started. Unix time. */
+  readonly givenUpAtMs: number;
+  /** When the next attempt started. */
+  readonly repeatedAtMs: number;
+  /** Its worker was not killed, stopped, halted or cut off from all servers around that time. */
+  readonly wasHealthy: boolean;
+  /** The next attempt started while this handler was still running in a worker that could reach a server. */
+  readonly isBesideHandler: boolean;
+}
+
+/** @param leaseMs an outage counts for this long after its end: a worker that comes back can still start jobs that it has already lost */
+export function findRepeats(
+  journal: readonly JournalEntry[],
+  outages: readonly WorkerOutage[],
+  leaseMs: number,
+): readonly Repeat[] {
+  const ends = new Map(
+    journal.filter(({ kind }) => END_KINDS.has(kind)).map((entry) => [fenceOf(entry), entry]),
+  );
+  const repeatOf = (start: JournalEntry, next: JournalEntry): Repeat[] => {
+    const { jobId, attempt, pid } = start;
+    const end = ends.get(fenceOf(start));
+    const hadEnded = end !== undefined && end.atMs <= next.atMs;
+    // An ordinary retry.
+    if (hadEnded && end.kind === "threw") return [];
+    const troubles = outages.filter(
+      (outage) =>
+        (outage.pid ?? pid) === pid &&
+        outage.fromMs <= next.atMs &&
+        start.atMs <= outage.toMs + leaseMs,
+    );
+    // A stopping worker is still connected. But if its handler has no end, its process may have exited before the next attempt.
+    const wasConnected = troubles.every(({ kind }) => kind === "stopped" && end !== undefined);
+    return [
+      {
+        jobId,
+        attempt,
+        pid,
+        givenUpAtMs: hadEnded && end.kind === "aborted" ? end.atMs : next.atMs,
+        repeatedAtMs: next.atMs,
+        wasHealthy: troubles.length === 0,
+        isBesideHandler: !hadEnded && wasConnected,
+      },
+    ];
+  };
+  const starts = journal.filter(({ kind }) => kind === "started");
+  return [...Map.groupBy(starts, ({ jobId }) => jobId).values()].flatMap((own) =>
+    own
+      .sort((a, b) => a.attempt - b.attempt)
+      .flatMap((start, index) => {
+        const next = own[index + 1];
+        return next === undefined ? [] : repeatOf(start, next);
+      }),
+  );
+}
+
+export function repeatFaults(repeats: readonly Repeat[]): readonly string[] {
+  return repeats.flatMap(({ jobId, attempt, pid, wasHealthy, isBesideHandler }) => [
+    ...(wasHealthy
+      ? [
+          `a healthy worker keeps its job: job ${jobId}: attempt ${attempt} was repeated, though worker ${pid} was healthy`,
+        ]
+      : []),
+    ...(isBesideHandler
+      ? [
+          `no retry starts beside a running handler: job ${jobId}: attempt ${attempt} was still running in worker ${pid}`,
+        ]
+      : []),
+  ]);
+}

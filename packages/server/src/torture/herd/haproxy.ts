@@ -1,0 +1,65 @@
+/** A real HAProxy in front of the servers, set up as a typical load balancer. */
+import { existsSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import path from "node:path";
+
+import { startInBackground, stopInBackground } from "../../cli/cluster/background-process.ts";
+import { freePorts } from "../../cli/cluster/free-ports.ts";
+import { isServing, untilReady } from "../../cli/cluster/readiness.ts";
+
+export interface Haproxy extends AsyncDisposable {
+  /** `http://host:port` */
+  readonly origin: string;
+}
+
+/** The name of its process in the directory of the cluster. */
+export const HAPROXY = "haproxy";
+/** HAProxy drops a server after four failed checks, so within 8 s. `BATON_STOP_DELAY_MS` must cover that. */
+export const STOP_DELAY_MS = 10_000;
+const CHECK = "check inter 2s fall 4 rise 1";
+const STOP_MS_MAX = 10_000;
+
+/** Undefined where it is not installed. Debian keeps it outside the search path of ordinary users. */
+export function haproxyProgram(): string | undefined {
+  const folders = [...(process.env["PATH"] ?? "").split(path.delimiter), "/usr/sbin"];
+  return folders.map((folder) => path.join(folder, HAPROXY)).find((file) => existsSync(file));
+}
+
+/** @param origins `http://host:port` of each server */
+export async function startHaproxy(
+  program: string,
+  directory: string,
+  origins: readonly string[],
+): Promise<Haproxy> {
+  const [port] = await freePorts(1);
+  const lines = [
+    "listen baton",
+    "mode http",
+    `bind 127.0.0.1:${port}`,
+    "timeout connect 5s",
+    "timeout client 1h",
+    "timeout server 1h",
+    // The hardest case: a server that has sent its workers away has the fewest connections, and gets them all back.
+    "balance leastconn",
+    "option httpchk GET /ready",
+    ...origins.map(
+      (origin, index) => `server server-${index + 1} ${new URL(origin).host} ${CHECK}`,
+    ),
+  ];
+  const file = path.join(directory, `${HAPROXY}.conf`);
+  await writeFile(file, `${lines.join("\n  ")}\n`);
+  const words = ["-db", "-n", "400", "-f", file];
+  const started = await startInBackground(directory, {
+    name: HAPROXY,
+    program,
+    arguments: words,
+    environment: {},
+  });
+  const origin = `http://127.0.0.1:${port}`;
+  await untilReady(started, HAPROXY, () => isServing(`${origin}/ready`));
+  return {
+    origin,
+    [Symbol.asyncDispose]: async () =>
+      void (await stopInBackground(directory, HAPROXY, STOP_MS_MAX)),
+  };
+}

@@ -1,0 +1,123 @@
+/** Faults that make many workers change their server at once, while each of them runs a job. */
+import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import type { Client } from "@baton/sdk";
+
+import { logFileOf } from "../../cli/cluster/background-process.ts";
+import { countText } from "../../cli/output/count-text.ts";
+import type { Failures } from "../failures.ts";
+import { secondsText } from "../costs/fault-table.ts";
+import { whileSlow, type Kinds, type OwnCluster, type Victims } from "../faults.ts";
+import { startHaproxy } from "./haproxy.ts";
+import { Herd } from "./herd.ts";
+
+export interface HerdFaultOptions {
+  readonly client: Client;
+  readonly failures: Failures;
+  readonly victims: Victims;
+  readonly cluster: OwnCluster;
+  /** Of the load. */
+  readonly journals: string;
+}
+
+/** Half of them move. Their hellos need more statements than a pool can run at 50 ms each before the workers give up. */
+const LARGE_HERD = 700;
+const SMALL_HERD = 30;
+const HERD_ROUND_TRIP_MS = 50;
+/** Harmless by itself, but a hello of ten statements then takes as long as a lease. */
+const STOP_ROUND_TRIP_MS = 700;
+const MOVE_MS_MAX = 60_000;
+const FREEZE_MS = 15_000;
+
+/** Apart from those of the load, whose checker would miss these jobs in its list. */
+export function herdJournalsIn(journals: string): string {
+  return path.join(journals, "herd");
+}
+
+export function herdFaults(options: HerdFaultOptions): Kinds {
+  const { victims, cluster } = options;
+  const { haproxy, directory, origins } = cluster;
+  // Only the first server has a stop delay, as one behind a load balancer must.
+  const [balanced = "", direct = ""] = victims.servers;
+  const stop = (herd: Herd, server: string): Promise<string> =>
+    moveOff(herd, server, () => victims.stop(server));
+  const freeze = async (herd: Herd, server: string): Promise<string> => {
+    await victims.signal(server, "SIGSTOP");
+    const [remark] = await Promise.all([
+      moveOff(herd, server, async () => undefined, FREEZE_MS),
+      sleep(FREEZE_MS),
+    ]);
+    await victims.signal(server, "SIGCONT");
+    return remark;
+  };
+  const withHerd = async (
+    address: string,
+    workerCount: number,
+    server: string,
+    hurt: (herd: Herd) => Promise<string>,
+  ): Promise<string> => {
+    const journals = herdJournalsIn(options.journals);
+    await using herd = new Herd({
+      ...options,
+      address,
+      workerCount,
+      journals,
+      logFile: logFileOf(directory, "herd"),
+    });
+    await herd.occupy();
+    const remark = await hurt(herd);
+    await victims.restart([server]);
+    await herd.finish();
+    return remark;
+  };
+  const stopWhileSlow = (workerCount: number, roundTripMs: number) => (): Promise<string> =>
+    withHerd(cluster.addresses.slice(1).join(","), workerCount, direct, (herd) =>
+      whileSlow(victims.database?.proxies ?? [], roundTripMs, () => stop(herd, direct)),
+    );
+  const behindHaproxy = (program: string, hurt: typeof stop) => async (): Promise<string> => {
+    await using proxy = await startHaproxy(program, directory, origins);
+    return await withHerd(proxy.origin, SMALL_HERD, balanced, (herd) => hurt(herd, balanced));
+  };
+  const parts = ["servers", "network of the database"] as const;
+  return [
+    [
+      `stop a server at ${STOP_ROUND_TRIP_MS} ms for each statement`,
+      { parts, inflict: stopWhileSlow(SMALL_HERD, STOP_ROUND_TRIP_MS) },
+    ],
+    [
+      `move a herd of workers at ${HERD_ROUND_TRIP_MS} ms for each statement`,
+      { parts, inflict: stopWhileSlow(LARGE_HERD, HERD_ROUND_TRIP_MS) },
+    ],
+    ...(haproxy === undefined
+      ? []
+      : ([
+          [
+            "stop a server behind HAProxy",
+            { parts: ["servers"], inflict: behindHaproxy(haproxy, stop) },
+          ],
+          [
+            "freeze a server behind HAProxy",
+            { parts: ["servers"], inflict: behindHaproxy(haproxy, freeze) },
+          ],
+        ] satisfies Kinds)),
+  ];
+}
+
+/** @param cause makes the workers of `server` leave it @returns how many moved, and how fast */
+async function moveOff(
+  herd: Herd,
+  server: string,
+  cause: () => Promise<void>,
+  waitMsMax: number = MOVE_MS_MAX,
+): Promise<string> {
+  const count = herd.countAt(server);
+  const startMs = performance.now();
+  const measure = async (): Promise<string> => {
+    await herd.untilLeft(server, waitMsMax);
+    const movedCount = Math.max(0, count - herd.countAt(server));
+    return `${movedCount} of ${countText(count, "worker")} moved in ${secondsText(performance.now() - startMs)}`;
+  };
+  const [remark] = await Promise.all([measure(), cause()]);
+  return remark;
+}
