@@ -26,6 +26,8 @@ export interface Victims {
   stop(name: string): Promise<void>;
   /** Starts these processes again, unless they run. @default all that were killed or stopped */
   restart(names?: readonly string[]): Promise<void>;
+  /** Whether a fault has killed, stopped or halted this process, and is not over. */
+  isHurt(name: string): boolean;
   /** Starts the database again, and the processes that have ended by themselves. Those that another fault has ended stay down. */
   recover(): Promise<void>;
   /** Sets a server's clock this number of seconds ahead of the real time. Absent: it cannot be set here. */
@@ -50,6 +52,8 @@ export interface Fault {
   readonly lastsMs: number;
   /** Before it begins. */
   readonly afterMs: number;
+  /** A fault that needs a long preparation calls it when that is done, so that it is timed from then. */
+  readonly onPrepared?: () => void;
 }
 
 /** What makes a kind of fault happen, and resolves when it is over. @returns what it has measured, if anything */
@@ -128,7 +132,7 @@ export async function whileSlow<Result>(
 }
 
 /** An endless plan: each possible kind once before any comes again. */
-export function* planFaults(seed: number, kinds: readonly string[]): Generator<Fault> {
+export function* planFaults(seed: number, kinds: readonly string[]): Generator<Fault, never> {
   const random = randomOf(seed);
   for (;;) {
     for (const kind of shuffled(kinds, random)) {

@@ -146,6 +146,7 @@ async function open(
       signal: (name, signal) => processes.signal(name, signal),
       stop: (name) => processes.stop(name),
       restart: (names) => processes.restart(names),
+      isHurt: (name) => processes.isHurt(name),
       recover: async () => {
         await patiently(START_MS_MAX, async () => database?.start());
         await processes.restartCrashed();

@@ -102,7 +102,7 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     ]),
     options,
   );
-  const faultLog = new FaultLog({ client, workerNames: victims.workers, isIsolated });
+  const faultLog = new FaultLog({ client, victims, isIsolated });
   const schedules = await startSchedules(client, tag);
   const inFlightMax = ratePerSecond * 5;
   const load = new Load({ client, seed, ratePerSecond, inFlightMax, tags: [tag] });
@@ -168,11 +168,15 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     await Promise.all([...stopping, generated, functions, scenarios, faultLog.settled()]);
   }
   say("waiting until everything has ended");
-  await untilQuiet(client, tag, say, async () => {
-    await others.finish();
-    const counts = await Promise.all([runs.finish(), outbox?.finish(), conductor?.finish()]);
-    return counts.reduce((sum: number, count = 0) => sum + count, 0);
-  }).finally(async () => conductor?.stopPolling());
+  try {
+    await untilQuiet(client, tag, say, async () => {
+      await others.finish();
+      const counts = await Promise.all([runs.finish(), outbox?.finish(), conductor?.finish()]);
+      return counts.reduce((sum: number, count = 0) => sum + count, 0);
+    });
+  } finally {
+    await conductor?.stopPolling();
+  }
   say("waiting for the last ticks of schedules");
   const ledgers = await Promise.all(
     schedules.map((name) => ledgerUntil(client, name, Date.now(), QUIET_MS_MAX)),

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@baton/sdk";
 
 import { Failures } from "../failures.ts";
-import type { Faults } from "../faults.ts";
+import type { Faults, Victims } from "../faults.ts";
 import { TICK_TASK } from "../load-job.ts";
 import type { Repeat } from "./repeats.ts";
 
@@ -26,7 +26,7 @@ export interface FaultCost {
 
 export interface FaultLogOptions {
   readonly client: Client;
-  readonly workerNames: readonly string[];
+  readonly victims: Pick<Victims, "workers" | "isHurt">;
   /** Lets the next fault wait until this one can have no further effects, so that each has its own figures. */
   readonly isIsolated: boolean;
 }
@@ -60,8 +60,9 @@ export class FaultLog {
         {
           parts,
           inflict: async (fault) => {
-            const fromMs = Date.now();
-            const remark = (await inflict(fault)) ?? undefined;
+            let fromMs = Date.now();
+            const onPrepared = (): void => void (fromMs = Date.now());
+            const remark = (await inflict({ ...fault, onPrepared })) ?? undefined;
             const recovering = this.#recover().then((recoveryMs) => ({
               ...{ kind, fromMs, remark, recoveryMs },
               recoveredAtMs: Date.now(),
@@ -109,9 +110,11 @@ export class FaultLog {
   }
 
   async #isWorking(signal: AbortSignal): Promise<boolean> {
-    const { client, workerNames } = this.#options;
+    const { client, victims } = this.#options;
     const workers = (await client.workers()).filter(({ state }) => state === "active");
-    if (!workerNames.every((name) => workers.some((worker) => worker.name === name))) return false;
+    // A worker that another fault keeps down is not waited for.
+    const names = victims.workers.filter((name) => !victims.isHurt(name));
+    if (!names.every((name) => workers.some((worker) => worker.name === name))) return false;
     await (await client.enqueue(TICK_TASK, null)).result({ signal });
     return true;
   }

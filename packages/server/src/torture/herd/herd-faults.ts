@@ -8,7 +8,7 @@ import { logFileOf } from "../../cli/cluster/background-process.ts";
 import { countText } from "../../cli/output/count-text.ts";
 import type { Failures } from "../failures.ts";
 import { secondsText } from "../costs/fault-table.ts";
-import { whileSlow, type Kinds, type OwnCluster, type Victims } from "../faults.ts";
+import { whileSlow, type Fault, type Kinds, type OwnCluster, type Victims } from "../faults.ts";
 import { startHaproxy } from "./haproxy.ts";
 import { Herd } from "./herd.ts";
 
@@ -21,11 +21,19 @@ export interface HerdFaultOptions {
   readonly journals: string;
 }
 
+interface HerdFault {
+  /** Where the workers connect. */
+  readonly address: string;
+  readonly workerCount: number;
+  /** The one that is hurt, and started again afterwards. */
+  readonly server: string;
+}
+
 /** Half of them move. Their hellos need more statements than a pool can run at 50 ms each before the workers give up. */
 const LARGE_HERD = 700;
 const SMALL_HERD = 30;
 const HERD_ROUND_TRIP_MS = 50;
-/** Harmless by itself, but a hello of ten statements then takes as long as a lease. */
+/** A hello of ten statements takes as long as a lease. */
 const STOP_ROUND_TRIP_MS = 700;
 const MOVE_MS_MAX = 60_000;
 const FREEZE_MS = 15_000;
@@ -52,9 +60,8 @@ export function herdFaults(options: HerdFaultOptions): Kinds {
     return remark;
   };
   const withHerd = async (
-    address: string,
-    workerCount: number,
-    server: string,
+    { address, workerCount, server }: HerdFault,
+    { onPrepared }: Fault,
     hurt: (herd: Herd) => Promise<string>,
   ): Promise<string> => {
     const journals = herdJournalsIn(options.journals);
@@ -66,19 +73,27 @@ export function herdFaults(options: HerdFaultOptions): Kinds {
       logFile: logFileOf(directory, "herd"),
     });
     await herd.occupy();
+    onPrepared?.();
     const remark = await hurt(herd);
     await victims.restart([server]);
     await herd.finish();
     return remark;
   };
-  const stopWhileSlow = (workerCount: number, roundTripMs: number) => (): Promise<string> =>
-    withHerd(cluster.addresses.slice(1).join(","), workerCount, direct, (herd) =>
-      whileSlow(victims.database?.proxies ?? [], roundTripMs, () => stop(herd, direct)),
-    );
-  const behindHaproxy = (program: string, hurt: typeof stop) => async (): Promise<string> => {
-    await using proxy = await startHaproxy(program, directory, origins);
-    return await withHerd(proxy.origin, SMALL_HERD, balanced, (herd) => hurt(herd, balanced));
-  };
+  const stopWhileSlow =
+    (workerCount: number, roundTripMs: number) =>
+    (fault: Fault): Promise<string> =>
+      withHerd(
+        { address: cluster.addresses.slice(1).join(","), workerCount, server: direct },
+        fault,
+        (herd) => whileSlow(victims.database?.proxies ?? [], roundTripMs, () => stop(herd, direct)),
+      );
+  const behindHaproxy =
+    (program: string, hurt: typeof stop) =>
+    async (fault: Fault): Promise<string> => {
+      await using proxy = await startHaproxy(program, directory, origins);
+      const plan = { address: proxy.origin, workerCount: SMALL_HERD, server: balanced };
+      return await withHerd(plan, fault, (herd) => hurt(herd, balanced));
+    };
   const parts = ["servers", "network of the database"] as const;
   return [
     [

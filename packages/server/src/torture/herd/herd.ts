@@ -20,7 +20,7 @@ export interface HerdOptions extends HerdPlan {
 const PROGRAM = path.join(import.meta.dirname, `herd-program${path.extname(import.meta.filename)}`);
 /** Other faults may be under way. */
 const START_MS_MAX = 180_000;
-const FINISH_MS_MAX = 120_000;
+const FINISH_MS_MAX = 300_000;
 const EXIT_MS_MAX = 20_000;
 const POLL_MS = 100;
 

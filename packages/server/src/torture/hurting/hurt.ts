@@ -1,7 +1,7 @@
 /** Inflicts the planned faults, several at a time. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { planFaults, type Faults, type Part } from "../faults.ts";
+import { planFaults, type Fault, type Faults, type Part } from "../faults.ts";
 
 export interface HurtOptions {
   readonly seed: number;
@@ -13,6 +13,9 @@ export interface HurtOptions {
   /** Told each fault, and what is waited for. */
   readonly say: (text: string) => void;
 }
+
+/** A fault can last a minute. Later ones overtake those that must wait for it, or nothing would overlap it. */
+const LOOK_AHEAD = 8;
 
 /**
  * Begins faults in the order of the plan until the time is up, and waits for their ends. Two faults of one part never overlap: the end of
@@ -30,12 +33,20 @@ export async function hurt(
   const lasting = new Map<Promise<unknown>, readonly Part[]>();
   const errors: unknown[] = [];
   let count = 0;
-  for (const fault of planFaults(seed, [...faults.keys()])) {
+  const plan = planFaults(seed, [...faults.keys()]);
+  const planned: Fault[] = [];
+  const isFree = ({ kind }: Fault): boolean =>
+    lasting.size < overlapMax &&
+    ![...lasting.values()].flat().some((part) => faults.get(kind)?.parts.includes(part));
+  for (;;) {
+    while (planned.length < LOOK_AHEAD) planned.push(plan.next().value);
+    const fault = planned.find(isFree);
+    if (fault === undefined) {
+      await Promise.race(lasting.keys());
+      continue;
+    }
+    planned.splice(planned.indexOf(fault), 1);
     const { parts = [], inflict } = faults.get(fault.kind) ?? {};
-    const mustWait = (): boolean =>
-      lasting.size >= overlapMax ||
-      [...lasting.values()].flat().some((part) => parts.includes(part));
-    while (mustWait()) await Promise.race(lasting.keys());
     await pause(fault.afterMs);
     const atMs = performance.now() - startedAtMs;
     if (inflict === undefined || atMs > durationMs || count === faultsMax || errors.length > 0)

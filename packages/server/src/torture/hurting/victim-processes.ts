@@ -23,6 +23,10 @@ export class VictimProcesses {
     this.#options = options;
   }
 
+  isHurt(name: string): boolean {
+    return this.#hurt.has(name);
+  }
+
   async signal(name: string, signal: NodeJS.Signals): Promise<void> {
     const pid = await pidInBackground(this.#options.directory, name);
     if (pid === undefined) return;
