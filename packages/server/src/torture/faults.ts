@@ -66,8 +66,7 @@ export type Part =
   | "database"
   | "network of the servers"
   | "network of the database"
-  | "clocks of the servers"
-  | "intake";
+  | "clocks of the servers";
 
 export interface FaultKind {
   readonly parts: readonly Part[];

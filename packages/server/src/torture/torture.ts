@@ -7,14 +7,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@baton/sdk";
 
 import { BAD_ITEMS, plantBadItems } from "./bad-items.ts";
-import { floodWithBulks, prepareFlood } from "./hurting/bulk-flood.ts";
+import { prepareFlood } from "./hurting/bulk-flood.ts";
 import { usageError } from "../cli/failure.ts";
 import { countText } from "../cli/output/count-text.ts";
 import { ConductorLoad } from "./loads/conductor-load.ts";
 import { driveOrders } from "./effects/order-runs.ts";
 import { Failures } from "./failures.ts";
 import { FaultLog, type FaultCost } from "./costs/fault-log.ts";
-import { possibleFaults, type Faults, type Kinds, type Victims } from "./faults.ts";
+import { possibleFaults, type Faults, type Victims } from "./faults.ts";
 import { handlerTimes, withoutAbsentTime } from "./handler-times.ts";
 import { herdFaults, herdJournalsIn } from "./herd/herd-faults.ts";
 import { checkHistory } from "./history.ts";
@@ -98,7 +98,10 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
       ...possibleFaults(victims, options.durationMs),
       // Bad items get a time limit, which must not be spent on an outage of everything.
       [BAD_ITEMS, { parts: ["database", "network of the database", "servers"], inflict: plant }],
-      ...overloadFaults(options, failures),
+      // They go only to servers that the torture has started itself.
+      ...(cluster
+        ? herdFaults({ client, failures, victims, cluster, journals: journals.directory })
+        : []),
     ]),
     options,
   );
@@ -246,23 +249,6 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     failures: load.failures,
     otherFailures: Failures.sum([others.failures, runs.failures, failures]),
   };
-}
-
-/** Floods and herds. They go only to servers that the torture has started itself. */
-function overloadFaults({ client, victims, journals }: TortureOptions, failures: Failures): Kinds {
-  const { cluster } = victims;
-  if (cluster === undefined) return [];
-  const { origins } = cluster;
-  return [
-    [
-      "flood a server with bulks",
-      {
-        parts: ["intake"],
-        inflict: ({ index }) => floodWithBulks(origins[index % origins.length] ?? ""),
-      },
-    ],
-    ...herdFaults({ client, failures, victims, cluster, journals: journals.directory }),
-  ];
 }
 
 function herdJournal({ directory }: JournalReader): readonly JournalEntry[] {

@@ -1,4 +1,4 @@
-/** Faults that make many workers change their server at once, while each of them runs a job. */
+/** Faults that hit a server while many of its workers each run a job. */
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -9,6 +9,7 @@ import { countText } from "../../cli/output/count-text.ts";
 import type { Failures } from "../failures.ts";
 import { secondsText } from "../costs/fault-table.ts";
 import { whileSlow, type Fault, type Kinds, type OwnCluster, type Victims } from "../faults.ts";
+import { floodWithBulks } from "../hurting/bulk-flood.ts";
 import { startHaproxy } from "./haproxy.ts";
 import { Herd } from "./herd.ts";
 
@@ -94,6 +95,11 @@ export function herdFaults(options: HerdFaultOptions): Kinds {
       const plan = { address: proxy.origin, workerCount: SMALL_HERD, server: balanced };
       return await withHerd(plan, fault, (herd) => hurt(herd, balanced));
     };
+  // The load's few workers may all be on other servers, so this one gets a herd that knows no other.
+  const flood = (fault: Fault): Promise<string> => {
+    const plan = { address: cluster.addresses[1] ?? "", workerCount: SMALL_HERD, server: direct };
+    return withHerd(plan, fault, () => floodWithBulks(origins[1] ?? ""));
+  };
   const parts = ["servers", "network of the database"] as const;
   return [
     [
@@ -104,6 +110,7 @@ export function herdFaults(options: HerdFaultOptions): Kinds {
       `move a herd of workers at ${HERD_ROUND_TRIP_MS} ms for each statement`,
       { parts, inflict: stopWhileSlow(LARGE_HERD, HERD_ROUND_TRIP_MS) },
     ],
+    ["flood a server with bulks", { parts: ["servers"], inflict: flood }],
     ...(haproxy === undefined
       ? []
       : ([

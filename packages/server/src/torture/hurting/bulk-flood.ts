@@ -7,7 +7,7 @@ import { BULK_JOBS_MAX } from "../../base/limits.ts";
 
 /** No worker runs its jobs. */
 const FLOOD_TASK = "torture-flood";
-const CALLER_COUNT = 200;
+const CALLER_COUNT = 400;
 const FLOOD_MS = 20_000;
 /** What `Retry-After` asks for. */
 const PAUSE_MS = 1_000;
