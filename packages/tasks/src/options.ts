@@ -24,6 +24,8 @@ export interface BuiltInTasksOptions {
   readonly shell?: ShellOptions | undefined;
   /** Absent: the worker has no task `container`. */
   readonly container?: ContainerOptions | undefined;
+  /** False lets running jobs continue through an outage of the database. See the task option of this name. @default true */
+  readonly abortOnLeaseExpiry?: boolean | undefined;
 }
 
 export interface AnalysisOptions {
@@ -71,6 +73,9 @@ export function optionsFromEnvironment(environment: Environment): BuiltInTasksOp
       allowedCommands: commands.includes("*") ? "all" : commands,
       allowedEnvironment: list("BATON_TASKS_SHELL_ENVIRONMENT"),
     },
+    ...(text("BATON_TASKS_ABORT_ON_LEASE_EXPIRY") !== undefined && {
+      abortOnLeaseExpiry: readBoolean(environment, "BATON_TASKS_ABORT_ON_LEASE_EXPIRY"),
+    }),
     ...(images && { container: readContainerOptions(environment, images) }),
   };
 }

@@ -3,6 +3,7 @@ import { execFile } from "node:child_process";
 import { describe, it } from "node:test";
 import { promisify } from "node:util";
 
+import { optionsFromEnvironment } from "./options.ts";
 import { builtInTasks } from "./registry.ts";
 
 const ALWAYS = [
@@ -22,6 +23,17 @@ describe("builtInTasks", () => {
 
   it("lists all tasks but shell and container", () => {
     assert.deepEqual(names(), ALWAYS);
+  });
+
+  it("lets the environment keep all tasks running when the lease expires", () => {
+    const options = optionsFromEnvironment({ BATON_TASKS_ABORT_ON_LEASE_EXPIRY: "false" });
+
+    const tasks = builtInTasks(options).filter((one) => one.abortOnLeaseExpiry === false);
+
+    assert.deepEqual(
+      tasks.map(({ name }) => name),
+      ALWAYS,
+    );
   });
 
   it("adds shell when its commands are allowed", () => {

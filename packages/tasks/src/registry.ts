@@ -30,8 +30,8 @@ export function builtInTasks(options: BuiltInTasksOptions = {}): readonly Task[]
     setting: "BATON_TASKS_OUTPUT_DIRECTORY (outputDirectory)",
     directory: options.outputDirectory,
   };
-  const { shell, analysis, container } = options;
-  return [
+  const { shell, analysis, container, abortOnLeaseExpiry } = options;
+  const tasks: readonly Task[] = [
     echoTask(),
     testSleepTask(),
     httpTask(network),
@@ -42,4 +42,6 @@ export function builtInTasks(options: BuiltInTasksOptions = {}): readonly Task[]
     ...(shell === undefined ? [] : [shellTask({ shell, files, environment: process.env })]),
     ...(container === undefined ? [] : [containerTask(container)]),
   ];
+  if (abortOnLeaseExpiry === undefined) return tasks;
+  return tasks.map((one) => Object.freeze({ ...one, abortOnLeaseExpiry }));
 }

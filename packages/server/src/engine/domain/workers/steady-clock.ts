@@ -28,7 +28,8 @@ export class SteadyClock {
   /** The reading of this clock at the last renewal. */
   #readingMs = 0;
   #renewedAtMs: number;
-  #lastGapMs = 0;
+  /** A slow start is no outage, so the first gap has no bound. */
+  #lastGapMs = Number.POSITIVE_INFINITY;
   #recoveredAtMs = Number.NEGATIVE_INFINITY;
 
   /** @param now a monotonic clock. The server's start counts as its first renewal */
