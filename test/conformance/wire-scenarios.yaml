@@ -160,12 +160,14 @@
     - jobs: [{ jobId: b, input: { wait: finish, result: 1 } }, { jobId: c }]
     - started: b 1
     - grant: 0
-    - unacknowledged: [{ jobId: b, kind: lost, error: { code: lease_lost } }]
+    # The job that waits for a slot goes back, because the server would count its timeout.
+    - unacknowledged:
+        [{ jobId: c, kind: snoozed }, { jobId: b, kind: lost, error: { code: lease_lost } }]
     - cut: true
     - hello: { held: [{ jobId: b, isRunning: false }, { jobId: c, isRunning: false }] }
     - welcome: { stale: [{ jobId: b, attempt: 1 }] }
-    - outcomes: [{ jobId: c, kind: succeeded }]
-  starts: [a 1, b 1, c 1]
+    - outcomes: [{ jobId: c, kind: snoozed }]
+  starts: [a 1, b 1]
 
 - name: keeps other attempts when the lease expires, and their results count
   steps:
