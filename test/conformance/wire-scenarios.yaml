@@ -162,7 +162,7 @@
     - grant: 0
     # The job that waits for a slot goes back, because the server would count its timeout.
     - unacknowledged:
-        [{ jobId: c, kind: snoozed }, { jobId: b, kind: lost, error: { code: lease_lost } }]
+        [{ jobId: b, kind: lost, error: { code: lease_lost } }, { jobId: c, kind: snoozed }]
     - cut: true
     - hello: { held: [{ jobId: b, isRunning: false }, { jobId: c, isRunning: false }] }
     - welcome: { stale: [{ jobId: b, attempt: 1 }] }

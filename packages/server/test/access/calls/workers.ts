@@ -225,11 +225,14 @@ export const WORKER_CASES = {
     renew: aRunningJob,
   },
   workerRenew: {
-    same: [
-      rpc(WorkerServiceService.renewLease, (theirs) => ({
-        workerId: theirs.workerId,
-        leaseMs: 2_000,
-      })),
+    shows: [
+      {
+        ...rpc(WorkerServiceService.renewLease, (theirs) => ({
+          workerId: theirs.workerId,
+          leaseMs: 2_000,
+        })),
+        sign: () => '"leaseMs":2000',
+      },
     ],
   },
   pullQueueFill: {
