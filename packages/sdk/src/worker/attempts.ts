@@ -1,7 +1,6 @@
 /** The attempts that this worker holds: which wait, which run, which are told to stop, and how each ended. */
 import { defaultsOf } from "../base/defaults.ts";
 import {
-  BLOCKED_LEASES_MAX,
   OUTCOME_BYTES_WAITING_MAX,
   OUTCOMES_WAITING_MAX,
   OVERDUE_MS_MAX,
@@ -33,6 +32,7 @@ import { afterChunks, execute, type Settlement } from "./execute.ts";
 import type { FailureLog } from "./failure-log.ts";
 import { runIsolated } from "./isolate/run-isolated.ts";
 import { messageOf, wireError } from "./job-error.ts";
+import { BlockCover, type CoveredLease } from "./lease/block-cover.ts";
 import type { LeaseKeeper } from "./lease/lease-keeper.ts";
 import type { WorkerSettings } from "./options.ts";
 import type { Outbox } from "./outbox.ts";
@@ -48,7 +48,7 @@ export interface AttemptsOptions {
   readonly failures: FailureLog;
   readonly figures: WorkerFigures;
   /** Nothing starts without a valid lease. */
-  readonly lease: Pick<LeaseKeeper, "isValid" | "leaseMs" | "coverBlockUntil">;
+  readonly lease: CoveredLease & Pick<LeaseKeeper, "isValid">;
   /** The acknowledgement that a connected server owes for the attempt's checkpoint. */
   readonly pendingCommit: (attempt: Attempt) => Promise<unknown> | undefined;
   /** Called before waiting jobs start. */
@@ -66,11 +66,10 @@ export class Attempts {
   readonly #knownTasks: readonly string[];
   readonly #blocks = new BlockWatch(() => {
     this.#noteBlock();
-    this.#coverBlocks();
+    this.#cover.lap(this.#running(), this.#options.clock.now());
     return this.#runningCount > 0;
   });
-  /** Until when a block of the event loop keeps the lease. */
-  #coveredUntil = 0;
+  readonly #cover: BlockCover;
   #runningCount = 0;
   /** Handlers in this process that have not ended, abandoned ones included. */
   #handlerCount = 0;
@@ -83,6 +82,7 @@ export class Attempts {
     this.#knownTasks = [...options.settings.tasks.keys()];
     const { settings, clock, outbox, lease, values, sink } = options;
     this.#abandoned = new AbandonedHandlers(clock);
+    this.#cover = new BlockCover(settings.tasks, lease);
     values.transfer = (attempt, work) =>
       (attempt.transfers ??= new Transfers(clock, () => sink.progress(attempt, undefined))).run(
         work,
@@ -149,6 +149,8 @@ export class Attempts {
   accept(jobs: readonly LeasedJob[]): void {
     const { connection } = this.#options.settings;
     const items: Attempt[] = [];
+    /** A later item could overtake the postponed one in an ordered key, so the rest of its batch goes back too. */
+    let postponedBatchId: string | undefined;
     for (const job of jobs) {
       const known = this.#byJob.get(job.jobId);
       if (known !== undefined && known.job.attempt >= job.attempt) continue;
@@ -156,8 +158,11 @@ export class Attempts {
         this.#abandon(known, `attempt ${job.attempt} of the job has arrived`);
       const attempt = new Attempt(job, connection.namespace);
       this.#byJob.set(job.jobId, attempt);
-      if (this.#abandoned.isRunning(job.jobId)) this.#report(attempt, POSTPONED);
-      else if (job.batchId === undefined) this.#admit(attempt);
+      const isBehindPostponed = job.batchId !== undefined && job.batchId === postponedBatchId;
+      if (isBehindPostponed || this.#abandoned.isRunning(job.jobId)) {
+        postponedBatchId = job.batchId;
+        this.#report(attempt, POSTPONED);
+      } else if (job.batchId === undefined) this.#admit(attempt);
       else items.push(attempt);
     }
     if (items.length > 0) for (const holder of this.#batches.group(items)) this.#admit(holder);
@@ -323,9 +328,7 @@ export class Attempts {
     attempt.startedAt = clock.now();
     this.#runningCount += 1;
     this.#blocks.start();
-    // Before the handler, which can block at once.
-    const hangsAt = this.#hangsAt(attempt, attempt.startedAt);
-    if (hangsAt > this.#coveredUntil + COVER_STEP_MS) this.#coverUntil(hangsAt);
+    this.#cover.started(attempt);
     const file = settings.isolatedFiles.get(attempt.job.task);
     if (file === undefined) this.#handlerCount += 1;
     const resultBytesMax = values.resultBytesMax(attempt.job, this.#resultBytesMax);
@@ -359,29 +362,6 @@ export class Attempts {
         this.#settle(attempt, last, thrownBy(last)),
       );
     });
-  }
-
-  /** No server can time an attempt out while the event loop is blocked. So a block keeps the lease only until all attempts are overdue. */
-  #coverBlocks(): void {
-    const now = this.#options.clock.now();
-    const running = this.#running();
-    this.#coverUntil(running.reduce((until, one) => Math.max(until, this.#hangsAt(one, now)), 0));
-  }
-
-  #coverUntil(until: number): void {
-    this.#coveredUntil = until;
-    this.#options.lease.coverBlockUntil(until);
-  }
-
-  /** When an attempt is overdue if the event loop blocks from `now` on. */
-  #hangsAt({ job, startedAt }: Attempt, now: number): number {
-    const { settings, lease } = this.#options;
-    const task = settings.tasks.get(job.task);
-    return Math.min(
-      startedAt + ((job.timeoutMs ?? task?.attemptTimeoutMs) || Infinity),
-      now + (task?.heartbeatTimeoutMs || Infinity),
-      now + BLOCKED_LEASES_MAX * lease.leaseMs,
-    );
   }
 
   /** If a blocked event loop has cost the lease, says so in the log and in the attempts that run. */
@@ -587,9 +567,6 @@ const GIVEN_BACK: Ending = { kind: "snoozed", delayMs: 0 };
 
 /** The handler of the job's earlier attempt still runs in this process, and the next attempt must not start beside it. */
 const POSTPONED: Ending = { kind: "snoozed", delayMs: 2_000 };
-
-/** The cover of a block is extended only by at least this much, which keeps shared memory off the path of each job. */
-const COVER_STEP_MS = 250;
 
 /** Undefined: stale_lease, and reasons of a newer server, which will end the attempt itself. */
 function toStopReason(reason: string): StopReason | undefined {

@@ -183,6 +183,27 @@ describe("a worker whose lease has expired", () => {
   });
 });
 
+describe("a batch with a job whose abandoned handler still runs", () => {
+  it("is postponed from that job on, so that no later job of an ordered key overtakes it", async (t) => {
+    const { clock, manual, reconnect } = await aBusyWorker(t);
+    clock.advance(LEASE_MS);
+    const second = await reconnect();
+    await second.welcome({ stale: [{ jobId: jobId(1), attempt: 1 }] });
+    const item = { task: "manual", batchId: "b" };
+
+    second.jobs(
+      aLeasedJob({ ...item, jobId: jobId(1), attempt: 2 }),
+      aLeasedJob({ ...item, jobId: jobId(2), followsItem: true }),
+    );
+
+    const { outcomes } = await second.next("outcomes");
+    assert.deepEqual(
+      [outcomes.map(({ kind }) => kind), manual.startedCount],
+      [["snoozed", "snoozed"], 1],
+    );
+  });
+});
+
 describe("a worker whose stream does not renew its lease", () => {
   const RENEWED = { leaseMs: LEASE_MS, hasOtherServers: true };
 
