@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { setImmediate } from "node:timers/promises";
 
 import type { NewStepRecord } from "../gen/baton/v1/function.ts";
+import { ChunkSource } from "../streams/chunk-source.ts";
 import { testContext } from "../testing.ts";
 import { newExecution } from "./function-task.ts";
 import type { DurableFunction } from "./open-program.ts";
@@ -39,4 +41,51 @@ describe("a worker that has frozen past its lease", () => {
 
       assert.deepEqual([end, ran], [{ kind: "held" }, ["first"]]);
     });
+});
+
+describe("a function that aborts its steps when the lease expires", () => {
+  it("keeps the result of a step that has returned and only waits for its chunks", async () => {
+    const results: string[] = [];
+    const signals: AbortSignal[] = [];
+    const run: DurableFunction["run"] = async (_input, ctx) => {
+      const result = await ctx.step("write", async (step) => {
+        signals.push(step.signal);
+        await step.stream("answer").write("Hello");
+        return "done";
+      });
+      results.push(result);
+    };
+    const code = {
+      name: "f",
+      schema: undefined,
+      rules: "durable",
+      renamed: {},
+      removed: [],
+      run,
+    } as const;
+    const server = new MemoryHistory(0, () => assert.fail());
+    const outage = Promise.withResolvers<void>();
+    const chunks = new ChunkSource(() => outage.promise);
+    const expiry = { isExpired: false, onExpired: undefined as (() => void) | undefined };
+    const { log, signal } = testContext();
+    const host = {
+      ...{ runId: "", worker: {}, registered: undefined, resultBytesMax: 100, lingerMs: 0 },
+      ...{ log, logger: log, signal, isDraining: () => false, expiry, openChunks: () => chunks },
+      checkpoint: (known: number, sent: NewStepRecord[]) => server.checkpoint(known, sent),
+    };
+    const start = { id: "", generation: 1, input: null, revision: 0 };
+    const execution = await newExecution(code, host, start, { isOriginal: true });
+    const ended = execution.activate();
+    while (!chunks.isClosed) await setImmediate();
+
+    expiry.onExpired?.();
+    outage.resolve();
+    await ended;
+
+    assert.deepEqual(
+      signals.map(({ aborted }) => aborted),
+      [false],
+    );
+    assert.deepEqual(results, ["done"]);
+  });
 });

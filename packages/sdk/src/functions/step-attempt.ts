@@ -116,6 +116,8 @@ export class StepAttempt {
   /** The worker's lease has expired. Only code that has asked for its signal can rely on an abort, so other code goes on. */
   expire(): void {
     if (!this.#isWatched || this.isVoid || this.#isOver) return;
+    // The code has ended under a valid lease, and only its chunks wait for the server.
+    if (this.#chunks?.isClosed === true) return;
     this.isVoid = true;
     this.abort(new LeaseLost(LEASE_EXPIRED_MESSAGE));
   }
