@@ -43,6 +43,11 @@ class Work:
 
     def block(self, name):
         self.starts[name] += 1
+        self.released.wait(200)
+        return "done"
+
+    def spin(self, name):
+        self.starts[name] += 1
         # An interruption reaches a thread only between two blocking calls.
         while not self.released.wait(0.02):
             pass
@@ -92,6 +97,9 @@ def test_a_database_stall_repeats_only_the_code_that_relies_on_an_abort(cluster,
     def blocks(name: str) -> str:
         return work.block(name)
 
+    def spins(name: str) -> str:
+        return work.spin(name)
+
     async def waits(name: str) -> str:
         return await work.wait(name)
 
@@ -132,7 +140,7 @@ def test_a_database_stall_repeats_only_the_code_that_relies_on_an_abort(cluster,
     aborted = [
         batonq.task(waits, name="async", max_attempts=1),
         batonq.task(watches, name="watching"),
-        batonq.task(blocks, name="interrupted", max_attempts=1),
+        batonq.task(spins, name="interrupted", max_attempts=1),
         batonq.task(watches_an_item, name="batch", batch={"size": 2}),
         batonq.durable(waiting_step, name="async-step"),
         batonq.durable(watching_step, name="watching-step"),
@@ -233,6 +241,32 @@ def test_a_reassigned_job_waits_for_its_abandoned_handler(baton, work, is_step):
         assert work.starts["stuck"] == 1
         work.released.set()
         assert handle.result(60) == "done"
+
+
+def test_a_draining_worker_outlasts_an_outage_of_all_servers(cluster, work, caplog):
+    @v2.task(idempotent=False)
+    async def charge() -> str:
+        return await work.wait("charge")
+
+    server = cluster.servers[0]
+    client = client_of(server)
+    namespace = client._api.settings.namespace
+    address = f"127.0.0.1:{server['grpcPort']}"
+
+    with working([charge], address=address, namespace=namespace) as worker:
+        job = client.enqueue(charge)
+        until(lambda: work.starts)
+        worker.drain()
+        until(lambda: worker._runner.is_draining)
+        with ExitStack() as frozen:
+            for one in cluster.servers:
+                os.kill(one["pid"], signal.SIGSTOP)
+                frozen.callback(os.kill, one["pid"], signal.SIGCONT)
+            # A try to reconnect gives up well after the lease has expired.
+            until(lambda: EXPIRED in caplog.text and "the server does not answer\n" in caplog.text)
+        work.released.set()
+
+        assert (job.result(60), work.starts["charge"]) == ("done", 1)
 
 
 def test_an_orphaned_worker_aborts_every_task(baton, work):

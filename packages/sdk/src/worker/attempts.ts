@@ -246,9 +246,7 @@ export class Attempts {
     // The server would count their timeouts from when a slot is free, although nothing starts without a lease.
     if (running.length > 0) for (const waiting of this.slots.clear()) this.#giveBack(waiting);
     for (const attempt of running) {
-      const task = this.#options.settings.tasks.get(attempt.job.task);
-      const aborts = task?.abortOnLeaseExpiry ?? defaultsOf(task, codeOf(task)).abortsOnLeaseExpiry;
-      if (!aborts && !isOrphaned) continue;
+      if (this.#outlastsLease(attempt) && !isOrphaned) continue;
       attempt.expire();
       if (attempt.onEnd === undefined) continue;
       // The process of an isolated handler is killed, whether it uses its signal or not.
@@ -261,6 +259,16 @@ export class Attempts {
   /** A server has confirmed the lease again. A handler that asks for its signal from now on is not aborted. */
   confirm(): void {
     for (const attempt of this.#byJob.values()) attempt.isExpired = false;
+  }
+
+  /** Whether it holds an attempt, or the outcome of one, whose task goes on without a lease. */
+  get outlastLease(): boolean {
+    return [...this.#byJob.values()].some((attempt) => this.#outlastsLease(attempt));
+  }
+
+  #outlastsLease({ job }: Attempt): boolean {
+    const task = this.#options.settings.tasks.get(job.task);
+    return !(task?.abortOnLeaseExpiry ?? defaultsOf(task, codeOf(task)).abortsOnLeaseExpiry);
   }
 
   #running(): readonly Attempt[] {

@@ -14,6 +14,7 @@ import { randomUUID } from "node:crypto";
 import { deferred, type Deferred } from "../base/deferred.ts";
 import { BatonError } from "../base/errors.ts";
 import {
+  ORPHANED_MS,
   QUICK_WELCOME_TIMEOUT_MS,
   RESULT_BYTES_MAX_DEFAULT,
   STOP_GRACE_MS,
@@ -626,13 +627,19 @@ class StreamWorker implements GuestWorker {
    */
   #checkDone(): void {
     if (this.#phase !== "draining" && this.#phase !== "stopping") return;
-    if (!this.#isWelcomed && this.#lease.isOutOfContact) {
+    if (!this.#isWelcomed && this.#lease.isOutOfContact && !this.#awaitsServer()) {
       this.#attempts.giveUpAll("lease_lost", LEASE_EXPIRED_MESSAGE);
       return this.#finish();
     }
     if (this.#attempts.isBusy || this.#outgoing.outcomes.count > 0) return;
     if (this.#isWelcomed && this.#session?.isDrained === false) return;
     this.#finish();
+  }
+
+  /** One deployment can restart the only server together with its workers. Their results must not be lost for that. */
+  #awaitsServer(): boolean {
+    const isEarly = this.#lease.outageMs < ORPHANED_MS;
+    return this.#phase === "draining" && isEarly && this.#attempts.outlastLease;
   }
 
   #finish(): void {

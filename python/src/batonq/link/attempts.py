@@ -41,6 +41,8 @@ class Held:
     is_overdue: bool = False
     """Its handler has outlived the grace period, and keeps its permits."""
     was_shielded: bool = False
+    outlasts_lease: bool = False
+    """Its task goes on without a lease, so a drain waits for it through an outage."""
     is_lost: bool = False
     """Its outcome is `lost`, which a server also concludes from silence."""
     batch: "Batch | None" = None

@@ -28,6 +28,8 @@ from .session import Session
 
 _TICK_S = 0.05
 _CALL_TIMEOUT_S = 30
+_OUTLAST_S = 1
+"""After an expiry, the worker's process has this long to say which attempts outlast the lease."""
 _CAUSES_MAX = 5
 """Logged in one outage: the first is often just a cut. After these, only new error codes are."""
 _LEASE_MS_DEFAULT = 7_000
@@ -36,7 +38,7 @@ _LEASE_MS_DEFAULT = 7_000
 _HELD = wire.CheckpointAck(is_held=True).SerializeToString()
 _RENEWED = "the worker has changed"
 _CRASHED = "the worker's process was killed, or has crashed"
-_OUT_OF_CONTACT = "the worker is shutting down, and no server has answered within its lease"
+_OUT_OF_CONTACT = "the worker is shutting down, and no server answers"
 _ORPHANED = "no server has answered for minutes"
 
 
@@ -156,10 +158,14 @@ class Link:
             self._worked_at, self._overdue_at = now(), math.inf
         elif now() > self._worked_at + self._outcomes_s_max:
             self._overdue_at = min(self._overdue_at, now())
-        if not (attempts.is_taking or self._session.is_open or self._lease.is_in_contact):
+        is_told = self._lease.is_orphaned or now() > self._lease.ends_at + _OUTLAST_S
+        if is_told and not (
+            attempts.is_taking or self._session.is_open or self._lease.is_in_contact
+        ):
             # A function would wait for the acknowledgement of its checkpoint for ever.
             for held in list(attempts.running.values()):
-                if not held.has_returned:
+                is_awaited = held.outlasts_lease and not self._lease.is_orphaned
+                if not (held.has_returned or is_awaited):
                     attempts.give_up(held, "lease_lost", _OUT_OF_CONTACT)
 
     def _pause(self, unbegun: list[Held]) -> None:
@@ -339,6 +345,10 @@ class Link:
         if held := self._attempts.running.get(serial):
             self._attempts.report(held, wire.Outcome.FromString(data))
             self._attempts.fill()
+
+    def on_outlast(self, serials: list[int]) -> None:
+        for held in filter(None, map(self._attempts.running.get, serials)):
+            held.outlasts_lease = True
 
     def on_transfer(self, serial: int, is_under_way: bool, has_returned: bool) -> None:
         if held := self._attempts.running.get(serial):

@@ -212,6 +212,7 @@ class Runner(ConnectedHost):
             self._monitoring.lease_losses.inc()
         aborts = self.settings.aborts_on_lease_expiry
         doomed = [one for one in running if is_orphaned or aborts(one.job.task)]
+        self.pipe.send("outlast", [one.serial for one in running if not aborts(one.job.task)])
         # All are stopped first: the handler of a batch has a stop only when all its items have.
         for attempt in [one for one in doomed if one.expire()]:
             attempt.interrupt()

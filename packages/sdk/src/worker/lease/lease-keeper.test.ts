@@ -183,6 +183,45 @@ describe("a worker whose lease has expired", () => {
   });
 });
 
+describe("a draining worker that no server answers", () => {
+  it("waits for a server, and then delivers its result", async (t) => {
+    const { clock, worker, run, reconnect } = await aBusyWorker(t, {
+      settings: { abortOnLeaseExpiry: false },
+    });
+    const drained = worker.drain();
+    const second = await reconnect();
+
+    clock.advance(LEASE_MS);
+    run.resolve("done");
+    await second.welcome({ leaseMs: 2 * LEASE_MS });
+    const { sequence, outcomes } = await second.next("outcomes");
+    second.ack(sequence);
+    second.send({ $case: "heartbeatAck", value: { sequence: 1, leaseMs: LEASE_MS } });
+    await drained;
+
+    assert.equal(outcomes[0]?.kind, "succeeded");
+  });
+
+  for (const [abortOnLeaseExpiry, endsAfterMs] of [
+    [true, LEASE_MS],
+    [false, ORPHANED_MS],
+  ] as const) {
+    it(`ends after ${endsAfterMs} ms if abortOnLeaseExpiry is ${abortOnLeaseExpiry}`, async (t) => {
+      const { clock, worker, reconnect } = await aBusyWorker(t, {
+        settings: { abortOnLeaseExpiry },
+      });
+      void worker.drain();
+      await reconnect();
+
+      clock.advance(endsAfterMs - 1);
+      const before = worker.state;
+      clock.advance(1);
+
+      assert.deepEqual([before, worker.state], ["draining", "stopped"]);
+    });
+  }
+});
+
 describe("a batch with a job whose abandoned handler still runs", () => {
   it("is postponed from that job on, so that no later job of an ordered key overtakes it", async (t) => {
     const { clock, manual, reconnect } = await aBusyWorker(t);
