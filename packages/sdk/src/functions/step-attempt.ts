@@ -45,7 +45,7 @@ export class StepAttempt {
   isNoted = false;
   /** It has thrown `RateLimited` with this time. */
   closesLimitsMs = 0;
-  /** It was aborted for an expired lease, and its code may have returned with half of its work done. */
+  /** The step was aborted for an expired lease, and its code may have returned with half of its work done. */
   isVoid = false;
   readonly #step: Step;
   readonly #code: StepCode;
@@ -56,7 +56,7 @@ export class StepAttempt {
   #span: StepSpan | undefined;
   #chunks: ChunkSource | undefined;
   #isOver = false;
-  /** Its code has asked for the signal. */
+  /** The step's code has asked for its abort signal. */
   #isWatched = false;
   /** Middleware has passed the attempt on to the code. */
   #hasRun = false;

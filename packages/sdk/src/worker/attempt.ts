@@ -69,7 +69,7 @@ export class Attempt {
   hasStreams: boolean;
   /** Made for its first opaque value. */
   transfers: Transfers | undefined;
-  /** Its handler has returned or thrown. */
+  /** The handler has returned or thrown. */
   hasReturned = false;
   /** Its handler has returned, and the result is being stored. */
   isSealing = false;
@@ -77,11 +77,11 @@ export class Attempt {
   isOverdue = false;
   /** The batch that it is an item of. */
   batch: { readonly size: number } | undefined;
-  /** Its handler was aborted for an expired lease, and may have returned with half of its work done. So no result of it counts. */
+  /** The handler was aborted for an expired lease, and may have returned with half of its work done. So its result is dropped. */
   isVoid = false;
   /** The lease has expired and is not confirmed again, and its task wants handlers aborted for that. */
   isExpired = false;
-  /** Of a function, which aborts single steps when {@link isExpired} becomes true. */
+  /** Set by a durable function, which aborts single steps when {@link isExpired} becomes true. */
   onExpired: (() => void) | undefined;
   #isWatched = false;
   #controller: AbortController | undefined;

@@ -21,12 +21,12 @@ const BODY_COPIES = 2;
 const RUNNING_BYTES_MAX = 48 * 1024 * 1024;
 /** One caller gets three quarters, which must exceed what the intake takes: earlier releases accepted that much at once. */
 const WAITING_ITEMS_MAX = 2.5 * INTAKE_PENDING_MAX;
-/** Of what other callers leave, as in the memory budget. */
+/** The share that one caller may take of the room that other callers leave, as in the memory budget. */
 const SHARE = 3 / 4;
 
 export interface Bulk {
   readonly caller: string;
-  /** Of a refusal. The SDKs repeat a gRPC call only after `unavailable`. */
+  /** The error code of a refusal. The SDKs repeat a gRPC call only after `unavailable`. */
   readonly code: "resource_exhausted" | "unavailable";
   readonly itemCount: number;
   readonly bytes: number;
