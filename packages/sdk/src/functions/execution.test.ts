@@ -9,6 +9,30 @@ import { newExecution } from "./function-task.ts";
 import type { DurableFunction } from "./open-program.ts";
 import { MemoryHistory } from "./testing/memory-history.ts";
 
+function executionOf(
+  run: DurableFunction["run"],
+  server: MemoryHistory,
+  hostOptions: Partial<Parameters<typeof newExecution>[1]>,
+) {
+  const code = {
+    name: "f",
+    schema: undefined,
+    rules: "durable",
+    renamed: {},
+    removed: [],
+    run,
+  } as const;
+  const { log, signal } = testContext();
+  const host = {
+    ...{ runId: "", worker: {}, registered: undefined, resultBytesMax: 100, lingerMs: 0 },
+    ...{ log, logger: log, signal, isDraining: () => false },
+    checkpoint: (known: number, sent: NewStepRecord[]) => server.checkpoint(known, sent),
+    ...hostOptions,
+  };
+  const start = { id: "", generation: 1, input: null, revision: 0 };
+  return newExecution(code, host, start, { isOriginal: true });
+}
+
 describe("a worker that has frozen past its lease", () => {
   for (const options of [{}, { compensate: () => 0 }])
     it(`starts no step with the options [${Object.keys(options).join()}]`, async () => {
@@ -17,25 +41,11 @@ describe("a worker that has frozen past its lease", () => {
         await ctx.step("first", () => ran.push("first"));
         await ctx.step("second", () => ran.push("second"), options);
       };
-      const code = {
-        name: "f",
-        schema: undefined,
-        rules: "durable",
-        renamed: {},
-        removed: [],
-        run,
-      } as const;
       const server = new MemoryHistory(0, () => assert.fail());
-      const { log, signal } = testContext();
-      const host = {
-        ...{ runId: "", worker: {}, registered: undefined, resultBytesMax: 100, lingerMs: 0 },
-        ...{ log, logger: log, signal, isDraining: () => false },
-        checkpoint: (known: number, sent: NewStepRecord[]) => server.checkpoint(known, sent),
-        // It freezes during the last checkpoint before the second step.
+      const execution = await executionOf(run, server, {
+        // The worker freezes during the last checkpoint before the second step.
         hasLease: () => server.revision < ("compensate" in options ? 2 : 1),
-      };
-      const start = { id: "", generation: 1, input: null, revision: 0 };
-      const execution = await newExecution(code, host, start, { isOriginal: true });
+      });
 
       const end = await execution.activate();
 
@@ -55,26 +65,11 @@ describe("a function that aborts its steps when the lease expires", () => {
       });
       results.push(result);
     };
-    const code = {
-      name: "f",
-      schema: undefined,
-      rules: "durable",
-      renamed: {},
-      removed: [],
-      run,
-    } as const;
     const server = new MemoryHistory(0, () => assert.fail());
     const outage = Promise.withResolvers<void>();
     const chunks = new ChunkSource(() => outage.promise);
     const expiry = { isExpired: false, onExpired: undefined as (() => void) | undefined };
-    const { log, signal } = testContext();
-    const host = {
-      ...{ runId: "", worker: {}, registered: undefined, resultBytesMax: 100, lingerMs: 0 },
-      ...{ log, logger: log, signal, isDraining: () => false, expiry, openChunks: () => chunks },
-      checkpoint: (known: number, sent: NewStepRecord[]) => server.checkpoint(known, sent),
-    };
-    const start = { id: "", generation: 1, input: null, revision: 0 };
-    const execution = await newExecution(code, host, start, { isOriginal: true });
+    const execution = await executionOf(run, server, { expiry, openChunks: () => chunks });
     const ended = execution.activate();
     while (!chunks.isClosed) await setImmediate();
 

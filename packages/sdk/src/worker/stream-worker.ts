@@ -636,7 +636,10 @@ class StreamWorker implements GuestWorker {
     this.#finish();
   }
 
-  /** One deployment can restart the only server together with its workers. Their results must not be lost for that. */
+  /**
+   * Whether a draining worker keeps waiting for a server. A deployment can restart the only server together with its
+   * workers. A worker that exited before the server was back would lose the results that it has not yet reported.
+   */
   #awaitsServer(): boolean {
     const isEarly = this.#lease.outageMs < ORPHANED_MS;
     return this.#phase === "draining" && isEarly && this.#attempts.outlastLease;

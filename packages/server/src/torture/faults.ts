@@ -41,7 +41,7 @@ export interface OwnCluster {
   readonly origins: readonly string[];
   /** `host:port` of each server's gRPC. */
   readonly addresses: readonly string[];
-  /** Its program. Absent: it is not installed. */
+  /** The HAProxy executable, or undefined if HAProxy is not installed. */
   readonly haproxy: string | undefined;
 }
 

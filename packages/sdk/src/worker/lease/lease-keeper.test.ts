@@ -9,7 +9,7 @@ import type { TaskSettings } from "../../jobs/task.ts";
 import { task as currentTask } from "../../v2.ts";
 import type { WorkerOptions } from "../options.ts";
 
-/** Of the fake server's welcome. */
+/** The length of the lease that the fake server grants in its welcome message. */
 const LEASE_MS = 8_000;
 
 /** A worker that runs job 1, on a server that answers no heartbeat. */

@@ -31,7 +31,7 @@ declare module "fastify" {
   interface FastifyContextConfig {
     /** Its handler calls {@link readBody}. */
     readonly readsBody?: true;
-    /** Its body is a list of jobs or runs. A long one waits in the queue of bulks before it is parsed. */
+    /** The route's request body is a list of jobs or runs. A large body waits in the bulk queue before it is parsed. */
     readonly isBulk?: true;
   }
 }

@@ -19,7 +19,10 @@ const ITEM_BYTES = 2 * 1024;
 const BODY_COPIES = 2;
 /** Two full bulks, or more of fewer jobs. The intake writes one batch of bulks at a time, so more would only take memory. */
 const RUNNING_BYTES_MAX = 48 * 1024 * 1024;
-/** One caller gets three quarters, which must exceed what the intake takes: earlier releases accepted that much at once. */
+/**
+ * How many items may wait in the queue, over all callers. One caller may use three quarters of this limit. That share must
+ * exceed `INTAKE_PENDING_MAX`, because earlier releases accepted that many items from one caller at once.
+ */
 const WAITING_ITEMS_MAX = 2.5 * INTAKE_PENDING_MAX;
 /** The share that one caller may take of the room that other callers leave, as in the memory budget. */
 const SHARE = 3 / 4;

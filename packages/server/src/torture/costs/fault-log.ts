@@ -12,11 +12,11 @@ export interface FaultCost {
   readonly kind: string;
   /** Since the start of the torture. */
   readonly atMs: number;
-  /** Attempts that were given up from its start until shortly after the recovery. Those of overlapping faults count for each. */
+  /** Attempts that were given up from the fault's start until shortly after the recovery. Those of overlapping faults count for each. */
   readonly repeatCount: number;
-  /** Those of them whose worker was healthy. */
+  /** How many of the attempts in `repeatCount` ran on a healthy worker. */
   readonly healthyRepeatCount: number;
-  /** From its start until the last of these jobs started again. Absent: none did. */
+  /** From the fault's start until the last of these jobs started again. Absent: none did. */
   readonly lastRepeatMs: number | undefined;
   /** From its end until a new job had succeeded and all workers were connected. Absent: the cluster did not recover in time. */
   readonly recoveryMs: number | undefined;

@@ -15,7 +15,7 @@ export interface WorkerOutage extends Outage {
 }
 
 export interface ServerOutage extends Outage {
-  /** Its index. */
+  /** The index of the server that had the outage. */
   readonly server: number;
 }
 
@@ -41,7 +41,7 @@ export class OutageLog {
     };
   }
 
-  /** Of single workers, and the times in which all were cut off. */
+  /** The outages of single workers, and the periods in which no server was available to any worker. */
   ofWorkers(): readonly WorkerOutage[] {
     return [...this.#ofWorkers, ...withoutAnyServer(this.#ofServers, this.#serverCount)];
   }

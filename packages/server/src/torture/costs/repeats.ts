@@ -9,13 +9,13 @@ export interface Repeat {
   readonly jobId: string;
   /** The attempt that was given up. */
   readonly attempt: number;
-  /** Of its worker. */
+  /** The process id of the worker that ran the attempt. */
   readonly pid: number;
-  /** When its handler was aborted, or else when the next attempt started. Unix time. */
+  /** When the attempt's handler was aborted, or else when the next attempt started. Unix time. */
   readonly givenUpAtMs: number;
   /** When the next attempt started. */
   readonly repeatedAtMs: number;
-  /** Its worker was not killed, stopped, halted or cut off from all servers around that time. */
+  /** The attempt's worker was not killed, stopped, halted or cut off from all servers around that time. */
   readonly wasHealthy: boolean;
   /** The next attempt started while this handler was still running in a worker that could reach a server. */
   readonly isBesideHandler: boolean;

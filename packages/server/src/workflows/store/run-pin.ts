@@ -17,7 +17,7 @@ export interface LeasedJobRow {
   readonly queue: string;
   readonly task: string;
   readonly is_limited: boolean;
-  /** Of its worker. */
+  /** The labels of the worker that holds the job's lease. */
   readonly labels: Labels;
 }
 

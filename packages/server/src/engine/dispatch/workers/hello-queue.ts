@@ -26,7 +26,7 @@ interface Waiting<Hello, Result> extends Omit<PromiseWithResolvers<Result>, "pro
 
 export class HelloQueue<Hello extends QueuedHello, Result> {
   readonly #register: (cohort: readonly [Hello, ...Hello[]]) => Promise<(hello: Hello) => Result>;
-  /** By cohort, in the order in which the cohorts began to wait. */
+  /** The hellos that wait to be registered, by cohort, in the order in which the cohorts began to wait. */
   readonly #waiting = new Map<string, Waiting<Hello, Result>[]>();
   /** The first hello of each running cohort. */
   readonly #running = new Map<string, Hello>();

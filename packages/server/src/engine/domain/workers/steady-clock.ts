@@ -6,7 +6,7 @@
  * it by little more than one renewal interval, so leases stretch with the round trips.
  */
 
-/** Of a renewal interval. The clock stops when the next renewal is this late. */
+/** How many renewal intervals the clock may advance after a renewal. The clock then stops until the next renewal. */
 const STEP_INTERVALS_MAX = 1.5;
 /** A gap between two renewals is an outage if it is also this many times as long as the gap before. A database that stays slow has none. */
 const OUTAGE_TIMES = 3;
