@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { durable } from "@baton/sdk";
 import { embedBaton } from "@baton/server";
 
-import { BlockWatch } from "../../packages/sdk/src/worker/block-watch.ts";
+import { BlockWatch } from "../../packages/sdk/src/worker/attempts/block-watch.ts";
 import { isolated } from "./runtime-tasks.ts";
 
 const echo = durable({

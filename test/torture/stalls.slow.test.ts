@@ -1,5 +1,8 @@
 /** Baton's own slowness, with default leases and real processes. Each law is judged by what the handlers saw. */
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -15,9 +18,12 @@ import { aClient } from "../a-site.ts";
 import { aServer, type ServerProcess } from "../server-process.ts";
 import { aStage } from "../stage.ts";
 import { until } from "../until.ts";
+import { isolatedParent } from "./calling-tasks.ts";
 
 /** Longer than a server's and a worker's lease together. */
 const STALL_MS = sized({ usual: 16_000, full: 120_000 });
+/** Longer than the default timeout of a client's call. */
+const LONG_STALL_MS = sized({ usual: 36_000, full: 120_000 });
 /** Long enough for a reaper to act after a stall, if it wrongly would. */
 const AFTERMATH_MS = 14_000;
 const WAIT_MS = 120_000;
@@ -151,6 +157,27 @@ describe("a healthy worker keeps its jobs", { concurrency: 2 }, () => {
     await requireOnce();
   });
 
+  it("while a load balancer is slow to admit its only server after a restart", async (t) => {
+    const stage = aStage(t);
+    const url = databaseUrl(await aDatabaseConnection(stage));
+    const environment = { BATON_SYSTEM_WORKER: "off", BATON_STOP_DELAY_MS: "1000" };
+    const before = await aServer(stage, url, { name: "before", environment });
+    const balancer = await aTcpProxy(stage, before.address);
+    const shop = aShop(current);
+    const worker = current.createWorker({ ...shop.code, address: balancer.address, logger: QUIET });
+    stage.after(() => worker.stop());
+    await worker.start();
+    const requireOnce = await shop.submit(aClient(stage, balancer.address));
+
+    await before.stop();
+    const after = await aServer(stage, url, { name: "after", environment });
+    await sleep(AFTERMATH_MS);
+    balancer.moveTo(after.address);
+    shop.release();
+
+    await requireOnce();
+  });
+
   for (const fault of ["is frozen", "has lost the database"] as const) {
     it(`when its server ${fault}, and another one is healthy`, async (t) => {
       const { nodes, start, stage } = await aCluster(t, 2);
@@ -203,6 +230,109 @@ describe("a healthy worker keeps its jobs", { concurrency: 2 }, () => {
 
     assert.equal(startCount, 1);
   });
+});
+
+describe("the calls of a handler take effect once", { concurrency: 3 }, () => {
+  type Cluster = Awaited<ReturnType<typeof aCluster>>;
+  const outages: Record<string, (cluster: Cluster) => Promise<() => unknown>> = {
+    "the database stalls": ({ first }) => Promise.resolve(first.link.stall()),
+    "the database refuses connections": ({ first }) => first.link.refuse(),
+    "the server is frozen": ({ first }) => {
+      first.server.signal("SIGSTOP");
+      return Promise.resolve(() => first.server.signal("SIGCONT"));
+    },
+  };
+  for (const [name, begin] of Object.entries(outages)) {
+    it(`while ${name}, and other callers fail after their timeout`, async (t) => {
+      const cluster = await aCluster(t, 1);
+      const { stage, first, start } = cluster;
+      const client = current.createClient({ address: first.server.address, logger: QUIET });
+      stage.after(() => client.close());
+      const directory = await mkdtemp(path.join(tmpdir(), "baton-calls-"));
+      stage.after(() => rm(directory, { recursive: true }));
+      const gate = path.join(directory, "gate");
+      const [starts, effects]: [string[], string[]] = [[], []];
+      const isDown = Promise.withResolvers<void>();
+      const inOutage = async (way: string, call: () => Promise<unknown>): Promise<void> => {
+        starts.push(way);
+        await isDown.promise;
+        await call();
+      };
+      const child = current.task({
+        name: "child",
+        on: "happened",
+        run: ({ of }: { of: string }) => void effects.push(of),
+      });
+      const listener = current.durable({
+        name: "listener",
+        run: async (_: null, ctx) => {
+          await ctx.waitFor("go");
+          await ctx.step("note", () => void effects.push("signal"));
+        },
+      });
+      const parent = current.task({
+        name: "parent",
+        maxAttempts: 1,
+        run: ({ runId }: { runId: string }, ctx) =>
+          inOutage("task", () =>
+            Promise.all([
+              ctx.enqueue(child, { of: "first of a group" }),
+              ctx.enqueue(child, { of: "second of a group" }),
+              client.enqueueMany(child, [{ of: "bulk" }]),
+              client.emit("happened", { of: "event" }),
+              client.runs.signal(runId, { name: "go" }),
+              client.getJob(ctx.job.id),
+            ]),
+          ),
+      });
+      const batch = current.task({
+        name: "batch",
+        maxAttempts: 1,
+        batch: { size: 1 },
+        run: (items: readonly current.BatchItem<null, null>[]) =>
+          inOutage("batch", async () => {
+            await client.enqueue(child, { of: "batch" });
+            for (const item of items) item.succeed(null);
+          }),
+      });
+      const order = current.durable({
+        name: "order",
+        run: async (_: null, ctx) => {
+          // The step then runs in a later job than the one that began the function.
+          await ctx.call("first", child, { of: "call" });
+          const submit = () => client.enqueue(child, { of: "step" });
+          await ctx.step("submit", () => inOutage("step", submit), { maxAttempts: 1 });
+        },
+      });
+      const tasks = [child, parent, batch, isolatedParent];
+      await start({ tasks, workflows: [listener, order], address: first.server.address });
+      const listening = await client.runs.start(listener, null);
+      const all = [
+        listening,
+        await client.enqueue(parent, { runId: listening.id }),
+        await client.enqueue(batch, null),
+        await client.enqueue(isolatedParent, { gate }),
+        await client.runs.start(order, null),
+      ];
+      const haveStarted = () => starts.length === 3 && existsSync(`${gate}.started`);
+      await until("four handlers", WAIT_MS, () => haveStarted() || undefined);
+
+      const mend = await begin(cluster);
+      isDown.resolve();
+      const outsider = assert.rejects(client.enqueue(child, { of: "outsider" }));
+      await Promise.all([writeFile(gate, ""), sleep(LONG_STALL_MS), outsider]);
+      await mend();
+
+      await Promise.all(all.map((one) => one.result({ timeoutMs: WAIT_MS })));
+      for await (const job of client.jobs({ task: "child" })) await client.job(job.id).result();
+      // The outsider's call was in doubt, and may have been executed.
+      assert.deepEqual(effects.filter((one) => one !== "outsider").toSorted(), [
+        ...["batch", "bulk", "call", "event", "first of a group", "isolated"],
+        ...["second of a group", "signal", "step"],
+      ]);
+      assert.equal(starts.length, 3);
+    });
+  }
 });
 
 describe("a handler with the original defaults", () => {

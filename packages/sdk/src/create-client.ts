@@ -100,6 +100,7 @@ import {
 } from "./outbox/transaction.ts";
 import { makeCalendars, makeSchedules } from "./schedules/schedules.ts";
 import { readKnownOptions } from "./time/time-options.ts";
+import { beginOutageWait } from "./transport/outage-wait.ts";
 import { CallGroups } from "./transport/call-groups.ts";
 import { checkMessage } from "./transport/check-message.ts";
 import { resolveConnection } from "./transport/connection.ts";
@@ -214,11 +215,17 @@ export class BatonClient implements Client {
     this.#throughMiddleware = (jobs, submit) =>
       through(jobs, (specs) => submit(specs.map((spec) => withSecrets(spec, secretsInText))));
     const connectTimeoutMs = options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS_DEFAULT;
-    this.#safe = { timeoutMs, connectTimeoutMs, repeat: "safe" };
-    this.#once = { timeoutMs, connectTimeoutMs, repeat: "once" };
+    this.#warnings = new Warnings(logger);
+    const hasOwnTimeouts = (options.timeoutMs ?? options.connectTimeoutMs) !== undefined;
+    const limits = {
+      timeoutMs,
+      connectTimeoutMs,
+      beginOutageWait: hasOwnTimeouts ? undefined : () => beginOutageWait(this.#warnings),
+    };
+    this.#safe = { ...limits, repeat: "safe" };
+    this.#once = { ...limits, repeat: "once" };
     this.#services = openServices(connection, options.parseJson, this.#safe);
     this.#submits = new CallGroups(this.#services, SUBMIT, this.#once);
-    this.#warnings = new Warnings(logger);
     const explainWait = waitExplainer(
       async (kind, id) => (await this.explain(kind, id)).holds,
       (kind, id, hold) => {

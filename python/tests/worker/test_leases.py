@@ -163,6 +163,60 @@ def test_a_database_stall_repeats_only_the_code_that_relies_on_an_abort(cluster,
     assert {one.name: work.starts[one.name] for one in kept} == {one.name: 1 for one in kept}
 
 
+def test_the_calls_of_handlers_wait_through_a_stall_and_take_effect_once(cluster, work):
+    server, children = cluster.servers[0], Counter()
+    client = client_of(server)
+    settings = client._api.settings
+
+    @v2.task
+    def child(name: str) -> None:
+        children[name] += 1
+
+    def submits(name: str) -> str:
+        work.block(name)
+        return child.using(client=client).enqueue(name).id
+
+    def submits_for_an_item(items: list[BatchItem[str, str]]) -> None:
+        for item in items:
+            item.succeed(submits(item.input))
+
+    async def submits_in_a_step(ctx, name: str) -> str:
+        return await ctx.step("submit", submits, name, max_attempts=1)
+
+    def gives_up(name: str) -> str:
+        try:
+            return submits(name)
+        except BatonError:
+            work.starts["has given up"] += 1
+            return "gave up"
+
+    waiting = [
+        v2.task(submits, name="first", max_attempts=1),
+        v2.task(submits, name="second", max_attempts=1),
+        v2.task(submits_for_an_item, name="batch", batch={"size": 1}, max_attempts=1),
+        v2.durable(submits_in_a_step, name="step"),
+    ]
+    released = batonq.task(gives_up, name="original", abort_on_lease_expiry=True)
+    address = f"127.0.0.1:{server['grpcPort']}"
+
+    with Worker([child, *waiting, released], slots=20, address=address, namespace=client.namespace):
+        bound = [one.using(client=client) for one in (*waiting, released)]
+        handles = [(getattr(one, "start", None) or one.enqueue)(one.name) for one in bound]
+        until(lambda: len(work.starts) == len(handles))
+        # The option `timeout` would turn the waiting off, and its default makes the test slow.
+        settings.timeout_seconds = 0.6
+        with cluster.database.stalled():
+            work.released.set()
+            until(lambda: work.starts["has given up"])
+            with pytest.raises(BatonError):
+                child.using(client=client).enqueue("outsider")
+        settings.timeout_seconds = 30
+
+        for handle in handles[:-1]:
+            client.job(handle.result(60)).result(60)
+    assert {one.name: children[one.name] for one in waiting} == {one.name: 1 for one in waiting}
+
+
 @pytest.mark.parametrize("way", ["list", "url"])
 def test_a_frozen_server_beside_a_healthy_one_costs_no_job(cluster, work, way):
     @v2.task(idempotent=False)

@@ -41,6 +41,14 @@ export class HeldBatch {
     this.holder.batch = this;
   }
 
+  get outlastsLease(): boolean {
+    return this.#line.some((item) => item.outlastsLease);
+  }
+
+  get isRunning(): boolean {
+    return this.items.size > 0;
+  }
+
   add(attempt: Attempt): void {
     attempt.batch = this;
     this.size += 1;

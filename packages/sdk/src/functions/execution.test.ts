@@ -68,7 +68,12 @@ describe("a function that aborts its steps when the lease expires", () => {
     const server = new MemoryHistory(0, () => assert.fail());
     const outage = Promise.withResolvers<void>();
     const chunks = new ChunkSource(() => outage.promise);
-    const expiry = { isExpired: false, onExpired: undefined as (() => void) | undefined };
+    const expiry = {
+      outlastsLease: false,
+      isRunning: true,
+      isExpired: false,
+      onExpired: undefined as (() => void) | undefined,
+    };
     const execution = await executionOf(run, server, { expiry, openChunks: () => chunks });
     const ended = execution.activate();
     while (!chunks.isClosed) await setImmediate();

@@ -1,6 +1,7 @@
 /** One attempt of a step whose code runs in the worker. */
 import { refuse } from "../base/errors.ts";
 import { OVERDUE_MS_MAX } from "../base/limits.ts";
+import { withOutageWaits } from "../transport/outage-wait.ts";
 import { sharedGetter } from "../base/shared-getter.ts";
 import { startTimer } from "../base/timeout.ts";
 import { startStepSpan, type StepSpan } from "../base/tracing.ts";
@@ -70,6 +71,16 @@ export class StepAttempt {
     this.#facts = facts;
   }
 
+  get outlastsLease(): boolean {
+    return this.#facts.host.expiry?.outlastsLease === true;
+  }
+
+  get isRunning(): boolean {
+    return (
+      !this.#isOver && this.#timeout === undefined && this.#facts.host.expiry?.isRunning === true
+    );
+  }
+
   start(): void {
     const { run, timeoutMs } = this.#code;
     const { attempt, idempotencyKey, workflow, host } = this.#facts;
@@ -93,7 +104,8 @@ export class StepAttempt {
             this.#watch(code),
           )
         : code();
-    const work = (): Promise<unknown> => currentScope.run({ step }, call);
+    const work = (): Promise<unknown> =>
+      withOutageWaits(this, () => currentScope.run({ step }, call));
     this.#result = step.context.runInAsyncScope(() => {
       if (isOfUser) this.#span = startStepSpan(step.name, runId, attempt);
       return this.#span === undefined ? work() : this.#span.run(work);

@@ -2,9 +2,10 @@
 import { randomUUID } from "node:crypto";
 
 import { BatonError } from "../base/errors.ts";
-import { RECOVERY_MS_MAX } from "../base/limits.ts";
+import { CALL_TIMEOUT_MS_DEFAULT, RECOVERY_MS_MAX } from "../base/limits.ts";
 import { pause } from "../base/timeout.ts";
 import type { RecoverRequest } from "../gen/baton/v1/job.ts";
+import type { OutageWait } from "../transport/outage-wait.ts";
 import {
   callUnary,
   repeatDelayMs,
@@ -34,7 +35,9 @@ export async function submitOnce<Request, Response, Receipt>(
   if (declined === undefined && items.every(({ idempotencyKey }) => idempotencyKey !== "")) {
     return callUnary(target, method, request, { ...limits, repeat: "idempotent" });
   }
-  const deadlineMs = performance.now() + limits.timeoutMs;
+  let deadlineMs = performance.now() + limits.timeoutMs;
+  const waitsOut = limits.beginOutageWait?.();
+  const beginOutageWait = (): OutageWait | undefined => waitsOut;
   const { connectTimeoutMs, signal, waitsForRateLimit = false } = limits;
   const leftMs = (): number => deadlineMs - performance.now();
   for (let failures = 1; ; failures += 1) {
@@ -47,6 +50,7 @@ export async function submitOnce<Request, Response, Receipt>(
         connectTimeoutMs,
         signal,
         waitsForRateLimit,
+        beginOutageWait,
         repeat: "once",
         requestId,
       });
@@ -59,6 +63,7 @@ export async function submitOnce<Request, Response, Receipt>(
       const options = {
         ...limits,
         timeoutMs: leftMs(),
+        beginOutageWait,
         repeat: "safe",
         waitsForRateLimit: isInDoubt,
       } as const;
@@ -69,7 +74,11 @@ export async function submitOnce<Request, Response, Receipt>(
       if (response !== undefined) return response;
       const delayMs = repeatDelayMs(failures, Math.random());
       const mayHaveExpired = Math.abs(Date.now() - sentAtMs) > RECOVERY_MS_MAX;
-      if (mayHaveExpired || delayMs >= leftMs()) throw error;
+      if (mayHaveExpired) throw error;
+      if (delayMs >= leftMs()) {
+        if (waitsOut?.(error) !== true) throw error;
+        deadlineMs = performance.now() + CALL_TIMEOUT_MS_DEFAULT;
+      }
       await pause(delayMs, signal);
     }
   }

@@ -7,6 +7,7 @@ import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 
 import { BatonError } from "../base/errors.ts";
 import { MESSAGE_BYTES } from "./multiplexer.ts";
+import type { OutageWait } from "./outage-wait.ts";
 import { isServiceError } from "./rpc-error.ts";
 import type { Services } from "./services.ts";
 import { UNCERTAIN_CODES, type CallLimits } from "./unary.ts";
@@ -38,6 +39,7 @@ export interface GroupedMethod<Request, Response> {
 
 interface Member<Request, Response> {
   readonly request: Request;
+  readonly waitsOut: OutageWait | undefined;
   readonly resolve: (response: Response | Promise<Response>) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -81,9 +83,12 @@ export class CallGroups<Request, Response> {
       return this.#method.alone(this.#services, request, this.#limits);
     }
     const keys = this.#method.keysOf?.(request) ?? [];
+    const waitsOut = this.#limits.beginOutageWait?.();
     let group = this.#waiting.at(-1);
     if (
       group === undefined ||
+      // A web request must fail after its timeout, also beside a handler's call that waits through the outage.
+      (group.members[0]?.waitsOut === undefined) !== (waitsOut === undefined) ||
       group.members.length === MEMBERS_MAX ||
       group.bytes + bytes > MESSAGE_BYTES ||
       keys.some((key) => group?.keys.has(key))
@@ -93,7 +98,9 @@ export class CallGroups<Request, Response> {
     }
     group.bytes += bytes;
     for (const key of keys) group.keys.add(key);
-    return new Promise((resolve, reject) => void group.members.push({ request, resolve, reject }));
+    return new Promise(
+      (resolve, reject) => void group.members.push({ request, waitsOut, resolve, reject }),
+    );
   };
 
   readonly #flush = (): void => {
@@ -126,7 +133,7 @@ export class CallGroups<Request, Response> {
       const responses = await this.#method.together(
         this.#services,
         requests,
-        this.#limitsOf(group),
+        this.#limitsOf(group, members),
       );
       responses.forEach((response, index) => members[index]?.resolve(response));
       isDeclined = responses.length === 0;
@@ -143,13 +150,22 @@ export class CallGroups<Request, Response> {
   }
 
   #sendAlone(group: Group<Request, Response>): void {
-    const limits = this.#limitsOf(group);
-    for (const { request, resolve } of group.members)
-      resolve(this.#method.alone(this.#services, request, limits));
+    for (const member of group.members) {
+      const limits = this.#limitsOf(group, [member]);
+      member.resolve(this.#method.alone(this.#services, member.request, limits));
+    }
   }
 
-  #limitsOf({ sinceMs }: Group<Request, Response>): CallLimits {
-    return { ...this.#limits, timeoutMs: sinceMs + this.#limits.timeoutMs - performance.now() };
+  #limitsOf(
+    { sinceMs }: Group<Request, Response>,
+    senders: readonly Member<Request, Response>[],
+  ): CallLimits {
+    return {
+      ...this.#limits,
+      timeoutMs: sinceMs + this.#limits.timeoutMs - performance.now(),
+      // A group is sent from the async context of any caller, so that context does not tell whose calls it has.
+      beginOutageWait: () => (error) => senders.some(({ waitsOut }) => waitsOut?.(error) === true),
+    };
   }
 }
 

@@ -12,6 +12,7 @@ import type { ClientValues } from "../values/client-values.ts";
 import { isMarked } from "../values/message-payloads.ts";
 import type { Connection } from "./connection.ts";
 import type { OpenCalls } from "./open-calls.ts";
+import type { OutageWait } from "./outage-wait.ts";
 import {
   isLastingFault,
   isLate,
@@ -51,6 +52,8 @@ export interface CallLimits {
   readonly signal?: AbortSignal | undefined;
   /** Whether a call that the server's API rate limit refuses is retried until `timeoutMs`. */
   readonly waitsForRateLimit?: boolean;
+  /** Called when the call begins. With its result, the call can outlast both timeouts. */
+  readonly beginOutageWait?: (() => OutageWait | undefined) | undefined;
 }
 
 export interface UnaryOptions extends CallLimits {
@@ -74,13 +77,14 @@ export async function callUnary<Request, Response>(
   request: Request,
   options: UnaryOptions,
 ): Promise<Response> {
-  const startedAt = performance.now();
   const { requestId, signal } = options;
-  let reachedAt = startedAt;
+  const waitsOut = options.beginOutageWait?.();
+  let reachedAt = performance.now();
+  let deadlineMs = reachedAt + options.timeoutMs;
   let refusal: BatonError | undefined;
   let isUncertain = false;
   for (let failures = 1; ; failures += 1) {
-    const timeoutMs = options.timeoutMs - (performance.now() - startedAt);
+    const timeoutMs = deadlineMs - performance.now();
     try {
       options.signal?.throwIfAborted();
       target.calls.checkOpen();
@@ -100,12 +104,15 @@ export async function callUnary<Request, Response>(
         ? nowMs + delayMs - reachedAt < options.connectTimeoutMs
         : (options.repeat !== "once" && isTransient(error)) ||
           (options.waitsForRateLimit === true && isRateLimited(told));
-      const isInTime = nowMs + delayMs - startedAt < options.timeoutMs;
       const closed = target.calls.closedError();
-      if (closed !== undefined || !mayRepeat || !isInTime || isLastingFault(error)) {
+      const isHopeless = closed !== undefined || isLastingFault(error);
+      if (isHopeless || !mayRepeat || nowMs + delayMs >= deadlineMs) {
         // The server's reason says more than the deadline of the repeat.
         const last = closed ?? (isLate(error) ? (refusal ?? told) : told);
-        throw isUncertain ? withDoubt(last) : last;
+        if (isHopeless || !isRepeatableOutage(error, told, options) || waitsOut?.(last) !== true)
+          throw isUncertain ? withDoubt(last) : last;
+        reachedAt = nowMs;
+        deadlineMs = nowMs + Math.max(options.timeoutMs, CALL_TIMEOUT_MS_DEFAULT);
       }
       refusal = isServerUnavailable(error) ? told : undefined;
       await pause(delayMs, options.signal);
@@ -153,6 +160,12 @@ function withoutStackTraces<Result>(work: () => Result): Result {
 /** Full jitter between 0 and 100 ms, doubling to 1 s. */
 export function repeatDelayMs(failures: number, random: number): number {
   return Math.min(1_000, 100 * 2 ** (failures - 1)) * random;
+}
+
+/** Whether Baton is down, slow or overloaded, and sending the call again cannot execute it twice. */
+function isRepeatableOutage(error: unknown, told: BatonError, { repeat }: UnaryOptions): boolean {
+  if (wasNeverSent(error) || told.details["isOverloaded"] === true) return true;
+  return repeat !== "once" && (isTransient(error) || isLate(error));
 }
 
 function isRateLimited({ code, details }: BatonError): boolean {

@@ -49,6 +49,8 @@ export class Attempt {
   readonly job: LeasedJob;
   /** The worker's. */
   readonly namespace: string;
+  /** Its task does not abort handlers when the lease expires. */
+  readonly outlastsLease: boolean;
   phase: AttemptPhase = "ready";
   /** By the worker's clock. */
   startedAt = 0;
@@ -87,10 +89,15 @@ export class Attempt {
   #controller: AbortController | undefined;
   #abortReason: Error | undefined;
 
-  constructor(job: LeasedJob, namespace: string) {
+  constructor(job: LeasedJob, namespace: string, outlastsLease = false) {
     this.job = job;
+    this.outlastsLease = outlastsLease;
     this.hasStreams = job.hasStreams === true;
     this.namespace = namespace;
+  }
+
+  get isRunning(): boolean {
+    return this.phase === "running";
   }
 
   /** Made on first use: most handlers never look at it. */

@@ -55,7 +55,7 @@ export interface Activation {
   /** The same as the job's `ctx.signal`, whose use would abort all steps when the lease expires. */
   readonly signal?: AbortSignal;
   /** Says when the steps that use their signals must be aborted for an expired lease. */
-  readonly expiry?: Pick<Attempt, "isExpired" | "onExpired">;
+  readonly expiry?: Pick<Attempt, "isExpired" | "onExpired" | "outlastsLease" | "isRunning">;
   /** Of a worker with a deadline: whether a step with this timeout may start. */
   readonly fits?: ((timeoutMs: number) => boolean) | undefined;
   /** After the job: the suspended function has gone on, and needs a new job. */

@@ -8,7 +8,7 @@ import { codeOf } from "../functions/function-task.ts";
 import type { Hello } from "../gen/baton/v1/worker.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
 import { isServiceError } from "../transport/rpc-error.ts";
-import type { Attempts } from "./attempts.ts";
+import type { Attempts } from "./attempts/attempts.ts";
 import type { WorkerSettings } from "./options.ts";
 
 export function helloOf(

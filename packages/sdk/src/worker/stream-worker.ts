@@ -33,7 +33,7 @@ import { openServices, type Services } from "../transport/services.ts";
 import { AttemptValues } from "../values/attempt-values.ts";
 import { afterTransfers } from "../values/transfers.ts";
 import { LEASE_EXPIRED_MESSAGE, type Attempt } from "./attempt.ts";
-import { Attempts } from "./attempts.ts";
+import { Attempts } from "./attempts/attempts.ts";
 import type { Activation } from "./checkpoints.ts";
 import type { Clock } from "./clock.ts";
 import { enqueueNext } from "./enqueue-next.ts";

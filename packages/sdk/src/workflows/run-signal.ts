@@ -1,6 +1,8 @@
 /** Sends a signal to a run, or writes it to the outbox. */
 import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
+import type { StartRunsResponse } from "../gen/baton/v1/workflow.ts";
+import { submitOnce } from "../jobs/submit-once.ts";
 import { refuseTransaction } from "../outbox/misplaced.ts";
 import { entryOfSignal } from "../outbox/new-entry.ts";
 import {
@@ -11,14 +13,14 @@ import {
 } from "../outbox/transaction.ts";
 import { checkMessage } from "../transport/check-message.ts";
 import type { Calls } from "../transport/services.ts";
+import type { CallLimits } from "../transport/unary.ts";
 import { encoded } from "../values/client-values.ts";
 import type { Runs, RunSignal } from "./runs.ts";
 
-export function makeSignal({
-  services,
-  ask,
-  once,
-}: Pick<Calls, "services" | "ask" | "once">): Runs["signal"] {
+export function makeSignal(
+  { services, ask, once }: Pick<Calls, "services" | "ask" | "once">,
+  limits: CallLimits,
+): Runs["signal"] {
   function signal(
     id: string,
     ...rest: [RunSignal, InTransaction] | [RunSignal & InTransaction]
@@ -46,9 +48,18 @@ export function makeSignal({
       );
     }
     for (const one of [options, others]) refuseTransaction("signal", one);
-    await services.values.sendOne(request, (sealed) =>
-      (id === "" ? once : ask)(services.runs.signal, sealed),
-    );
+    await services.values.sendOne(request, (sealed) => {
+      if (id !== "") return ask(services.runs.signal, sealed);
+      if (limits.beginOutageWait?.() === undefined) return once(services.runs.signal, sealed);
+      // A handler's signal waits through an outage, so its receipt must tell whether it was delivered.
+      const call = {
+        method: services.runs.signal,
+        request: sealed,
+        items: [{ idempotencyKey: "" }],
+      };
+      const responseOf = ({ runs }: StartRunsResponse) => (runs.length > 0 ? {} : undefined);
+      return submitOnce(services, { ...call, recover: services.runs.recover, responseOf }, limits);
+    });
     return undefined;
   }
   return signal;

@@ -332,7 +332,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       const { reason = "", force }: CancelRunOptions = options;
       await once(runs.cancel, { runId, reason, force: force === true });
     },
-    signal: makeSignal({ services, ask, once }),
+    signal: makeSignal({ services, ask, once }, limits),
     approve: async (runId, step, decision = {}) => {
       checkOptionNames(decision, ["isApproved", "comment", "execution"]);
       const { isApproved = true, comment = "", execution } = decision;

@@ -78,6 +78,7 @@ export class Batcher<Item> {
         "resource_exhausted",
         `This server has reached its limit: ${this.#pendingRows} ${what} wait for the database. ` +
           "Retry with backoff.",
+        { isOverloaded: true },
       );
     }
     this.#pending.push({ item, rows, bytes });

@@ -89,13 +89,13 @@ function leaseLoops(core: Core, { workerDoor, departure }: Dispatch): Loops {
   let logged = { serverLeaseMs: SERVER_LEASE_MS_DEFAULT, workerLeaseMs: WORKER_LEASE_MS_DEFAULT };
   const renewOnce = async (): Promise<void> => {
     if (!(await lease.renew().catch((error: unknown) => failIfReset(core, error)))) {
-      workerDoor.suspend("server_lease_lost");
+      workerDoor.close("server_lease_lost");
       await requireUnrestored(core, core.leases);
       logger.warn(
         "this server was declared dead; it rejoins the cluster and its workers reconnect",
       );
       await lease.retake();
-      workerDoor.resume();
+      workerDoor.reopen("server_lease_lost");
     }
     if (lease.hasNamesake) {
       const error = serverNameInUse(core.name);

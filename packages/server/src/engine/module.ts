@@ -126,7 +126,6 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     },
     drain: () => {
       turnUnready();
-      dispatch.departure.cancel();
       workerDoor.close("server_shutdown");
       // Longer than calls and their outcomes take to end: what is cut then waits for a database that does not answer.
       setTimeout(() => {
@@ -134,7 +133,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
       }, DATABASE_STOP_WAIT_MS).unref();
     },
     stop: () => stopDispatch(dispatch),
-    close: () => lease.giveUp(),
+    close: () => lease.giveUp(dispatch.departure.extraLeaseMs),
   };
 }
 

@@ -79,6 +79,9 @@ class Settings:
         self.connect_timeout_seconds = _seconds(
             "connect_timeout", options.get("connect_timeout"), default=10, ms_min=0
         )
+        self.has_own_timeouts = (
+            options.get("timeout") is not None or options.get("connect_timeout") is not None
+        )
         self.namespace = read_namespace(options)
         self.credential = read_credential(options)
         self.proxy = read_proxy(options.get("proxy"))

@@ -13,6 +13,7 @@ from contextvars import ContextVar
 from typing import Any, NamedTuple
 
 from .. import tracing
+from ..client.http.outage_wait import IS_CALLER_RUNNING
 from ..context import LOG_TARGET, StepContext
 from ..errors import Fatal, LeaseLost, RetryAfter, TimedOut
 from ..fatal_errors import is_fatal
@@ -176,8 +177,12 @@ class Attempt:
         with tracing.span("step " + re.sub(r"~\d+", "", self.name), attributes):
             return await self._attempt()
 
+    def _is_running(self) -> bool:
+        return not (self._is_over or self._timeout) and self._activation.waits_out_outages
+
     async def _attempt(self) -> tuple[Any, ...]:
         current_attempt.set(self)
+        IS_CALLER_RUNNING.set(self._is_running if self._activation.waits_out_outages else None)
         LOG_TARGET.set(self._write_log)
         result: tuple[Any, ...] = ()
         try:

@@ -24,6 +24,7 @@ class MemoryJob:
     #: Of the current replay.
     loop: asyncio.AbstractEventLoop
     has_lease, is_expired, is_draining = True, False, False
+    waits_out_outages = False
 
     def __init__(self, run_id: str, server: MemoryHistory, fatal: Sequence[Any]) -> None:
         self.run_id = run_id

@@ -63,6 +63,10 @@ class Activation(Protocol):
         """The lease has expired and is not confirmed again, and steps must be aborted for that."""
 
     @property
+    def waits_out_outages(self) -> bool:
+        """The job still runs, and the calls that its steps make to Baton wait through outages."""
+
+    @property
     def has_streams(self) -> bool:
         """Each attempt of a step must announce itself, to void earlier chunks."""
 

@@ -11,6 +11,7 @@ from functools import cached_property, partial
 from typing import Any
 
 from ..client.guards import WAITER
+from ..client.http.outage_wait import IS_CALLER_RUNNING
 from ..context import CURRENT_JOB, LOG_TARGET, JobInfo
 from ..duration import Duration
 from ..errors import BatonError, Cancelled, LeaseLost, TimedOut, WorkerStopped, milliseconds, refuse
@@ -59,10 +60,14 @@ class Attempt:
     _is_report_due = False
     _transfer_count = 0
 
-    def __init__(self, host: Host, serial: int, job: wire.LeasedJob) -> None:
+    def __init__(
+        self, host: Host, serial: int, job: wire.LeasedJob, outlasts_lease: bool = False
+    ) -> None:
         self.host = host
         self.serial = serial
         self.job = job
+        self.outlasts_lease = outlasts_lease
+        """Its task does not abort handlers when the lease expires."""
         self.listeners: list[Callable[[Exception], object]] = []
         """Called when it must stop."""
         self.interrupters: list[Callable[[], object]] = []
@@ -94,6 +99,9 @@ class Attempt:
     @cached_property
     def redactor(self) -> Redactor | None:
         return Redactor(self.job.secrets.secrets) if self.job.secrets.secrets else None
+
+    def is_running(self) -> bool:
+        return not self.is_over
 
     def raise_if_stopped(self) -> None:
         if (reason := self.stop_reason) is not None:
@@ -215,6 +223,7 @@ class Attempt:
     def enter(self) -> None:
         """Makes it the job of the current context."""
         CURRENT_JOB.set(self)
+        IS_CALLER_RUNNING.set(self.is_running if self.outlasts_lease else None)
         WAITER.set(self.host.waiter_of(self.serial))
         LOG_TARGET.set(lambda record: self.log.handle(record))
 

@@ -89,6 +89,10 @@ class _Activation:
         return self._attempt.is_expired
 
     @property
+    def waits_out_outages(self) -> bool:
+        return self._attempt.outlasts_lease and self._attempt.is_running()
+
+    @property
     def has_streams(self) -> bool:
         return self._attempt.has_writers or self._attempt.job.has_streams
 

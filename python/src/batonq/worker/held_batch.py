@@ -34,11 +34,15 @@ class _Whole(Attempt):
     """The `current_job()` of a batch handler. Its `info` is that of the first item."""
 
     def __init__(self, items: list[Attempt]) -> None:
-        super().__init__(items[0].host, items[0].serial, items[0].job)
+        first = items[0]
+        super().__init__(first.host, first.serial, first.job, first.outlasts_lease)
         self.items = items
         for item in items:
             item.under_way = self.under_way
             item.listeners.append(self._note_stop)
+
+    def is_running(self) -> bool:
+        return any(item.is_running() for item in self.items)
 
     def _note_stop(self, _: object) -> None:
         if self.items and all(item.stop_reason for item in reversed(self.items)):

@@ -64,8 +64,8 @@ class _IsolatedHost(Host):
         sys.argv = setup["argv"]
         faulthandler.enable(setup["crash_fd"])
 
-    def on_start(self, serial: int, module: str, data: bytes) -> None:
-        self._attempt = Attempt(self, serial, wire.LeasedJob.FromString(data))
+    def on_start(self, serial: int, module: str, data: bytes, outlasts_lease: bool) -> None:
+        self._attempt = Attempt(self, serial, wire.LeasedJob.FromString(data), outlasts_lease)
         self._running = self.loop.create_task(self._run(module, self._attempt))
 
     def on_stop(self, serial: int, code: str, message: str, holds_permits: bool) -> None:

@@ -151,7 +151,8 @@ class _Process:
         self.job_count += 1
         self._attempt = attempt
         self._outcome: asyncio.Future[bytes] = attempt.host.loop.create_future()
-        self._pipe.send("start", attempt.serial, module, attempt.job.SerializeToString())
+        job = attempt.job.SerializeToString()
+        self._pipe.send("start", attempt.serial, module, job, attempt.outlasts_lease)
         attempt.listeners.append(
             lambda _: self._pipe.send(
                 "stop", attempt.serial, *attempt.stop_order, attempt.holds_permits

@@ -210,9 +210,8 @@ class Runner(ConnectedHost):
         running = [one for one, _ in self._attempts.values() if not one.has_returned]
         if self._monitoring and running and not is_orphaned:
             self._monitoring.lease_losses.inc()
-        aborts = self.settings.aborts_on_lease_expiry
-        doomed = [one for one in running if is_orphaned or aborts(one.job.task)]
-        self.pipe.send("outlast", [one.serial for one in running if not aborts(one.job.task)])
+        doomed = [one for one in running if is_orphaned or not one.outlasts_lease]
+        self.pipe.send("outlast", [one.serial for one in running if one.outlasts_lease])
         # All are stopped first: the handler of a batch has a stop only when all its items have.
         for attempt in [one for one in doomed if one.expire()]:
             attempt.interrupt()
@@ -231,7 +230,8 @@ class Runner(ConnectedHost):
         self._batches |= dict.fromkeys(serials, HeldBatch(serials))
 
     def on_start(self, serial: int, data: bytes, begin_by: float) -> None:
-        attempt = Attempt(self, serial, wire.LeasedJob.FromString(data))
+        job = wire.LeasedJob.FromString(data)
+        attempt = Attempt(self, serial, job, not self.settings.aborts_on_lease_expiry(job.task))
         attempt.is_postponed = self._abandoned.is_running(attempt.id)
         self._attempts[serial] = attempt, self.loop.create_task(self._run(attempt, begin_by))
         if serial in self._batches:

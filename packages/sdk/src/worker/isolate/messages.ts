@@ -10,6 +10,7 @@ export interface RunMessage {
   readonly kind: "run";
   readonly job: LeasedJob;
   readonly namespace: string;
+  readonly outlastsLease: boolean;
   /** Path of the module that defines the task. */
   readonly file: string;
   readonly loader: string | undefined;

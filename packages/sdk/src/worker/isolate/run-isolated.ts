@@ -112,6 +112,7 @@ export function runIsolated(
       kind: "run",
       job,
       namespace,
+      outlastsLease: attempt.outlastsLease,
       file,
       loader: settings.loader,
       resultBytesMax,

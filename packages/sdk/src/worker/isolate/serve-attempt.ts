@@ -8,6 +8,7 @@ import { BatonClient } from "../../create-client.ts";
 import { collectTasks, type Task } from "../../jobs/task.ts";
 import { PLATFORM } from "../../platform/platform.ts";
 import { ChunkSource, type ChunkBatch } from "../../streams/chunk-source.ts";
+import { withOutageWaits } from "../../transport/outage-wait.ts";
 import { AttemptContext, type ReportSink } from "../attempt-context.ts";
 import { Attempt } from "../attempt.ts";
 import { classifyOutcome } from "../classify-outcome.ts";
@@ -35,7 +36,8 @@ export function serveAttempt(): void {
   process.on("message", (told: ToProcess) => {
     if (told.kind === "room") return;
     if (told.kind === "stop") return attempt?.stop(told.reason, told.message);
-    attempt = new Attempt(told.job, told.namespace);
+    attempt = new Attempt(told.job, told.namespace, told.outlastsLease);
+    attempt.phase = "running";
     void run(attempt, told);
   });
 }
@@ -50,7 +52,7 @@ async function run(attempt: Attempt, told: RunMessage): Promise<void> {
     load(told)
       .then((tasks) => {
         fatal = tasks.get(job.task)?.fatal;
-        return execute(tasks, job, context);
+        return withOutageWaits(attempt, () => execute(tasks, job, context));
       })
       .then(resolve, reject);
   }).catch((error: unknown): Settlement => ({ kind: "threw", error }));

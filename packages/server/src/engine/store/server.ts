@@ -147,8 +147,12 @@ export async function serverLoads(
   return rows.map(({ count }) => count);
 }
 
-/** Ends a server's time in order: its workers count as detached from now on. */
-export async function serverStop(db: Db, serverId: number): Promise<void> {
+/**
+ * Ends a server's time in order: its workers count as detached from now on.
+ *
+ * @param extraLeaseMs added to the leases of the workers that have not reached another server yet
+ */
+export async function serverStop(db: Db, serverId: number, extraLeaseMs = 0): Promise<void> {
   await db.query(sql`
     with stopped as (
       update baton.server set stopped_at = baton.clock() where id = ${serverId} and stopped_at is null returning id
@@ -156,7 +160,7 @@ export async function serverStop(db: Db, serverId: number): Promise<void> {
     -- After the server's row, which a late renewal locks first, too.
     passed as (${leadershipPassed(serverId)} and exists (select from stopped))
     update baton.worker
-       set detached_at = baton.clock()
+       set detached_at = baton.clock(), lease_ms = worker.lease_ms + ${extraLeaseMs}::integer
      where worker.id = any(${lockedWorkers(sql`server_id = (select id from stopped)`)})`);
 }
 

@@ -12,6 +12,7 @@ from typing import Any
 
 from ...errors import BatonError
 from .driver import Driver
+from .outage_wait import IS_CALLER_RUNNING
 from .transport import TRANSIENT, in_doubt
 
 _ITEMS_MAX = 64
@@ -101,8 +102,11 @@ class SharedRequests:
         return in_doubt(result) if isinstance(result, BatonError) else result
 
     def _line(self) -> _Line:
-        """A fork or another event loop must not wait for the callers of this one."""
-        key = os.getpid(), self._driver.scope()
+        """A fork or another event loop must not wait for the callers of this one.
+
+        Handlers have a line of their own, because only their requests wait through an outage.
+        """
+        key = os.getpid(), self._driver.scope(), IS_CALLER_RUNNING.get() is None
         if len(self._lines) > _LINES_MAX:
             self._lines.clear()
         return self._lines.get(key) or self._lines.setdefault(key, _Line())

@@ -14,6 +14,7 @@ from ..guards import refuse_in_function
 from ..settings import Settings
 from .connection import Response
 from .driver import Driver
+from .outage_wait import waits_out
 from .pool import Pool
 
 # After these, the request may have been committed.
@@ -71,13 +72,16 @@ class Transport:
         refuse_in_function()
         if SUBSTITUTES:
             return await SUBSTITUTES[-1](self, request)
+        # A wait for a result has its own deadline, and its own rule for outages.
+        may_wait = not (self.settings.has_own_timeouts or request.wait_seconds)
+        may_wait &= deadline == math.inf
         seconds = self.settings.timeout_seconds + request.wait_seconds
         deadline = min(deadline, time.monotonic() + seconds)
         # A long poll must not hold up the call that it waits for.
         async with nullcontext() if request.wait_seconds else self.driver.turn():
-            return await self._repeat(request, deadline)
+            return await self._repeat(request, deadline, may_wait)
 
-    async def _repeat(self, request: Request, deadline: float) -> Response:
+    async def _repeat(self, request: Request, deadline: float, may_wait: bool) -> Response:
         started_at = time.time()  # The wall clock also counts a suspension of the machine.
         connect_deadline = min(deadline, time.monotonic() + self.settings.connect_timeout_seconds)
         try_seconds = min(self.settings.timeout_seconds / 3, _RESPONSE_SECONDS)
@@ -107,7 +111,11 @@ class Transport:
             failures += 1
             delay = 0 if failures < len(self._pools) else backoff_seconds(failures)
             codes, until = (TRANSIENT, deadline) if is_in_doubt else (_LOST, connect_deadline)
-            if error.code in codes and time.monotonic() + delay < until:
+            goes_on = error.code in codes and time.monotonic() + delay < until
+            if not goes_on and may_wait and _is_outage(error) and waits_out(error):
+                deadline = connect_deadline = time.monotonic() + self.settings.timeout_seconds
+                goes_on = True
+            if goes_on:
                 await self.driver.sleep(delay)
                 if abs(time.time() - started_at) < _REPEAT_SECONDS_MAX:
                     continue
@@ -150,6 +158,12 @@ class Transport:
         """Closes the idle connections."""
         for pool in self._pools.all():
             pool.close()
+
+
+def _is_outage(error: BatonError) -> bool:
+    """Whether Baton is down, slow or overloaded."""
+    is_slow = error.code == "query_timed_out" or error.details.get("isOverloaded") is True
+    return is_slow or error.code in _LOST
 
 
 def checked(pool: Pool, response: Response) -> Response:

@@ -348,11 +348,11 @@ describe("WorkerService.Connect", () => {
     late.send({ $case: "hello", value: lateHello });
     await until(async () => (await workerOf(lateHello)) !== undefined);
 
-    engine.workerDoor.suspend("server_lease_lost");
+    engine.workerDoor.close("server_lease_lost");
     const refused = aStream(t);
     refused.send({ $case: "hello", value: aHello() });
     const code = (await refused.end()).code;
-    engine.workerDoor.resume();
+    engine.workerDoor.reopen("server_lease_lost");
 
     assert.equal(code, Rpc.UNAVAILABLE);
     await late.end();

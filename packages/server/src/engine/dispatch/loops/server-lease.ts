@@ -180,8 +180,8 @@ export class ServerLease implements LeaseTerms {
   }
 
   /** Books the end of this server: its workers' leases run from now. With its database away it just ends by itself. */
-  async giveUp(): Promise<void> {
-    await serverStop(this.#db, this.#id).catch((error: unknown) => {
+  async giveUp(extraLeaseMs = 0): Promise<void> {
+    await serverStop(this.#db, this.#id, extraLeaseMs).catch((error: unknown) => {
       if (!isUnavailable(error)) throw error;
     });
   }

@@ -6,12 +6,14 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { WorkerDoor } from "./worker-door.ts";
+import type { ClosedReason, WorkerDoor } from "./worker-door.ts";
 
 const WAVE_INTERVAL_MS = 250;
 const WAVE_SIZE_MIN = 25;
 /** With the interval, any number of workers has left within 5 s. */
 const WAVES_MAX = 20;
+/** A reaper counts at least half of a lease from its own start, so workers get 15 s or more beyond their usual time. */
+const EXTRA_LEASE_MS_MIN = 30_000;
 
 export interface DepartureOptions {
   readonly workerDoor: WorkerDoor;
@@ -29,6 +31,15 @@ export class WorkerDeparture {
     this.#options = options;
   }
 
+  /**
+   * The extra time for workers that have found no other server when this one stops. If the only server restarts behind a load balancer,
+   * they cannot return before its health checks pass again. A stop delay is the operator's statement that there is a load balancer.
+   */
+  get extraLeaseMs(): number {
+    const { stopDelayMs } = this.#options;
+    return stopDelayMs === 0 ? 0 : Math.max(EXTRA_LEASE_MS_MIN, 2 * stopDelayMs);
+  }
+
   /** Begins to move the workers, unless that has begun. Resolves when all are gone, or the drain was taken back. */
   begin(reason: "server_draining" | "server_shutdown"): Promise<void> {
     this.#isFinal ||= reason === "server_shutdown";
@@ -44,20 +55,22 @@ export class WorkerDeparture {
     if (this.#isFinal) return;
     this.#current?.cancelled.abort();
     this.#current = undefined;
-    this.#options.workerDoor.isTurningAway = false;
+    this.#options.workerDoor.reopen("server_draining");
   }
 
-  async #run(reason: string, signal: AbortSignal): Promise<void> {
+  async #run(reason: ClosedReason, signal: AbortSignal): Promise<void> {
     const { workerDoor, stopDelayMs, hasOthers } = this.#options;
     const hasWaited = (ms: number): Promise<boolean> =>
       sleep(ms, true, { signal, ref: false }).catch(() => false);
     if (!(await hasWaited(stopDelayMs))) return;
-    workerDoor.isTurningAway = true;
-    const count = workerDoor.sendAway(reason, 0);
-    const waveSize = hasOthers() ? Math.max(WAVE_SIZE_MIN, Math.ceil(count / WAVES_MAX)) : count;
-    while (workerDoor.sendAway(reason, waveSize) > 0) {
+    workerDoor.refuseNew(reason);
+    const waveSize = hasOthers()
+      ? Math.max(WAVE_SIZE_MIN, Math.ceil(workerDoor.movableCount / WAVES_MAX))
+      : Infinity;
+    while (workerDoor.movableCount > waveSize) {
+      workerDoor.sendAway(reason, waveSize);
       if (!(await hasWaited(WAVE_INTERVAL_MS))) return;
     }
-    workerDoor.dropAll(reason);
+    workerDoor.close(reason);
   }
 }

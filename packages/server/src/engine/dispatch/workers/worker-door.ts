@@ -59,7 +59,7 @@ import { WorkerInputs } from "./worker-inputs.ts";
 import { WorkerTemplates } from "./worker-templates.ts";
 
 export interface WorkerDoorOptions extends RegisterParts {
-  /** For reads that must not wait for a connection. A write could wait for a lock, and the server's own renewal behind it. */
+  /** The connection that is reserved for leases. Use it only for reads: a write could wait for a lock, and so delay the server's own renewal. */
   readonly leases: Database;
   readonly workers: Workers;
   readonly prefetcher: Prefetcher;
@@ -93,15 +93,20 @@ export interface WorkerWelcome {
   readonly registration?: Registration;
 }
 
+/**
+ * Why a server accepts no workers.
+ *
+ * - `server_draining`, `server_shutdown`: the server's load balancer has had time to drop it. See worker-departure.ts.
+ * - `server_lease_lost`: a worker that connected now would be registered under a server that counts as dead.
+ */
+export type ClosedReason = "server_draining" | "server_shutdown" | "server_lease_lost";
+
 export class WorkerDoor {
   readonly #options: WorkerDoorOptions;
   /** Of workers that are being taken in: their rows may exist before their sessions do. */
   readonly #arriving = new Set<WorkerHello>();
-  #isClosed = false;
-  /** The server has lost its lease: who is taken in now would be booked under a server that is dead. */
-  #isSuspended = false;
-  /** The server is drained or stopping, and its load balancer has had time to drop it. See worker-departure.ts. */
-  isTurningAway = false;
+  /** Several can apply at once, such as when a drained server loses its lease. */
+  readonly #closedFor = new Set<ClosedReason>();
   readonly #hellos = new HelloQueue<Applicant, Registered>((cohort) =>
     registerCohort(this.#options, cohort),
   );
@@ -126,7 +131,7 @@ export class WorkerDoor {
 
   /** Whether workers can connect. */
   get isOpen(): boolean {
-    return !this.#isClosed && !this.#isSuspended && !this.isTurningAway;
+    return this.#closedFor.size === 0;
   }
 
   /** Calls `listener` when a worker has lost its connection: its lease runs out unless it comes back. */
@@ -164,9 +169,9 @@ export class WorkerDoor {
     const problem = checkHello(hello);
     if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
     const { db, workers, serverId, now } = this.#options;
-    if (this.#isClosed || this.isTurningAway)
+    if (this.#closedFor.has("server_lease_lost")) throw leaseLost();
+    if (!this.isOpen)
       throw new AppError("unavailable", "The server is shutting down or drained. Connect again.");
-    if (this.#isSuspended) throw leaseLost();
     if (workers.count >= WORKERS_PER_SERVER_MAX || this.#arriving.size > WORKERS_PER_SERVER_MAX) {
       throw new AppError(
         "resource_exhausted",
@@ -262,42 +267,38 @@ export class WorkerDoor {
     return this.#connection(session, secrets, inputs, caller);
   }
 
-  /** Tells all workers to go elsewhere, and lets no more in. */
-  close(reason: string): void {
-    this.#isClosed = true;
-    this.dropAll(reason);
+  /** Accepts no further workers until {@link reopen} is called with this reason. Connected workers stay. */
+  refuseNew(reason: ClosedReason): void {
+    this.#closedFor.add(reason);
   }
 
-  /** Tells all workers to connect anew, and takes none in until {@link resume}. */
-  suspend(reason: string): void {
-    this.#isSuspended = true;
-    this.dropAll(reason);
+  /** Like {@link refuseNew}, and tells all connected workers to connect anew, including those that cannot choose their server. */
+  close(reason: ClosedReason): void {
+    this.refuseNew(reason);
+    const { workers } = this.#options;
+    for (const session of workers.all()) workers.close(session, reason);
   }
 
-  resume(): void {
-    this.#isSuspended = false;
+  reopen(reason: ClosedReason): void {
+    this.#closedFor.delete(reason);
+  }
+
+  /** How many connected workers can choose another server. */
+  get movableCount(): number {
+    return this.#movableSessions().length;
   }
 
   /**
    * Tells workers that can choose their server to connect to another one. They keep what they run. Those that run the least go first,
    * because a worker gets no jobs while it connects.
-   *
-   * @returns how many such workers stay
    */
-  sendAway(reason: string, count: number = Infinity): number {
+  sendAway(reason: string, count: number = Infinity): void {
     const movable = this.#movableSessions().toSorted((a, b) => a.held.size - b.held.size);
     for (const session of movable.slice(0, count)) this.#options.workers.close(session, reason);
-    return Math.max(0, movable.length - count);
   }
 
   #movableSessions(): readonly WorkerSession[] {
     return Array.from(this.#options.workers.all()).filter((session) => this.#movable.has(session));
-  }
-
-  /** Tells all workers to connect anew, including those that cannot choose their server. */
-  dropAll(reason: string): void {
-    const { workers } = this.#options;
-    for (const session of workers.all()) workers.close(session, reason);
   }
 
   /**
@@ -307,9 +308,9 @@ export class WorkerDoor {
   async rebalanceOnce(): Promise<number> {
     const { db, serverId } = this.#options;
     if (!this.isOpen) return 0;
-    const movable = this.#movableSessions();
+    const { movableCount } = this;
     const loads = await serverLoads(db, serverId(), SYSTEM_QUEUE);
-    const surplus = surplusWorkers(movable.length, loads);
+    const surplus = surplusWorkers(movableCount, loads);
     this.#surplusCount = surplus === 0 ? 0 : this.#surplusCount + 1;
     const isInVain = this.#surplusCount > REBALANCE_TRIES;
     if (isInVain && this.#surplusCount % REBALANCE_REST_TIMES !== 0) return 0;

@@ -1,56 +1,35 @@
 /** The attempts that this worker holds: which wait, which run, which are told to stop, and how each ended. */
-import { defaultsOf } from "../base/defaults.ts";
-import {
-  OUTCOME_BYTES_WAITING_MAX,
-  OUTCOMES_WAITING_MAX,
-  OVERDUE_MS_MAX,
-  RESULT_BYTES_MAX_DEFAULT,
-} from "../base/limits.ts";
-import { Redactor } from "../base/redactor.ts";
-import { startHandlerSpan } from "../base/tracing.ts";
-import type { HeldBatch } from "../batches/held-batch.ts";
-import { HeldBatches } from "../batches/held-batches.ts";
+import { defaultsOf } from "../../base/defaults.ts";
+import { OUTCOME_BYTES_WAITING_MAX, OUTCOMES_WAITING_MAX } from "../../base/limits.ts";
+import type { HeldBatch } from "../../batches/held-batch.ts";
+import { HeldBatches } from "../../batches/held-batches.ts";
 import type {
   AttemptRef,
   HeldAttempt,
   LeasedJob,
   Outcome,
   StopAttempt,
-} from "../gen/baton/v1/worker.ts";
-import { codeOf, FUNCTION_TASK_PREFIX } from "../functions/function-task.ts";
-import { controlOf } from "../jobs/control-errors.ts";
-import { aroundRun } from "../middleware/around-run.ts";
-import { Unreadable, type AttemptValues } from "../values/attempt-values.ts";
-import { afterTransfers, Transfers } from "../values/transfers.ts";
-import { AttemptContext, toJobInfo, type ReportSink } from "./attempt-context.ts";
+} from "../../gen/baton/v1/worker.ts";
+import { codeOf } from "../../functions/function-task.ts";
+import { controlOf } from "../../jobs/control-errors.ts";
+import { Transfers } from "../../values/transfers.ts";
+import { toJobInfo } from "../attempt-context.ts";
 import { AbandonedHandlers } from "./abandoned-handlers.ts";
-import { Attempt, LEASE_EXPIRED_MESSAGE, type Ending, type StopReason } from "./attempt.ts";
-import { BlockWatch } from "./block-watch.ts";
-import { classifyOutcome, endingOfStop } from "./classify-outcome.ts";
-import type { Clock } from "./clock.ts";
-import { afterChunks, execute, type Settlement } from "./execute.ts";
-import type { FailureLog } from "./failure-log.ts";
-import { runIsolated } from "./isolate/run-isolated.ts";
-import { messageOf, wireError } from "./job-error.ts";
-import { BlockCover, type CoveredLease } from "./lease/block-cover.ts";
-import type { LeaseKeeper } from "./lease/lease-keeper.ts";
-import type { WorkerSettings } from "./options.ts";
-import type { Outbox } from "./outbox.ts";
-import { Slots } from "./slots.ts";
-import type { WorkerFigures } from "./worker-figures.ts";
+import { AttemptStops, toStopReason, type AttemptStopsOptions } from "./attempt-stops.ts";
+import { Attempt, LEASE_EXPIRED_MESSAGE, type Ending, type StopReason } from "../attempt.ts";
+import { BlockedLoop, type BlockedLoopOptions } from "./blocked-loop.ts";
+import { endingOfStop } from "../classify-outcome.ts";
+import type { FailureLog } from "../failure-log.ts";
+import { HandlerRunner, type Thrown } from "./handler-runner.ts";
+import { messageOf } from "../job-error.ts";
+import type { Outbox } from "../outbox.ts";
+import { Slots } from "../slots.ts";
+import type { WorkerFigures } from "../worker-figures.ts";
 
-export interface AttemptsOptions {
-  readonly settings: WorkerSettings;
-  readonly clock: Clock;
+export interface AttemptsOptions extends AttemptStopsOptions, BlockedLoopOptions {
   readonly outbox: Outbox;
-  readonly sink: ReportSink;
-  readonly values: AttemptValues;
   readonly failures: FailureLog;
   readonly figures: WorkerFigures;
-  /** Nothing starts without a valid lease. */
-  readonly lease: CoveredLease & Pick<LeaseKeeper, "isValid">;
-  /** The acknowledgement that a connected server owes for the attempt's checkpoint. */
-  readonly pendingCommit: (attempt: Attempt) => Promise<unknown> | undefined;
   /** Called before waiting jobs start. */
   readonly beforeStart: () => void;
   /** An outcome was put into the outbox, or an attempt is over without one. */
@@ -63,26 +42,30 @@ export class Attempts {
   readonly #byJob = new Map<string, Attempt>();
   readonly #abandoned: AbandonedHandlers;
   readonly #batches: HeldBatches;
-  readonly #knownTasks: readonly string[];
-  readonly #blocks = new BlockWatch(() => {
-    this.#noteBlock();
-    this.#cover.lap(this.#running(), this.#options.clock.now());
-    return this.#runningCount > 0;
-  });
-  readonly #cover: BlockCover;
+  readonly #runner: HandlerRunner;
+  readonly #stops: AttemptStops;
+  readonly #blockedLoop: BlockedLoop;
   #runningCount = 0;
-  /** Handlers in this process that have not ended, abandoned ones included. */
-  #handlerCount = 0;
   #isTaking = true;
-  #resultBytesMax = RESULT_BYTES_MAX_DEFAULT;
 
   constructor(options: AttemptsOptions) {
     this.#options = options;
     this.#batches = new HeldBatches(options.settings.tasks);
-    this.#knownTasks = [...options.settings.tasks.keys()];
     const { settings, clock, outbox, lease, values, sink } = options;
     this.#abandoned = new AbandonedHandlers(clock);
-    this.#cover = new BlockCover(settings.tasks, lease);
+    this.#blockedLoop = new BlockedLoop(options, () => this.#running());
+    this.#runner = new HandlerRunner(options, {
+      onReturned: (attempt) => {
+        this.#blockedLoop.handlerEnded(attempt);
+        attempt.hasReturned = true;
+        this.#abandoned.ended(attempt);
+      },
+      onEnding: (attempt, ending, thrown) => this.#end(attempt, ending, thrown),
+    });
+    this.#stops = new AttemptStops(options, (attempt, message) => {
+      this.#giveUp(attempt, message);
+      this.pump();
+    });
     values.transfer = (attempt, work) =>
       (attempt.transfers ??= new Transfers(clock, () => sink.progress(attempt, undefined))).run(
         work,
@@ -138,11 +121,11 @@ export class Attempts {
   }
 
   get resultBytesMax(): number {
-    return Math.max(this.#resultBytesMax, this.#options.values.limits?.valueBytesMax ?? 0);
+    return this.#runner.resultBytesMax;
   }
 
   setResultBytesMax(resultBytesMax: number): void {
-    this.#resultBytesMax = resultBytesMax;
+    this.#runner.inlineResultBytesMax = resultBytesMax;
   }
 
   /** Takes jobs in. One that is held already, or older than what is held, is ignored. */
@@ -156,7 +139,7 @@ export class Attempts {
       if (known !== undefined && known.job.attempt >= job.attempt) continue;
       if (known !== undefined)
         this.#abandon(known, `attempt ${job.attempt} of the job has arrived`);
-      const attempt = new Attempt(job, connection.namespace);
+      const attempt = new Attempt(job, connection.namespace, this.#outlastsLease(job));
       this.#byJob.set(job.jobId, attempt);
       const isBehindPostponed = job.batchId !== undefined && job.batchId === postponedBatchId;
       if (isBehindPostponed || this.#abandoned.isRunning(job.jobId)) {
@@ -241,12 +224,12 @@ export class Attempts {
    * @returns how many attempts are running
    */
   expire(isOrphaned = false): number {
-    this.#noteBlock();
+    this.#blockedLoop.noteExpiry();
     const running = this.#running().filter(({ hasReturned }) => !hasReturned);
     // The server would count their timeouts from when a slot is free, although nothing starts without a lease.
     if (running.length > 0) for (const waiting of this.slots.clear()) this.#giveBack(waiting);
     for (const attempt of running) {
-      if (this.#outlastsLease(attempt) && !isOrphaned) continue;
+      if (attempt.outlastsLease && !isOrphaned) continue;
       attempt.expire();
       if (attempt.onEnd === undefined) continue;
       // The process of an isolated handler is killed, whether it uses its signal or not.
@@ -263,10 +246,10 @@ export class Attempts {
 
   /** Whether it holds an attempt, or the outcome of one, whose task goes on without a lease. */
   get outlastLease(): boolean {
-    return [...this.#byJob.values()].some((attempt) => this.#outlastsLease(attempt));
+    return [...this.#byJob.values()].some((attempt) => attempt.outlastsLease);
   }
 
-  #outlastsLease({ job }: Attempt): boolean {
+  #outlastsLease(job: LeasedJob): boolean {
     const task = this.#options.settings.tasks.get(job.task);
     return !(task?.abortOnLeaseExpiry ?? defaultsOf(task, codeOf(task)).abortsOnLeaseExpiry);
   }
@@ -294,21 +277,8 @@ export class Attempts {
   }
 
   /** Calls back when this time is over, and returned results are stored. @returns what cancels it */
-  afterGrace(
-    graceMs: number,
-    callback: () => void,
-    attempts: readonly Attempt[] = [...this.#byJob.values()],
-  ): () => void {
-    const { clock, values, pendingCommit } = this.#options;
-    const isMoving = (attempt: Attempt): boolean => {
-      if (attempt.phase !== "running") return false;
-      if (attempt.transfers?.isMoving === true) return true;
-      // A checkpoint counts as a transfer only after the grace period, which keeps timers and reports off the hot path.
-      const commit = pendingCommit(attempt);
-      if (commit !== undefined) void values.transfer(attempt, () => Promise.allSettled([commit]));
-      return commit !== undefined;
-    };
-    return afterTransfers(clock, () => attempts.some(isMoving), graceMs, callback);
+  afterGrace(graceMs: number, callback: () => void): () => void {
+    return this.#stops.afterGrace(graceMs, callback, [...this.#byJob.values()]);
   }
 
   /** Aborts everything that still runs, and reports it as lost. */
@@ -331,98 +301,11 @@ export class Attempts {
   }
 
   #start(attempt: Attempt, batch?: HeldBatch): void {
-    const { settings, clock, sink, values } = this.#options;
     attempt.phase = "running";
-    attempt.startedAt = clock.now();
+    attempt.startedAt = this.#options.clock.now();
     this.#runningCount += 1;
-    this.#blocks.start();
-    this.#cover.started(attempt);
-    const file = settings.isolatedFiles.get(attempt.job.task);
-    if (file === undefined) this.#handlerCount += 1;
-    const resultBytesMax = values.resultBytesMax(attempt.job, this.#resultBytesMax);
-    const join = batch?.join.bind(batch, attempt);
-    const handle = (job: LeasedJob): Promise<Settlement> =>
-      file === undefined
-        ? execute(settings.tasks, job, new AttemptContext(attempt, sink, job), join)
-        : runIsolated(attempt, file, { job, settings, sink, resultBytesMax });
-    const run = (given: LeasedJob = attempt.job): Promise<Settlement> =>
-      settings.runLayers.length === 0
-        ? handle(given)
-        : aroundRun(settings.runLayers, given, {
-            signal: attempt.signal,
-            contextOf: (job) => new AttemptContext(attempt, sink, job),
-            run: handle,
-          });
-    if (attempt.hasStreams && !attempt.job.task.startsWith(FUNCTION_TASK_PREFIX))
-      sink.chunks(attempt).announce();
-    const span = startHandlerSpan(attempt.job);
-    if (batch !== undefined) void (span ? span.run(() => batch.begin()) : batch.begin());
-    const begin = values.needsOpening(attempt.job) ? () => values.opened(attempt, run) : run;
-    void (span === undefined ? begin() : span.run(begin)).then((settlement) => {
-      const thrown = thrownBy(settlement);
-      span?.end(thrown?.error);
-      this.#noteBlock();
-      attempt.hasReturned = true;
-      this.#abandoned.ended(attempt);
-      if (file === undefined) this.#handlerCount -= 1;
-      if (attempt.chunks === undefined) return this.#settle(attempt, settlement, thrown);
-      void afterChunks(attempt.chunks, settlement).then((last) =>
-        this.#settle(attempt, last, thrownBy(last)),
-      );
-    });
-  }
-
-  /** If a blocked event loop has cost the lease, says so in the log and in the attempts that run. */
-  #noteBlock(): void {
-    const { settings, lease } = this.#options;
-    if (this.#runningCount === 0 || lease.isValid) return;
-    const blockedMs = Math.round(this.#blocks.blockedMs);
-    if (blockedMs < lease.leaseMs / 2) return;
-    const running = [...this.#byJob.values()].filter(
-      ({ phase, blocked }) => phase === "running" && blocked === undefined,
-    );
-    if (running.length === 0) return;
-    const message =
-      `the worker's event loop was blocked for ${blockedMs} ms, and its lease of ${lease.leaseMs} ms expired; ` +
-      "run the task that blocks in a process of its own, with the task option isolate: import.meta.url";
-    for (const attempt of running) {
-      const isCause = this.#handlerCount === 1 && !settings.isolatedFiles.has(attempt.job.task);
-      attempt.blocked = wireError(isCause ? "event_loop_blocked" : "worker_blocked", message);
-    }
-    const tasks = [...new Set(running.map(({ job }) => job.task))].join(", ");
-    settings.logger.error(message, { blockedMs, tasks });
-  }
-
-  #settle(attempt: Attempt, settlement: Settlement, thrown: Thrown | undefined): void {
-    // An attempt that was given up is over, whatever its handler does.
-    if (attempt.phase !== "running") return;
-    if (attempt.isVoid) {
-      const error = attempt.blocked ?? wireError("lease_lost", LEASE_EXPIRED_MESSAGE);
-      return this.#end(attempt, { kind: "lost", error });
-    }
-    if (thrown?.error instanceof Unreadable) return this.#end(attempt, thrown.error.ending);
-    const { values, settings } = this.#options;
-    const { secrets } = attempt.job;
-    const isFunction = attempt.job.task.startsWith(FUNCTION_TASK_PREFIX);
-    const told = classifyOutcome(settlement, {
-      task: attempt.job.task,
-      knownTasks: this.#knownTasks,
-      stopReason: attempt.stopReason,
-      resultBytesMax: values.resultBytesMax(attempt.job, this.#resultBytesMax),
-      outputBytesMax: isFunction ? this.resultBytesMax : undefined,
-      isExact: isFunction || defaultsOf(settings.tasks.get(attempt.job.task)).refusesUntidy,
-      fatal:
-        thrown && !isFunction ? [settings.tasks.get(attempt.job.task)?.fatal, settings.fatal] : [],
-    });
-    const ending =
-      secrets === undefined ? told : withoutSecrets(told, new Redactor(secrets.secrets));
-    if (ending.kind !== "succeeded" || !values.needsSealing(ending.result))
-      return this.#end(attempt, ending, thrown);
-    attempt.isSealing = true;
-    void values.sealResult(attempt, ending.result).then((sealed) => {
-      if (attempt.phase === "running")
-        this.#end(attempt, sealed.kind === "succeeded" ? { ...ending, ...sealed } : sealed);
-    });
+    this.#blockedLoop.handlerStarted(attempt);
+    this.#runner.run(attempt, batch);
   }
 
   #end(attempt: Attempt, own: Ending, thrown?: Thrown): void {
@@ -446,49 +329,14 @@ export class Attempts {
   }
 
   #stop(attempt: Attempt, reason: StopReason, order: StopAttempt): void {
-    const { graceMs, message } = order;
     if (attempt.phase === "ready") {
       this.#release(attempt);
       // A job that has only waited for a lease has not used its time.
       const isBlameless = !this.#options.lease.isValid && reason.endsWith("timed_out");
-      this.#report(attempt, isBlameless ? GIVEN_BACK : endingOfStop(reason, message));
-    } else if (attempt.phase === "running" && attempt.stopReason === undefined) {
-      const giveUp = (): void => {
-        this.#giveUp(attempt, `${message} The handler did not end within ${graceMs} ms.`);
-        this.pump();
-      };
-      // The process of an isolated handler is killed.
-      const keepsPermits = (): boolean =>
-        order.holdsPermits === true && attempt.onEnd === undefined;
-      const end = (): void => (keepsPermits() ? this.#keepOverdue(attempt, giveUp) : giveUp());
-      const expire = (): void => {
-        const batch = this.#batches.of(attempt);
-        if (batch === undefined) end();
-        else if (!batch.expire(attempt, end)) this.#prolong(attempt, giveUp);
-      };
-      attempt.cancelGrace = this.afterGrace(graceMs, expire, [attempt]);
-      attempt.stop(reason, message);
-    } else if (attempt.isOverdue && attempt.phase === "running") {
-      // Only a new connection repeats a stop.
-      this.#options.sink.progress(attempt, undefined);
+      this.#report(attempt, isBlameless ? GIVEN_BACK : endingOfStop(reason, order.message));
+    } else if (attempt.phase === "running") {
+      this.#stops.stop(attempt, { ...order, reason }, this.#batches.of(attempt));
     }
-  }
-
-  /** Its end would pass its permits on, and the next job would run beside its handler. */
-  #keepOverdue(attempt: Attempt, giveUp: () => void): void {
-    const { jobId, attempt: number, task } = attempt.job;
-    this.#options.settings.logger.warn(
-      "an attempt did not stop in time; it keeps its permits while its handler runs, for up to an hour",
-      { jobId, attempt: number, task },
-    );
-    this.#prolong(attempt, giveUp);
-  }
-
-  #prolong(attempt: Attempt, giveUp: () => void): void {
-    if (attempt.isOverdue) return;
-    attempt.isOverdue = true;
-    attempt.cancelGrace = this.afterGrace(OVERDUE_MS_MAX, giveUp, [attempt]);
-    this.#options.sink.progress(attempt, undefined);
   }
 
   /** Ends a running attempt in its handler's place and frees its slot. */
@@ -550,41 +398,8 @@ export class Attempts {
   }
 }
 
-interface Thrown {
-  readonly error: unknown;
-}
-
-/** What the handler threw. Of an isolated one, a copy of an error that is no control error. */
-function thrownBy(settlement: Settlement): Thrown | undefined {
-  if (settlement.kind === "threw") return settlement;
-  if (settlement.kind !== "ended") return undefined;
-  const { ending } = settlement;
-  if (ending.kind !== "retry" || ending.delayMs !== undefined) return undefined;
-  const { code, message, stack } = ending.error;
-  return { error: Object.assign(new Error(message), { name: code, stack }) };
-}
-
-/** Redacts the error, which the worker logs itself. The server redacts results. */
-function withoutSecrets(ending: Ending, redactor: Redactor): Ending {
-  if ("loss" in ending) return { ...ending, loss: redactor.message(ending.loss) };
-  return "error" in ending ? { ...ending, error: redactor.error(ending.error) } : ending;
-}
-
 /** Back to the queue at once: not a failure, and not a loss, of which a job survives only few. */
 const GIVEN_BACK: Ending = { kind: "snoozed", delayMs: 0 };
 
 /** The handler of the job's earlier attempt still runs in this process, and the next attempt must not start beside it. */
 const POSTPONED: Ending = { kind: "snoozed", delayMs: 2_000 };
-
-/** Undefined: stale_lease, and reasons of a newer server, which will end the attempt itself. */
-function toStopReason(reason: string): StopReason | undefined {
-  switch (reason) {
-    case "cancelled":
-    case "timed_out":
-    case "heartbeat_timed_out":
-    case "deadline_exceeded":
-      return reason;
-    default:
-      return undefined;
-  }
-}

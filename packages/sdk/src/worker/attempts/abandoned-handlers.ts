@@ -1,7 +1,7 @@
 /** Handlers that still run although a server has given their jobs away. A handler can ignore its signal, and JavaScript cannot kill it. */
-import { OVERDUE_MS_MAX } from "../base/limits.ts";
-import type { Attempt } from "./attempt.ts";
-import type { Clock } from "./clock.ts";
+import { OVERDUE_MS_MAX } from "../../base/limits.ts";
+import type { Attempt } from "../attempt.ts";
+import type { Clock } from "../clock.ts";
 
 export class AbandonedHandlers {
   readonly #clock: Clock;

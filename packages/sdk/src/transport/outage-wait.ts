@@ -1,0 +1,48 @@
+/**
+ * Lets the calls that a handler makes to Baton wait through an outage. The handler itself keeps running then (ADR 35). If its call
+ * failed after the usual timeout, the job would run again, and a child job whose response was lost would be submitted twice.
+ */
+import { AsyncLocalStorage } from "node:async_hooks";
+
+import type { BatonError } from "../base/errors.ts";
+import { RECOVERY_MS_MAX } from "../base/limits.ts";
+import type { Warnings } from "../base/warnings.ts";
+
+/** Asked when a call would give up with this error. True gives the call another full timeout. */
+export type OutageWait = (error: BatonError) => boolean;
+
+/** The attempt, batch or step whose handler makes a call. */
+export interface CallingAttempt {
+  /** False if the handler is aborted in an outage. Its calls then keep their usual timeouts, which released programs rely on. */
+  readonly outlastsLease: boolean;
+  /** A call that outlives its attempt stops waiting, because the next attempt makes the same call. */
+  readonly isRunning: boolean;
+}
+
+/** Registered, because a task's bundle can have its own copy of this package beside the worker's. */
+const KEY = Symbol.for("@baton/sdk calling attempt");
+const registry: typeof globalThis & { [KEY]?: AsyncLocalStorage<CallingAttempt> } = globalThis;
+const callingAttempt = (registry[KEY] ??= new AsyncLocalStorage());
+
+/** Runs a handler, so that the calls of all clients in its async context know their attempt. */
+export function withOutageWaits<Result>(attempt: CallingAttempt, handler: () => Result): Result {
+  return attempt.outlastsLease ? callingAttempt.run(attempt, handler) : handler();
+}
+
+/** The wait for a call that begins now, or undefined outside such a handler. The warning also reveals a client with a wrong address. */
+export function beginOutageWait(warnings: Warnings): OutageWait | undefined {
+  const attempt = callingAttempt.getStore();
+  if (attempt?.isRunning !== true) return undefined;
+  // A lost response can be recovered only for this long.
+  const endsAtMs = performance.now() + RECOVERY_MS_MAX;
+  return ({ code, message }) => {
+    if (!attempt.isRunning || performance.now() >= endsAtMs) return false;
+    warnings.tell(
+      `a handler's call to Baton failed with ${code}, and is retried for up to 5 minutes`,
+      {
+        cause: message,
+      },
+    );
+    return true;
+  };
+}
