@@ -5,7 +5,9 @@ import { describe, it } from "node:test";
 import { durable, Fatal, workflow, type WorkflowContext } from "@baton/sdk";
 import { createClient } from "@baton/sdk/v2";
 
+import { runCli } from "../../packages/server/test/cli.ts";
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
+import { testCleanup } from "../../packages/server/test/suite.ts";
 import { until } from "../../packages/server/test/until.ts";
 
 type Code = (ctx: WorkflowContext) => Promise<unknown>;
@@ -184,5 +186,43 @@ describe("a retry without decisions", () => {
       changes.map(({ refusal }) => refusal),
       [undefined],
     );
+  });
+
+  it("is refused by the CLI with --require-decisions, alone and in bulk", async (t) => {
+    const id = await failed(alerting);
+    const flags = ["--require-decisions", "--address", baton.server.address];
+    const bulk = ["change", "retry", "--workflow", `parent-${count}`];
+
+    for (const command of [["retry", id], bulk, [...bulk, "--yes"]]) {
+      const { exitCode, stdout, stderr } = await runCli(testCleanup(t), [
+        "runs",
+        ...command,
+        ...flags,
+      ]);
+
+      assert.notEqual(exitCode, 0);
+      assert.match(stdout + stderr, /\bship\b/);
+    }
+    assert.equal((await baton.client.runs.get(id)).state, "failed");
+  });
+
+  it("prints its warning in a bulk retry, and in the dry run before it", async (t) => {
+    const id = await failed(alerting);
+    const bulk = ["runs", "change", "retry", "--workflow", `parent-${count}`];
+
+    for (const flags of [[], ["--yes"]]) {
+      const { exitCode, stderr } = await runCli(testCleanup(t), [
+        ...bulk,
+        ...flags,
+        "--address",
+        baton.server.address,
+      ]);
+
+      assert.equal(exitCode, 0);
+      assert.match(
+        stderr,
+        new RegExp(`warning: run ${id}: .*idempotency keys[^]*--require-decisions`),
+      );
+    }
   });
 });

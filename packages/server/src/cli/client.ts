@@ -1,5 +1,6 @@
 /** What all commands share that talk to a server. */
 import { type Codec, createClient, type Client, type TlsOptions } from "@baton/sdk";
+import { DEFAULTS, withDefaults } from "@baton/sdk/internal";
 import { Command, Option } from "commander";
 
 import { readJson } from "../base/json/exact-json.ts";
@@ -21,6 +22,8 @@ export interface ClientFlags extends ConnectionFlags {
   readonly json?: true;
   /** The command computes with payloads, so no placeholder may stand for an encrypted one. */
   readonly needsValues?: true;
+  /** The client gets the v2 defaults, under which a retry is refused until each of its questions has a decision. */
+  readonly requireDecisions?: true;
 }
 
 const ADDRESS_DEFAULT = "localhost:9000";
@@ -104,13 +107,14 @@ export async function useClient<Result>(
   timeoutMs?: number,
 ): Promise<Result> {
   const { address, namespace } = flags;
-  const client = createClient({
+  const defaults = flags.requireDecisions ? DEFAULTS.v2 : DEFAULTS.v1;
+  const options = {
     address,
     namespace,
     apiKey: await apiKeyFor(address),
     tls: tlsOf(flags),
     // Arguments and files have no other way to name a secret.
-    secretsInText: true,
+    secretsInText: !defaults.isTextLiteral,
     connectTimeoutMs,
     timeoutMs,
     logger: warningLogger,
@@ -118,7 +122,8 @@ export async function useClient<Result>(
     codec:
       process.env["BATON_CODEC_KEYS"] ||
       (flags.needsValues || ("wait" in flags && flags.wait) ? undefined : WITHOUT_KEYS),
-  });
+  };
+  const client = createClient(withDefaults(defaults, options));
   try {
     return await work(client);
   } finally {

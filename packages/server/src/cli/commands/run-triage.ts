@@ -11,6 +11,7 @@ import { countText } from "../output/count-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
 import { stepText } from "../output/run-text.ts";
 import { tableText, type Column } from "../output/table.ts";
+import { printable } from "../output/terminal.ts";
 import { agoText } from "../output/time-text.ts";
 import { tableCommand } from "../resource-commands.ts";
 
@@ -137,6 +138,7 @@ export function changeCommand(): Command {
           isDryRun ? `Nothing was changed. Add --yes to ${kind} ${count}.` : `Changed: ${count}.`,
         );
       }
+      if (!flags.json) noteWarnings(items);
       if (refusedCount > 0)
         throw new CliError(
           "change_refused",
@@ -144,6 +146,17 @@ export function changeCommand(): Command {
         );
     },
   );
+}
+
+/** Runs that have failed in the same way have the same warning, so each text is printed once. */
+function noteWarnings(changes: readonly RunChange[]): void {
+  const warned = changes.filter(({ warning }) => warning !== undefined);
+  for (const [text, runs] of Map.groupBy(warned, ({ warning = "" }) => warning)) {
+    const others = runs.length > 1 ? ` and ${runs.length - 1} more` : "";
+    note(`warning: run ${runs[0]?.runId}${others}: ${printable(text)}`);
+  }
+  if (warned.length > 0)
+    note("With --require-decisions, a run is not retried while it has undecided steps.");
 }
 
 export const CHANGE_COLUMNS: readonly Column<RunChange>[] = [

@@ -25,7 +25,8 @@ export function withDecisionOptions(command: Command): Command {
     .option("--happened <step>", "its effect holds, so it does not run; * ends a prefix", collect)
     .option("--result <json>", "what the step of the preceding --happened returns", collectResult)
     .option("--not-happened <step>", "it has no effect, or no longer, so it runs", collect)
-    .option("--again <step>", "it runs, even if that repeats its effect", collect);
+    .option("--again <step>", "it runs, even if that repeats its effect", collect)
+    .option("--require-decisions", "refuse a retry that would only warn of undecided steps");
 }
 
 export function decisionsOf({

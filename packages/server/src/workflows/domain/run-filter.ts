@@ -113,6 +113,12 @@ export const RunChanges = resource(
         workflow: Type.String(),
         correlationId: optional(Type.String()),
         refusal: optional(Type.String({ description: "Why it was not changed." })),
+        warning: optional(
+          Type.String({
+            description:
+              "Of a retry without decisions: the warnings that the run has after it. In a dry run, those that the retry would add.",
+          }),
+        ),
       }),
       { description: "The runs of this page, newest first." },
     ),

@@ -28,7 +28,7 @@ import { undecidedText, type GivenDecision } from "../domain/repairs/decisions.t
 import type { Retry } from "../domain/repairs/retry-plan.ts";
 import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
 import { lookUpByIndex, runCount, runList, type RunCountRow } from "../store/run-list.ts";
-import { toSummary } from "../store/run-read.ts";
+import { runFull, toSummary } from "../store/run-read.ts";
 import { changeRun } from "../transactions/change-runs.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { apply, retryOf, retryPlanOf, retryRun, RUN_CHANGES } from "./run-changes.ts";
@@ -79,6 +79,7 @@ export const RUN_LISTS = {
         refuse(retry.decisions && { field: "decisions", message: "Only a retry takes decisions." });
       const filter = selectionOf(kind, options.filter);
       const { items: runs, nextCursor } = await listRuns(context, { filter, limit, cursor });
+      const mayWarn = kind === "retry" && options.decisions === undefined;
       const items = [];
       for (const { id: runId, workflow, correlationId, parentId } of runs) {
         // Alone, it could repeat work that its parent has done in another way since, and the parent would stay failed.
@@ -86,13 +87,17 @@ export const RUN_LISTS = {
           kind === "retry" && parentId !== undefined
             ? `It is a step of run ${parentId}. Retry that run.`
             : undefined;
-        if (refusal === undefined && !isDryRun)
+        let warnings: readonly string[] = [];
+        if (refusal === undefined && !isDryRun) {
           refusal = await change(context, runId, kind, reason, retry).then(
             () => undefined,
             refusalText,
           );
-        else if (kind === "retry") refusal ??= await undecidedIn(context, runId, retry);
-        items.push({ runId, workflow, correlationId, refusal });
+          if (mayWarn && refusal === undefined) warnings = await warningsOf(context, runId);
+        } else if (refusal === undefined && kind === "retry")
+          ({ refusal, warnings = [] } = await previewRetry(context, runId, retry));
+        const warning = mayWarn && warnings.length > 0 ? warnings.join(" ") : undefined;
+        items.push({ runId, workflow, correlationId, refusal, warning });
       }
       if (!isDryRun) return { items, nextCursor };
       const { counts } = await countRuns(context, filter);
@@ -173,20 +178,29 @@ function statesOf(kind: RunChangeKind, { states = [] }: RunFilter): readonly Run
   return states.length > 0 ? states : possible.slice(0, 1);
 }
 
-/** Other refusals, such as a full limit, can be over by the time of the retry. */
-async function undecidedIn(
+/** Refuses only for undecided steps. Other refusals, such as a full limit, can be over by the time of the retry. */
+async function previewRetry(
   context: WorkflowContext,
   runId: string,
   retry: Retry,
-): Promise<string | undefined> {
+): Promise<{ readonly refusal?: string | undefined; readonly warnings?: readonly string[] }> {
   try {
-    const { steps } = await retryPlanOf(context, runId, retry);
+    const { steps, warnings } = await retryPlanOf(context, runId, retry);
     const questions = steps.filter(({ action }) => action === "decide");
-    return questions.length === 0 ? undefined : undecidedText(questions);
+    return questions.length === 0 ? { warnings } : { refusal: undecidedText(questions) };
   } catch (error) {
     const refusal = refusalText(error);
-    return retry.decisions === undefined ? undefined : refusal;
+    return retry.decisions === undefined ? {} : { refusal };
   }
+}
+
+/** The retry is already committed, so a failed read must not fail the call. The run keeps its warnings either way. */
+async function warningsOf(
+  { db, namespaceId }: WorkflowContext,
+  runId: string,
+): Promise<readonly string[]> {
+  const run = await runFull(db, namespaceId, runId).catch(() => undefined);
+  return run?.state.warnings ?? [];
 }
 
 function change(

@@ -929,7 +929,11 @@ export interface RunChange {
     | string
     | undefined;
   /** Why it was not changed. */
-  refusal?: string | undefined;
+  refusal?:
+    | string
+    | undefined;
+  /** Of a retry without decisions: the warnings that the run has after it. In a dry run, those that the retry would add. */
+  warning?: string | undefined;
 }
 
 /** Either run_id, or workflow and key. */
@@ -9001,7 +9005,7 @@ export const RunChanges: MessageFns<RunChanges> = {
 };
 
 function createBaseRunChange(): RunChange {
-  return { runId: "", workflow: "", correlationId: undefined, refusal: undefined };
+  return { runId: "", workflow: "", correlationId: undefined, refusal: undefined, warning: undefined };
 }
 
 export const RunChange: MessageFns<RunChange> = {
@@ -9017,6 +9021,9 @@ export const RunChange: MessageFns<RunChange> = {
     }
     if (message.refusal !== undefined) {
       writer.uint32(34).string(message.refusal);
+    }
+    if (message.warning !== undefined) {
+      writer.uint32(42).string(message.warning);
     }
     return writer;
   },
@@ -9066,6 +9073,14 @@ export const RunChange: MessageFns<RunChange> = {
             message.refusal = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.warning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -9087,6 +9102,7 @@ export const RunChange: MessageFns<RunChange> = {
     message.workflow = object.workflow ?? "";
     message.correlationId = object.correlationId ?? undefined;
     message.refusal = object.refusal ?? undefined;
+    message.warning = object.warning ?? undefined;
     return message;
   },
 };
