@@ -20,6 +20,20 @@ const DAYS = "BATON_RETENTION_FINISHED_DAYS";
 const DAY_MS = 86_400_000;
 
 describe("the settings of an installation", () => {
+  it("outlast their removal from the only server, which warns and names the default", async (t) => {
+    const db = await aDatabase(t);
+    const first = await start(db, "a", { [DAYS]: "30" });
+    const beside = await start(db, "script", {});
+    await first.lease.giveUp();
+
+    const restarted = await start(db, "a", {});
+    await (await start(db, "b", { [DAYS]: "7" })).lease.giveUp();
+    const afterReset = await start(db, "c", {});
+
+    assert.match(restarted.warnings.join(), new RegExp(`${DAYS}=30.*once with ${DAYS}=7`));
+    assert.deepEqual([beside.warnings, afterReset.warnings], [[], []]);
+  });
+
   it("are the last stated ones, never delete what a running server keeps, and are audited", async (t) => {
     const db = await aDatabase(t);
     const running = new Map<string, { days: number; server: Awaited<ReturnType<typeof start>> }>();

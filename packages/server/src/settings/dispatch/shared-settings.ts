@@ -7,11 +7,18 @@ import { AuditLog } from "../../access/dispatch/audit-log.ts";
 import { auditWriter } from "../../access/dispatch/audit-writer.ts";
 import { auditInsert } from "../../access/store/audit.ts";
 import type { Config } from "../../config/config.ts";
+import { settingDocs } from "../../config/settings.ts";
 import { readShared, type SharedConfig, type Stated } from "../../config/shared-settings.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { RISKS } from "../../engine/domain/risks.ts";
 import type { SecretKeys } from "../../engine/transactions/secrets.ts";
-import { changesOf, KEYS, keysLacked, settingsInForce } from "../domain/agreement.ts";
+import {
+  changesOf,
+  KEYS,
+  keysLacked,
+  leftoverSettings,
+  settingsInForce,
+} from "../domain/agreement.ts";
 import {
   keyIdsInUse,
   settingDoubt,
@@ -53,6 +60,16 @@ export class SharedSettings {
     if (adopted.length > 0)
       logger.info({ settings: Object.fromEntries(adopted) }, "adopted the stored settings");
     const running = { ...stored.running, [serverName]: own };
+    const defaults = Object.fromEntries(settingDocs().map((one) => [one.name, one.defaultText]));
+    const leftovers = leftoverSettings(
+      { ...stored, running },
+      { ...defaults, ...options.proposed },
+    );
+    for (const [name, value] of leftovers)
+      logger.warn(
+        `The stored setting ${name}=${value} still applies, although no running server sets it. ` +
+          `To keep it without this warning, set it. To return to the default, start once with ${name}=${defaults[name] || "<the default in docs/configuration.md>"}`,
+      );
     for (const { message } of keysLacked(running, await keyIdsInUse(db)))
       logger.warn(`${message} ${RISKS.secrets_key_missing.remedy}`);
     return settings;

@@ -28,6 +28,20 @@ export function settingsInForce(own: Texts, { values, running }: Stored): Texts 
   return Object.fromEntries([...stored, ...Object.entries(own), ...longest]);
 }
 
+/** Stored values that differ from the defaults, and that no running server states. An operator may have removed them in order to get the default. */
+export function leftoverSettings(
+  { values, running }: Stored,
+  defaults: Texts,
+): readonly (readonly [name: string, value: string])[] {
+  const isStated = (name: string): boolean =>
+    Object.values(running).some((stated) => name in stated);
+  return Object.entries(values).flatMap(([name, value]) =>
+    value && name !== KEYS && name in defaults && value !== defaults[name] && !isStated(name)
+      ? [[name, value] as const]
+      : [],
+  );
+}
+
 /** For the audit log. A first key changes nothing. */
 export function changesOf(values: Texts, before: Stored["values"]): readonly string[] {
   return Object.entries(values)
