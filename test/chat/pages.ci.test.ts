@@ -37,6 +37,19 @@ describe("a page", () => {
     assert.deepEqual([prompt(), (await open()).page.shown], [["Refund 8"], ["Refund 8", "Done."]]);
   });
 
+  it("is warned that the model forgets the oldest turns, which it has cut off", async (t) => {
+    const { page } = await aChat(t, []);
+    const warnings = t.mock.method(process, "emitWarning", () => undefined);
+
+    for (const text of ["one", "two", "three", "four"]) {
+      await page.sendMessage({ text });
+      page.messages = page.messages.slice(-2);
+    }
+
+    const texts = warnings.mock.calls.map(({ arguments: [text] }) => String(text));
+    assert.equal(texts.filter((text) => text.includes("cut them when you render")).length, 1);
+  });
+
   it("removes nothing that it has not shown, and is refused for what another has removed", async (t) => {
     const { page, transport, open, prompt } = await aChat(t, []);
     const { page: other } = await open();

@@ -2,7 +2,7 @@
 import type { ChatTransport, UIMessage, UIMessageChunk } from "ai";
 
 import { BatonError, refuse } from "../base/errors.ts";
-import { tolerate } from "../base/untidy.ts";
+import { tolerate, warnOnce } from "../base/untidy.ts";
 import type { Http } from "../web/http.ts";
 import { awaitReply, encodeMessage } from "../web/messages.ts";
 import { changesOf, requireStoredInputs } from "./page-changes.ts";
@@ -172,6 +172,12 @@ export class Transport implements DurableChatTransport {
       tolerate(
         "The model sees messages that the page has not loaded",
         "Use useChatHistory, or show transport.history().",
+      );
+    // A page that limits its list to the latest messages looks like one that withdraws the oldest.
+    if (shown.length > 0 && removed.some((id) => id === stored.turns[0]?.question?.id))
+      warnOnce(
+        "The page has removed the oldest messages of the conversation, so the model forgets them too",
+        "To show only the latest messages, cut them when you render, and not in the chat's state.",
       );
     const own =
       removed.length + added.length > 0 ? { question, removed, added } : { message: question };
