@@ -208,6 +208,8 @@ class WorkflowContext:
             idempotent=idempotent,
         )
         spec.result = specs.result_of_target(target) if returns is None else result_type(returns)
+        if returns is None and not self._steps.is_durable:
+            spec.wrap = specs.warning_of_former_text(target)
         spec.undo = None if compensate is None else specs.undo_of_call(compensate, target, options)
         return self._act(name, spec, specs.declared_for(target, idempotent))
 

@@ -1,6 +1,7 @@
 """The options of steps and calls, and their conversion to what a replay works with."""
 
 import inspect
+import json
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -20,6 +21,8 @@ from ..signature import signature_of
 from ..tasks import Call, Rate, Task
 from ..typed.earlier import results_like
 from ..typed.shape import DECLARED_TAG
+from ..untidy import warn_once
+from .core.history import Recorded
 from .core.step import Code, Request, Spec, UndoCall, UndoCode
 from .results import UNTYPED, ResultType
 from .workflow import RunCall, Workflow
@@ -255,6 +258,28 @@ def call_of(
 def _keeps_untyped(task: Task[..., Any]) -> bool:
     """Otherwise the function would compute with the text of a Decimal."""
     return not task.signature.result.nodes() and results_like() != "0.2"
+
+
+def warning_of_former_text(target: object) -> Callable[[Recorded, Any], Any] | None:
+    """Release 0.2 gave an unannotated task's `Decimal` or date as text, which a function may parse.
+
+    Returns a `Spec.wrap` that warns if the result has such a value.
+    """
+    if not isinstance(target, Task) or target.signature.result.nodes() or results_like():
+        return None
+
+    def warn(_: Recorded, value: Any) -> Any:
+        try:
+            json.dumps(value)
+        except TypeError:
+            warn_once(
+                f"The task {target.name} has no return annotation, and ctx.call gives its Decimal, "
+                "UUID and date values as objects. Release 0.2 gave them as text. If the function "
+                "parses that text, set BATON_PYTHON_RESULTS=0.2. Otherwise annotate the task."
+            )
+        return value
+
+    return warn
 
 
 def result_of_target(target: object) -> ResultType:

@@ -4,6 +4,7 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
+import { warnOnce } from "../../base/untidy.ts";
 import { Fatal } from "../../jobs/control-errors.ts";
 import { messageOf } from "../../worker/job-error.ts";
 import { failureOf } from "../core/failure.ts";
@@ -84,6 +85,12 @@ export class LegacyProgram implements Program {
     if (this.#phase !== "closed" && !this.#admits(step)) return "hold";
     const goesOn =
       step.cleanUp === "presumed" || (step.mayFinish && !this.replay.history.steps.has(STOP));
+    // Release 0.2 cancelled such a step, and a function may rely on that. A reaction to the error is meant to finish.
+    if (goesOn && step.cleanUp === undefined && !step.isPassedOver)
+      warnOnce(
+        `A function has thrown while its step ${step.name} is open, and that step still finishes`,
+        "To cancel open steps when the function throws, set strict: true in workflow(), or use durable().",
+      );
     return step.isPassedOver || (step.cancellation !== undefined && !goesOn) ? "cancel" : "start";
   }
 

@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Collection, Coroutine
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from ...untidy import warn_once
 from ..core.history import FAILURE, HALT, SECOND_STOP, STOP, UNWIND, History
 from ..core.kept_effects import KeptEffects, shifted_loop
 from ..core.lifecycle import HAS_FAILED
@@ -106,6 +107,14 @@ class LegacyProgram(Program):
             return "hold"
         may_finish = step.may_finish and STOP not in self.replay.history.steps
         goes_on = may_finish or step.cleanup == "presumed"
+        # Release 0.2 cancelled such a step, and a function may rely on that. A reaction to the
+        # error is meant to finish.
+        if may_finish and not step.cleanup:
+            warn_once(
+                f"A function has raised an error while its step {step.name} is open, and that step "
+                "still finishes. To cancel open steps when the function raises, set strict=True in "
+                "@workflow, or use @durable."
+            )
         return "cancel" if step.is_passed_over or (step.cancellation and not goes_on) else "start"
 
     def _admits(self, step: LegacyStep) -> bool:
