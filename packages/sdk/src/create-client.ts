@@ -217,6 +217,7 @@ export class BatonClient implements Client {
     this.#safe = { timeoutMs, connectTimeoutMs, repeat: "safe" };
     this.#once = { timeoutMs, connectTimeoutMs, repeat: "once" };
     this.#services = openServices(connection, options.parseJson, this.#safe);
+    this.#services.values.isTextLiteral = defaultsOf(options).isTextLiteral;
     this.#submits = new CallGroups(this.#services, SUBMIT, this.#once);
     this.#warnings = new Warnings(logger);
     const explainWait = waitExplainer(
@@ -409,8 +410,9 @@ export class BatonClient implements Client {
   }
 
   async getJob<Output>(id: string): Promise<Job<Output>> {
-    const { jobs, parseJson } = this.#services;
-    return toJob<Output>(await this.#ask(jobs.get, { jobId: id }), true, parseJson);
+    const { jobs, parseJson, values } = this.#services;
+    const job = await this.#ask(jobs.get, { jobId: id });
+    return toJob<Output>(values.asSubmitted(job), true, parseJson);
   }
 
   listJobs(filter: JobFilter = {}, options: ListOptions = {}): Promise<JobPage> {
@@ -447,8 +449,11 @@ export class BatonClient implements Client {
       cursor: options.cursor ?? "",
       includePayloads,
     });
+    const { parseJson, values } = this.#services;
     return {
-      jobs: page.jobs.map((job) => toJob<Output>(job, includePayloads, this.#services.parseJson)),
+      jobs: page.jobs.map((job) =>
+        toJob<Output>(values.asSubmitted(job), includePayloads, parseJson),
+      ),
       nextCursor: page.nextCursor === "" ? undefined : page.nextCursor,
       searchedBackTo: page.searchedBackTo,
     };

@@ -64,6 +64,11 @@ export function withReferences(json: string, secretsInText: SecretsInText): stri
   });
 }
 
+/** Stored JSON as its sender wrote it: `$${secret.name}` loses a dollar. */
+export function withoutEscapes(json: string): string {
+  return json.replaceAll(REFERENCE, (whole, dollar: string) => whole.slice(dollar.length));
+}
+
 /** Removes tags from errors and logs. A leaked tag in an input would be accepted as `secret(name)`. */
 export function withoutTags(text: string): string {
   return text.includes(SECRET_BEGIN) ? text.replaceAll(REFERENCE, `$1${SECRET_BEGIN}$2}`) : text;

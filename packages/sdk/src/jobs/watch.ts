@@ -20,7 +20,7 @@ import { toWireFilter } from "./filter.ts";
 import { toJob, toJobEvent } from "./from-wire.ts";
 import type { Job, JobEvent, JobFilter } from "./views.ts";
 
-type WatchTarget = CallTarget & Pick<Services, "jobs" | "parseJson">;
+type WatchTarget = CallTarget & Pick<Services, "jobs" | "parseJson" | "values">;
 
 /**
  * One job: its present shape, again after each change, and the end after its final state. After a reconnect the
@@ -44,7 +44,7 @@ export async function* watchJob<Output>(
   };
   const watched = { ...jobsOf(to, () => request), isLast, dropUnused };
   for await (const { job } of resumed(to, watched, signal)) {
-    if (job !== undefined) yield toJob<Output>(job, true, to.parseJson);
+    if (job !== undefined) yield toJob<Output>(to.values.asSubmitted(job), true, to.parseJson);
   }
 }
 

@@ -3,6 +3,8 @@ import { addAbortListener } from "node:events";
 
 import { BatonError } from "../base/errors.ts";
 import { RESULT_BYTES_MAX_DEFAULT } from "../base/limits.ts";
+import { SECRET_BEGIN, withoutEscapes } from "../base/secret.ts";
+import type { Job } from "../gen/baton/v1/job.ts";
 import type { GetChildInputRequest } from "../gen/baton/v1/value.ts";
 import { fromBase64 } from "./bytes.ts";
 import type { Codec } from "./codec.ts";
@@ -56,6 +58,9 @@ export class ClientValues {
   readonly calls: ValueCalls;
   /** For the relay of an outbox, whose writers have encoded their entries, and respelled their data. */
   keepsEncoded = false;
+  /** Under the v2 defaults, the inputs of jobs are shown as they were submitted, without the escapes of their stored form. */
+  isTextLiteral = false;
+  readonly #unescaped = new WeakSet<object>();
   readonly #codec: Codec | undefined;
   #payloadBytesMax = RESULT_BYTES_MAX_DEFAULT;
   #limits: Promise<ValueLimits | undefined> | undefined;
@@ -115,11 +120,24 @@ export class ClientValues {
   open(response: unknown, { known, ...options }: OpenOptions): Promise<void> {
     const opening = { store: this.calls.store(options), codec: this.#codec, known };
     const open = openerFor(response);
+    // Large and encrypted values are stored without escapes, so their text must not lose a dollar after they are opened.
+    for (const { holder } of this.isTextLiteral ? payloadFields(response) : [])
+      if (isJob(holder)) this.asSubmitted(holder);
     return openFields(markedFields(response), (payload) =>
       storedBytesOf(payload) > CONCURRENT_BYTES_MAX
         ? this.#openInTurn(() => open(payload, opening), options.signal)
         : open(payload, opening),
     );
+  }
+
+  /** Changes the input of a received job as {@link isTextLiteral} says, unless {@link open} has done so. */
+  asSubmitted(job: Job): Job {
+    if (!this.isTextLiteral || this.#unescaped.has(job)) return job;
+    this.#unescaped.add(job);
+    const isJson = !job.inputContentType || job.inputContentType === "application/json";
+    if (isJson && job.input.includes(`$${SECRET_BEGIN}`))
+      job.input = Buffer.from(withoutEscapes(String(job.input)));
+    return job;
   }
 
   /** Concurrent downloads end together, and parsing them all without a break can outlast a worker's lease. */
@@ -209,6 +227,10 @@ async function sealField(field: PayloadField, sealing: Sealing): Promise<void> {
     field,
     await seal(name, json, { isCompared, namesSecrets: "task" in holder, ...sealing }),
   );
+}
+
+function isJob(message: object): message is Job {
+  return "inputContentType" in message && "attempts" in message;
 }
 
 function isTooLarge(error: unknown): boolean {

@@ -5,6 +5,7 @@ import { before, describe, it, type TestContext } from "node:test";
 import { createClient, createWorker, Fatal, secret, task, workflow } from "@baton/sdk";
 import type { Client, ClientOptions } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
+import * as v2 from "@baton/sdk/v2";
 import { z } from "zod";
 
 import { anOutbox, logger } from "../outbox/an-outbox.ts";
@@ -200,5 +201,41 @@ describe("a client with secretsInText: false", () => {
     await connect({}, t).enqueue(take, ["${secret.key}", "$${secret.key}", secret("key")]);
 
     assert.deepEqual(await nextInput(), [VALUE, "${secret.key}", VALUE]);
+  });
+
+  it("shows a v2 client the text that was submitted, also in large and encrypted inputs", async (t) => {
+    const options = { address: site.server.address, logger };
+    const plain = v2.createClient(options);
+    const encrypting = v2.createClient({
+      ...options,
+      codec: `one:${Buffer.alloc(32, 7).toString("base64")}`,
+    });
+    t.after(() => [plain, encrypting].forEach((one) => one.close()));
+    await client.tasks.put({ name: "unserved" });
+    const large = { texts: TEXTS, stored: [...TEXTS, "x".repeat(2_000_000)] };
+
+    for (const [own, given] of [
+      [plain, TEXTS],
+      [plain, large],
+      [encrypting, TEXTS],
+    ] as const) {
+      const job = await own.enqueue("unserved", given);
+      await job.cancel();
+
+      const { jobs } = await own.listJobs({ jobIds: [job.id] }, { includePayloads: true });
+      const views = [await job.get(), ...jobs, ...(await Array.fromAsync(job.watch()))];
+      assert.deepEqual(
+        views.map((view) => view.input),
+        [given, given, given],
+      );
+    }
+  });
+
+  it("shows an original client the stored form, which it can submit again", async () => {
+    await client.tasks.put({ name: "unserved" });
+
+    const job = await client.enqueue("unserved", [TEXTS[0], secret("key")]);
+
+    assert.deepEqual((await job.get()).input, ["hello $${secret.key}", "${secret.key}"]);
   });
 });
