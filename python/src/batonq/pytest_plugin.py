@@ -1,4 +1,4 @@
-"""The fixture `baton`. pytest loads this module in every run, so it imports the SDK late."""
+"""The fixtures. pytest loads this module in every run, so it imports the SDK late."""
 
 from collections.abc import Callable, Iterator
 from contextlib import closing
@@ -14,6 +14,15 @@ if TYPE_CHECKING:
 def baton(_baton_server: "Callable[[], TemporaryServer]") -> "Iterator[Baton]":
     """A namespace on a real server, to which `task.enqueue()` and new workers connect."""
     from .testing import Baton
+
+    with closing(Baton(_baton_server())) as own:
+        yield own
+
+
+@pytest.fixture
+def baton_v2(_baton_server: "Callable[[], TemporaryServer]") -> "Iterator[Baton]":
+    """`baton` for programs that import `batonq.v2`: its clients and workers have those defaults."""
+    from .v2.testing import Baton
 
     with closing(Baton(_baton_server())) as own:
         yield own

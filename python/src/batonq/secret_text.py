@@ -13,14 +13,21 @@ from typing import Final, Literal
 
 from .defaults import Defaults
 from .errors import refuse, shown
+from .untidy import warn_once
 
 # White space is JavaScript's, so that exactly what the server finds is escaped.
 _NAME = r'[^{}"\\\t-\r \xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff]+'
 _REFERENCE = re.compile(rf"(\$?)\$\{{secret\.({_NAME}?)(?:#([0-9a-f]{{32}}))?\}}")
 _VARIABLE = "BATON_SECRETS_IN_TEXT"
 UNDECLARED: Final = "undeclared"
-SecretsInText = bool | Literal["undeclared"] | None
-"""Whether text can refer to a secret. None warns of such text, and `UNDECLARED` refuses it."""
+SecretsInText = bool | Literal["undeclared", "implied"] | None
+"""Whether text can refer to a secret. None warns of such text, and `UNDECLARED` refuses it.
+
+"implied" is False with a warning: an embedding has turned the option off without being asked.
+"""
+
+implying_urls: set[str] = set()
+"""The servers of the embeddings that have turned the option off without being asked."""
 
 _tags: dict[str, str] = {}
 """By name, so that a tag which was logged gives no other secret away."""
@@ -80,9 +87,21 @@ def with_references(json: bytes, secrets_in_text: SecretsInText) -> bytes:
             )
         if secrets_in_text is None and not dollar:
             _warn_once()
-        return "$" * (secrets_in_text is False) + match[0]
+        if secrets_in_text == "implied" and not dollar:
+            warn_once(
+                "The text of an input looks like a reference to a secret. Under an embedding it "
+                "stays text, so the handler does not get the secret. If your code wrote that text, "
+                "use secret(name), or set the embedding's option secrets_in_text=True. If it is "
+                "meant as text, set secrets_in_text=False, or import from batonq.v2."
+            )
+        return "$" * (secrets_in_text in (False, "implied")) + match[0]
 
     return replace_references(json, replace)
+
+
+def without_escapes(json: bytes) -> bytes:
+    """Stored JSON as its sender wrote it: `$${secret.name}` loses a dollar."""
+    return replace_references(json, lambda match: match[0][len(match[1]) :])
 
 
 def without_tags(text: str) -> str:

@@ -11,12 +11,14 @@ from batonq import (
     BatonError,
     Client,
     Fatal,
+    JobFailedError,
     RunFailedError,
     StepFailed,
     UndoByCall,
     Worker,
     secret,
     task,
+    v2,
     workflow,
 )
 from batonq.client.http.driver import block
@@ -142,3 +144,26 @@ def test_what_would_silently_mean_something_else_is_refused():
     ):
         with pytest.raises(BatonError, match="secret"):
             wrong()
+
+
+@pytest.mark.parametrize("padding", [0, 2_000_000])
+def test_a_v2_client_shows_the_text_that_was_submitted(padding):
+    input = {"texts": [*TEXTS, "x" * padding], "key": TEXTS[0]}
+    job = v2.default_client().enqueue("take", input, delay="1h")
+    job.cancel(TEXTS[1])
+
+    with pytest.raises(JobFailedError) as ended:
+        job.result(60)
+
+    assert [job.get().input, ended.value.job.input] == [input, input]
+    assert job.get().cancel_reason == TEXTS[1]
+    assert Client().job(job.id).get().input["key"] == "hello $${secret.key}"
+
+
+def test_the_clients_of_the_fixture_baton_v2_send_text_as_text(baton_v2):
+    baton_v2.worker([take])
+
+    baton_v2.client.enqueue("take", {"texts": TEXTS, "key": TEXTS[0]}).result(60)
+
+    assert received.get_nowait() == (TEXTS, TEXTS[0])
+    assert isinstance(baton_v2.async_client, v2.AsyncClient)

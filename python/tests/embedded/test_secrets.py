@@ -83,3 +83,23 @@ def test_an_application_can_choose_references(start, choice):
     code += "batonq.embed_baton(tasks=[forms.size], **own); forms.size.enqueue(forms.TEXT).result()"
 
     assert start("-c", code).expect("Error.*absent")
+
+
+@pytest.mark.parametrize(
+    ("call", "count"),
+    [
+        ("batonq.embed_baton(tasks=[forms])", 1),
+        ("batonq.embed_baton(tasks=[forms], secrets_in_text=False)", 0),
+        ("batonq.v2.embed_baton(tasks=[forms])", 0),
+    ],
+)
+def test_an_embedding_that_has_not_chosen_warns_once_that_text_stays_text(start, call, count):
+    code = (
+        "import batonq.v2, forms, logging, sys; logging.basicConfig(stream=sys.stdout); "
+        f"{call}; print([forms.size.enqueue(forms.TEXT).result() for _ in range(2)])"
+    )
+
+    output = start("-c", code).finish()
+
+    assert "[16, 16]" in output
+    assert output.count("secrets_in_text=True") == count

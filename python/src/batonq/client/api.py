@@ -33,6 +33,9 @@ T = TypeVar("T")
 _CACHE_SECONDS = 10
 
 
+Parse = Callable[[bytes], Awaitable[Any]]
+
+
 class Payload(NamedTuple):
     """The user's JSON in a request. The flags are those of `Sealer`."""
 
@@ -54,10 +57,12 @@ class Api:
         self.submits = SharedRequests(driver, self.post_jobs, new_id)
         self._reads_payloads_until = 0.0
 
-    async def call(self, request: Request, deadline: float = math.inf) -> Any:
+    async def call(
+        self, request: Request, deadline: float = math.inf, parse: Parse | None = None
+    ) -> Any:
         """Returns the JSON value of the response."""
         response = await self.transport.send(request, deadline)
-        return None if response.status == 204 else await self.parse(bytes(response.body))
+        return None if response.status == 204 else await (parse or self.parse)(bytes(response.body))
 
     async def post_jobs(self, jobs: list[bytes], request_id: str) -> list[Any]:
         is_bulk = len(jobs) > 1
@@ -73,14 +78,16 @@ class Api:
     async def get(self, path: str) -> Any:
         return await self.call(Request("GET", path))
 
-    async def poll(self, request: Callable[[int], Request], wait: Wait) -> Any:
+    async def poll(
+        self, request: Callable[[int], Request], wait: Wait, parse: Parse | None = None
+    ) -> Any:
         """One long poll, through outages. `request` gets how many ms the server may wait."""
         refuse_blocking_wait(self.transport.driver)
         while True:
             seconds = wait.poll_seconds()
             polled = request(math.ceil(seconds * 1_000))._replace(wait_seconds=seconds)
             try:
-                answer = await self.call(polled, wait.response_deadline)
+                answer = await self.call(polled, wait.response_deadline, parse)
             except BatonError as error:
                 await wait.recover(self.transport, error)
             else:

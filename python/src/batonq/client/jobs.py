@@ -6,9 +6,11 @@ from contextvars import ContextVar
 from itertools import islice
 from typing import Any
 
+from ..defaults import defaults_of
 from ..duration import Duration
 from ..errors import BatonError, refuse
 from ..json_text import to_json
+from ..secret_text import without_escapes
 from ..tasks import Call, Task
 from ..tracing import trace_parent
 from ..untidy import warn_once
@@ -37,7 +39,16 @@ class RemoteJob(Remote):
     collection = "jobs"
 
     async def get(self) -> Job:
-        return view_of(Job, await self.api.get(self.path))
+        return view_of(Job, await self.api.call(Request("GET", self.path), parse=self._parse))
+
+    async def _parse(self, text: bytes) -> Any:
+        """Under the v2 defaults, the job's input has the text that was submitted."""
+        job = await self.api.parse(text)
+        is_literal = defaults_of(self.api.settings, self._signature).is_text_literal
+        if is_literal and b"$${secret." in text and "input" in job:
+            # Large and encrypted values are stored without escapes, so they are opened afterwards.
+            job["input"] = (await self.api.parse(without_escapes(text)))["input"]
+        return job
 
     async def redrive(self) -> None:
         await self.locate()
@@ -62,7 +73,7 @@ class RemoteJob(Remote):
             )
             if job["state"] in ("dead", "cancelled"):
                 # A redrive can come between the two reads.
-                job = await self.api.poll(lambda _: Request("GET", self.path), wait)
+                job = await self.api.poll(lambda _: Request("GET", self.path), wait, self._parse)
             if job["state"] == "succeeded":
                 return await self._rebuilt(job.get("result"))
             if job["state"] in FINAL_STATES:

@@ -19,7 +19,7 @@ from ..endpoint import (
 from ..errors import milliseconds, refuse
 from ..middleware import PendingJob, read_code
 from ..network import USER_AGENT, read_proxy
-from ..secret_text import SecretsInText, read_secrets_in_text, refuse_secrets_in_text
+from ..secret_text import SecretsInText, implying_urls, read_secrets_in_text, refuse_secrets_in_text
 from ..values import VALUES_HEADER, Codec, read_codec
 from .tls import Tls
 
@@ -69,6 +69,7 @@ class Settings:
         for name in options.keys() - names.keys():
             refuse(f'unknown option "{name}"; the options of a client are {", ".join(names)}')
         urls = options.get("url") or default_url()
+        self._urls = str(urls)
         files = read_tls_files(options.get("tls"))
         tls = None if files is None else Tls(files)
         self.servers = [server_of(url.strip(), tls) for url in str(urls).split(",")]
@@ -88,7 +89,10 @@ class Settings:
 
     def secrets_in_text_for(self, target: object) -> SecretsInText:
         """What text means in an input that this client sends to a task or workflow."""
-        return False if defaults_of(self, target).is_text_literal else self.secrets_in_text
+        if defaults_of(self, target).is_text_literal:
+            return False
+        is_implied = self.secrets_in_text is False and self._urls in implying_urls
+        return "implied" if is_implied else self.secrets_in_text
 
 
 def default_url(address: str | None = None) -> str:

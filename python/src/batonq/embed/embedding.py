@@ -13,7 +13,7 @@ from ..client.settings import ClientOptions
 from ..defaults import V1, Defaults
 from ..errors import refuse
 from ..operating_system import IS_POSIX, require_posix
-from ..secret_text import read_secrets_in_text, refuse_secrets_in_text
+from ..secret_text import implying_urls, read_secrets_in_text, refuse_secrets_in_text
 from ..worker.settings import WorkerOptions
 from ..worker.worker import Worker
 from . import process
@@ -51,6 +51,10 @@ class Embedding:
         self._working = ExitStack()
         self._stopping = threading.RLock()
         self.place = self._locate(given)
+        if chosen is None and not defaults.is_text_literal:
+            implying_urls.add(self.place.url)
+        else:
+            implying_urls.discard(self.place.url)
         self._options = {**given, "address": self.place.address, "url": self.place.url}
         self.client_options = only(ClientOptions, worker_options(self._options))
         _open.append(self)
