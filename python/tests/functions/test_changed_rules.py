@@ -63,7 +63,7 @@ def test_a_call_that_outlasts_an_error_gets_a_warning(baton, caplog, is_strict, 
     @task
     async def remind() -> None:
         # Under `strict`, the cancel ends this wait.
-        while "step remind is open" not in caplog.text:  # noqa: ASYNC110
+        while "step remind is open" not in caplog.text:
             await asyncio.sleep(0.02)
 
     @workflow(strict=is_strict)

@@ -228,6 +228,14 @@ describe("runs in bulk", () => {
     const counts = async () => (await operations.runCount({})).counts;
 
     assert.equal((await operations.runChangeMany({ ...change, isDryRun: true })).matchedCount, 2);
+    const hurried = { ...change, limit: 100, isDryRun: true, pageMsMax: 0 };
+    const first = await operations.runChangeMany(hurried);
+    const second = await operations.runChangeMany({ ...hurried, cursor: first.nextCursor });
+    assert.deepEqual(
+      [first.items.length, second.items.length, second.nextCursor],
+      [1, 1, undefined],
+    );
+    assert.notEqual(first.items[0]?.runId, second.items[0]?.runId);
     assert.equal((await counts()).failed, 3);
     const { nextCursor: cursor } = await operations.runChangeMany(change);
     const last = await operations.runChangeMany({ ...change, cursor });

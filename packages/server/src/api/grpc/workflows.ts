@@ -220,6 +220,12 @@ function decisionsOf(given: RetryRunRequest["decisions"]): readonly GivenDecisio
   }));
 }
 
+/**
+ * With a slow database, changing a whole page of runs takes longer than the 30 s that a client waits. The SDKs follow the cursor,
+ * so their pages can end early. REST keeps whole pages, because a script that expects fewer than 100 runs may make only one call.
+ */
+const CHANGE_PAGE_MS_MAX = 5_000;
+
 function changeMany(
   { kind, filter, reason, decisions, ...options }: ChangeRunsRequest,
   operations: Operations,
@@ -230,6 +236,7 @@ function changeMany(
   }
   return operations.runChangeMany({
     ...options,
+    pageMsMax: CHANGE_PAGE_MS_MAX,
     kind: memberOf(RUN_CHANGE_KINDS, kind),
     filter: fromMessage(RunFilterSchema, filter, "filter."),
     reason: presentText(reason),

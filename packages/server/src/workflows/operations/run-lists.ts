@@ -53,6 +53,8 @@ export interface RunChangeOptions extends PageOptions {
   readonly decisions?: readonly GivenDecision[] | undefined;
   /** Changes nothing, and counts. */
   readonly isDryRun?: boolean | undefined;
+  /** After this time, the page ends with the current run, and has a cursor for the rest. Absent: only `limit` ends it. */
+  readonly pageMsMax?: number | undefined;
 }
 
 const READS = { ...IN_NAMESPACE, permission: "runs:read", object: "none" } as const;
@@ -72,16 +74,17 @@ export const RUN_LISTS = {
       `${kind}${isDryRun === true ? " (dry run)" : ""} ${JSON.stringify(filter)}`,
     run: async (context: WorkflowContext, options: RunChangeOptions): Promise<RunChangesView> => {
       const { kind, reason, cursor, limit = CHANGED_MAX, isDryRun = false } = options;
+      const endsAtMs = performance.now() + (options.pageMsMax ?? Infinity);
       checkLimit(limit, CHANGED_MAX);
       refuse(checkReason(reason));
       const retry = { ...(await retryOf(context, options.decisions)), isBulk: true };
       if (kind !== "retry")
         refuse(retry.decisions && { field: "decisions", message: "Only a retry takes decisions." });
       const filter = selectionOf(kind, options.filter);
-      const { items: runs, nextCursor } = await listRuns(context, { filter, limit, cursor });
+      const listed = await listRuns(context, { filter, limit, cursor });
       const mayWarn = kind === "retry" && options.decisions === undefined;
       const items = [];
-      for (const { id: runId, workflow, correlationId, parentId } of runs) {
+      for (const { id: runId, workflow, correlationId, parentId } of listed.items) {
         // Alone, it could repeat work that its parent has done in another way since, and the parent would stay failed.
         let refusal =
           kind === "retry" && parentId !== undefined
@@ -98,7 +101,10 @@ export const RUN_LISTS = {
           ({ refusal, warnings = [] } = await previewRetry(context, runId, retry));
         const warning = mayWarn && warnings.length > 0 ? warnings.join(" ") : undefined;
         items.push({ runId, workflow, correlationId, refusal, warning });
+        if (performance.now() >= endsAtMs) break;
       }
+      const handled = page(listOf(filter), listed.items, items.length, ({ id }) => id);
+      const nextCursor = handled.nextCursor ?? listed.nextCursor;
       if (!isDryRun) return { items, nextCursor };
       const { counts } = await countRuns(context, filter);
       return {
@@ -117,7 +123,7 @@ export async function listRuns(
   const { filter = {}, includePayloads, limit = LIST_LIMIT_DEFAULT, cursor } = options;
   checkLimit(limit, LIST_LIMIT_MAX);
   refuse(checkRunFilter(filter));
-  const list = ["runs", withoutInstants(filter)];
+  const list = listOf(filter);
   const wanted = {
     beforeId: positionOf(list, cursor),
     limit: limit + 1,
@@ -125,6 +131,11 @@ export async function listRuns(
   };
   const rows = await readRuns(reads, (tx) => runList(tx, namespaceId, filter, wanted));
   return page(list, rows.map(toSummary), limit, ({ id }) => id);
+}
+
+/** What a cursor belongs to. */
+function listOf(filter: RunFilter): unknown {
+  return ["runs", withoutInstants(filter)];
 }
 
 async function countRuns(

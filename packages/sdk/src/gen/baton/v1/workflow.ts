@@ -829,7 +829,7 @@ export interface ChangeRunsRequest {
   reason: string;
   /** Lists and counts the runs, and changes nothing. */
   isDryRun: boolean;
-  /** 1 to 100, default 100. */
+  /** 1 to 100, default 100. A page that has taken 5 seconds ends early, so follow next_cursor until it is absent. */
   limit?: number | undefined;
   cursor: string;
   /** Of a retry. Each counts for the runs whose plans ask about its step. */
