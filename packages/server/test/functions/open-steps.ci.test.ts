@@ -1,5 +1,6 @@
-/** A function in the older form throws while one of its calls is open. */
+/** A function in the older form ends while one of its steps is open. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { describe, it } from "node:test";
 
 import { Fatal, task, workflow } from "@baton/sdk";
@@ -31,5 +32,30 @@ describe("a throw beside an open call", () => {
     assert.equal(state, "failed");
     assert.equal(steps.find(({ name }) => name === "remind")?.state, "succeeded");
     assert.equal(texts().filter(isWarning).length, 1);
+  });
+});
+
+describe("a cancel of an open step", () => {
+  const baton = new TestedBaton();
+
+  it("leaves an aborted charge unresolved, and says how to have it refunded", async () => {
+    const begun = Promise.withResolvers<void>();
+    const charge = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
+      begun.resolve();
+      await once(signal, "abort");
+      signal.throwIfAborted();
+    };
+    const order = workflow({
+      name: "order",
+      run: (_: unknown, ctx) => ctx.step("charge", charge, { compensate: () => undefined }),
+    });
+    await baton.worker({ workflows: [order] });
+    const { id } = await baton.client.runs.start(order, null);
+    await begun.promise;
+
+    await baton.client.runs.cancel(id);
+
+    const { unresolved } = await baton.client.runs.wait(id);
+    assert.match(unresolved[0]?.advice ?? "", /idempotent: true.*byKey/);
   });
 });

@@ -45,3 +45,13 @@ export function adviceFor(step: RecordHead, { undo, recovery, isKept }: Aftermat
     sentences.push("With compensate: { byKey }, it would have been undone without its result.");
   return sentences.join(" ");
 }
+
+/** For a step that does not say whether it is idempotent, as in the older form. Release 0.2 ran an aborted one again in order to undo it. */
+export function adviceForUndeclared(
+  step: RecordHead,
+  { undo, recovery }: Aftermath,
+): string | undefined {
+  if (step.state !== "cancelled" || step.isUndoneByKey === true || (undo ?? recovery) !== undefined)
+    return undefined;
+  return "The step was aborted without a result, so its compensation has not run. If its service honours the idempotency key, declare idempotent: true, and such a step runs again and is then undone. With compensate: { byKey }, it is undone without its result.";
+}

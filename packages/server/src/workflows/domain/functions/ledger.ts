@@ -6,7 +6,7 @@ import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { COMPENSATION_FAILED } from "../decider/compensate.ts";
 import type { RunEnd } from "../decision.ts";
 import { setUnresolved, unresolvedText, warn, type UnresolvedStep } from "../repairs/unresolved.ts";
-import { adviceFor } from "./advice.ts";
+import { adviceFor, adviceForUndeclared } from "./advice.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {
   compensationOf,
@@ -149,7 +149,9 @@ function unresolvedIn(
         idempotencyKey: jobKeyOf(step) ?? run.keyOf(name, round),
         message: (undo?.error ?? recovery?.error ?? step.error)?.message,
         advice:
-          step.isIdempotent === undefined ? undefined : adviceFor(step, { undo, recovery, isKept }),
+          step.isIdempotent === undefined
+            ? adviceForUndeclared(step, { undo, recovery, isKept })
+            : adviceFor(step, { undo, recovery, isKept }),
         canUndo:
           (state !== "reset" || (undo ?? recovery) !== undefined) && !(mustNotRun && isDurable),
       },
