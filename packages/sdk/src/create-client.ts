@@ -225,6 +225,7 @@ export class BatonClient implements Client {
     this.#safe = { ...limits, repeat: "safe" };
     this.#once = { ...limits, repeat: "once" };
     this.#services = openServices(connection, options.parseJson, this.#safe);
+    this.#services.values.isTextLiteral = defaultsOf(options).isTextLiteral;
     this.#submits = new CallGroups(this.#services, SUBMIT, this.#once);
     const explainWait = waitExplainer(
       async (kind, id) => (await this.explain(kind, id)).holds,
@@ -416,8 +417,9 @@ export class BatonClient implements Client {
   }
 
   async getJob<Output>(id: string): Promise<Job<Output>> {
-    const { jobs, parseJson } = this.#services;
-    return toJob<Output>(await this.#ask(jobs.get, { jobId: id }), true, parseJson);
+    const { jobs, parseJson, values } = this.#services;
+    const job = await this.#ask(jobs.get, { jobId: id });
+    return toJob<Output>(values.asSubmitted(job), true, parseJson);
   }
 
   listJobs(filter: JobFilter = {}, options: ListOptions = {}): Promise<JobPage> {
@@ -454,8 +456,11 @@ export class BatonClient implements Client {
       cursor: options.cursor ?? "",
       includePayloads,
     });
+    const { parseJson, values } = this.#services;
     return {
-      jobs: page.jobs.map((job) => toJob<Output>(job, includePayloads, this.#services.parseJson)),
+      jobs: page.jobs.map((job) =>
+        toJob<Output>(values.asSubmitted(job), includePayloads, parseJson),
+      ),
       nextCursor: page.nextCursor === "" ? undefined : page.nextCursor,
       searchedBackTo: page.searchedBackTo,
     };
