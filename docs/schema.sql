@@ -647,6 +647,13 @@ CREATE INDEX app_event_list ON baton.app_event USING btree (namespace_id, number
 CREATE INDEX app_event_named ON baton.app_event USING btree (namespace_id, name, number);
 CREATE INDEX app_event_untaken ON baton.app_event USING btree (namespace_id, number) WHERE (subscriber_count = 0);
 
+create table baton.app_missed (
+  subscription_id uuid not null,
+  event_number bigint not null,
+  constraint app_missed_pkey PRIMARY KEY (subscription_id, event_number)
+);
+CREATE INDEX app_missed_event ON baton.app_missed USING btree (event_number);
+
 create table baton.app_subscription (
   id uuid not null,
   namespace_id integer not null,
@@ -661,6 +668,22 @@ create table baton.app_subscription (
   constraint app_subscription_pkey PRIMARY KEY (id)
 );
 CREATE INDEX app_subscription_event ON baton.app_subscription USING btree (namespace_id, event);
+
+create table baton.app_subscription_gap (
+  subscription_id uuid not null,
+  began_at timestamp with time zone default baton.clock() not null,
+  ended_at timestamp with time zone,
+  dismissed_up_to bigint default 0 not null,
+  namespace_id integer not null,
+  applies_when_full boolean not null,
+  may_be_restart boolean not null,
+  is_replaying boolean default false not null,
+  event text not null,
+  target text not null,
+  replacement text,
+  constraint app_subscription_gap_pkey PRIMARY KEY (subscription_id)
+);
+CREATE INDEX app_subscription_gap_event ON baton.app_subscription_gap USING btree (namespace_id, event);
 
 create table baton.attempt (
   job_id uuid not null,
@@ -1278,10 +1301,22 @@ create table baton.manifest (
   sender_hash text not null,
   outline json not null,
   definitions text[] not null,
+  started_at timestamp with time zone,
+  idle_since timestamp with time zone,
+  restart_grace_ms integer,
   constraint manifest_pkey PRIMARY KEY (id),
   constraint manifest_namespace_id_content_hash_sender_hash_key UNIQUE (namespace_id, content_hash, sender_hash)
 );
 CREATE INDEX manifest_arriving ON baton.manifest USING btree (namespace_id) WHERE (arriving_until IS NOT NULL);
+
+create table baton.manifest_choice (
+  at timestamp with time zone default baton.clock() not null,
+  namespace_id integer not null,
+  source text not null,
+  version text not null,
+  chosen_by text not null,
+  constraint manifest_choice_pkey PRIMARY KEY (namespace_id, source)
+);
 
 create table baton.manifest_override (
   at timestamp with time zone default baton.clock() not null,
@@ -1306,6 +1341,8 @@ create table baton.manifest_state (
   namespace_id integer not null,
   stamp text,
   notes json default '[]'::json not null,
+  full_stamp text,
+  due_at timestamp with time zone,
   constraint manifest_state_pkey PRIMARY KEY (namespace_id)
 );
 
@@ -1685,6 +1722,8 @@ create table baton.run_rule (
   workflow text not null,
   definition json not null,
   program_ids integer[] not null,
+  displaced_at timestamp with time zone,
+  displaced_after bigint,
   constraint run_rule_pkey PRIMARY KEY (id)
 );
 CREATE INDEX run_rule_event ON baton.run_rule USING btree (namespace_id, event);

@@ -69,6 +69,8 @@ tasks copy
 tasks delete unknown
 deployments reset task copy
 deployments list
+deployments set-current unknown 1
+deployments unset-current unknown
 namespaces
 homes assign shop east
 homes list
@@ -121,6 +123,7 @@ app-events list
 app-events get placed first
 app-events dismiss placed --all
 app-events retry placed first
+app-events replay $SUBSCRIPTION
 app-events unsubscribe $SUBSCRIPTION
 
 workflows validate order.json

@@ -85,7 +85,13 @@ export {
 } from "./values/open.ts";
 export { seal, tooLarge, type ValueLimits } from "./values/seal.ts";
 export { download, type PartStore } from "./values/stored-parts.ts";
-export { ITEM_WAIT_MS_MAX, ITEMS_MAX, OVERDUE_MS_MAX, TRANSFER_MS_MAX } from "./base/limits.ts";
+export {
+  ITEM_WAIT_MS_MAX,
+  ITEMS_MAX,
+  OVERDUE_MS_MAX,
+  RESTART_GRACE_MS_MAX,
+  TRANSFER_MS_MAX,
+} from "./base/limits.ts";
 export { entryFiles } from "./workflows/code-version.ts";
 export {
   hasEscapedName,

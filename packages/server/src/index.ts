@@ -108,7 +108,7 @@ const READERS = {
   ...{ tasks: WORKER, workflows: WORKER, queues: WORKER, slots: WORKER, prefetch: WORKER },
   ...{ name: WORKER, labels: WORKER, leaseMs: WORKER, source: WORKER, version: WORKER },
   ...{ codeVersion: WORKER, onError: WORKER, loader: WORKER, fatal: WORKER },
-  ...{ prune: WORKER, databaseSchema: WORKER, databasePassword: SERVER },
+  ...{ prune: WORKER, restartGraceMs: WORKER, databaseSchema: WORKER, databasePassword: SERVER },
   ...{ address: BOTH, namespace: BOTH, apiKey: BOTH, token: BOTH, tls: BOTH, credentials: BOTH },
   ...{ codec: BOTH, logger: BOTH, middleware: BOTH, secretsInText: BOTH },
 };

@@ -11,6 +11,7 @@ import type { WorkerConnection } from "../src/engine/dispatch/workers/worker-con
 import type { WorkerWelcome } from "../src/engine/dispatch/workers/worker-door.ts";
 import type { JobDelivery, StopReason } from "../src/engine/dispatch/workers/worker-session.ts";
 import type { AttemptRef } from "../src/engine/domain/job.ts";
+import type { SentManifest } from "../src/engine/domain/manifests/manifest.ts";
 import type { TaskDefinition } from "../src/engine/domain/views/task-view.ts";
 import { startModules } from "../src/main.ts";
 import type { ModuleOptions } from "../src/startup/module-options.ts";
@@ -67,6 +68,7 @@ export interface PlayedWorker {
 export interface PlayedWorkerOptions {
   readonly caller?: Caller;
   readonly tasks?: readonly TaskDefinition[];
+  readonly manifest?: SentManifest;
   readonly queues?: readonly string[];
   readonly labels?: Readonly<Record<string, string>>;
   readonly slots?: number;
@@ -101,6 +103,7 @@ export async function aPlayedWorker(
       connection: options.connection ?? 1,
       name: options.name ?? "played",
       tasks: options.tasks ?? [{ name: "noop" }],
+      manifest: options.manifest,
       queues: options.queues ?? [],
       slots: options.slots ?? 10,
       prefetch: options.prefetch ?? 0,

@@ -31,6 +31,7 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
     add("--name", help="default: host name and process id")
     add("--lease", type=_duration, help="how long jobs are kept without contact, such as 30s")
     add("--drain-timeout", type=_duration, help="longest graceful shutdown; default: none")
+    add("--restart-grace", type=_duration, help="how long a restart may take beside older workers")
     add("--until", type=_until, help="stop by this instant, or within a duration such as 10m")
     add("--idle", type=_duration, help="stop after this long without a job, at least 1s")
     add("--jobs-per-process", type=int, help="then an isolated process is replaced; default: 1000")

@@ -29,6 +29,8 @@ class Defaults(NamedTuple):
     """The sender of a closed model is told that releases disagree about its unset fields."""
     aborts_on_lease_expiry: bool
     """For a task or function that does not set `abort_on_lease_expiry`."""
+    restart_grace_ms: int | None
+    """For a worker without `restart_grace`. None: older code takes over once it has drained."""
 
 
 V1 = Defaults(
@@ -41,6 +43,7 @@ V1 = Defaults(
     refuses_wider_results=False,
     warns_of_patches=True,
     aborts_on_lease_expiry=True,
+    restart_grace_ms=None,
 )
 V2 = Defaults(
     version=2,
@@ -52,6 +55,7 @@ V2 = Defaults(
     refuses_wider_results=True,
     warns_of_patches=False,
     aborts_on_lease_expiry=False,
+    restart_grace_ms=30_000,
 )
 
 

@@ -23,12 +23,6 @@ export const OPEN_BREAKS: Readonly<Record<string, OpenBreak>> = {
     obstacle: "Pages of 0.4 remove messages in the same way in order to withdraw them.",
     notice: "The page's console gets one warning when it cuts off its oldest messages.",
   },
-  "an application restarts beside a second pool that runs its task without on": {
-    by: "SDK",
-    outcome: { subscriberCount: 0 },
-    obstacle:
-      "Without versions, the second pool looks like newer code that has dropped the subscription.",
-  },
   "new code drops a subscription, and keeps the handler for the queued jobs": {
     by: "SDK",
     outcome: "template_mismatch",

@@ -22,6 +22,16 @@ export function resetOverride({ kind, name }: DeclarationOverride): Promise<stri
   return call("DELETE", `overrides/${kind}/${encodeURIComponent(name)}`);
 }
 
+export function setCurrentVersion(source: string, version: string): Promise<string> {
+  return call("PUT", `current-versions/${encodeURIComponent(source)}`, {
+    body: JSON.stringify({ version }),
+  });
+}
+
+export function unsetCurrentVersion(source: string): Promise<string> {
+  return call("DELETE", `current-versions/${encodeURIComponent(source)}`);
+}
+
 interface Move {
   readonly to: string;
   readonly isDryRun: boolean;

@@ -354,6 +354,25 @@ export type DeploymentList = {
     readonly command: string | null;
   })[];
   readonly overrides: readonly (DeclarationOverride)[];
+  /** Those that operators have stated. */
+  readonly currentVersions: readonly ({
+    readonly source: string;
+    /** A version or a code version. */
+    readonly version: string;
+    /** Removes this choice. */
+    readonly command: string;
+    readonly by: string;
+    readonly at: string;
+  })[];
+  /** Declarations that have left the code, and continue if they return. At most 1,000 of each kind. */
+  readonly inactive: readonly ({
+    readonly kind: "task" | "workflow" | "subscription" | "schedule" | "limit";
+    /** Of a subscription: its id. */
+    readonly name: string;
+    /** Display name. */
+    readonly title: string;
+    readonly since: string;
+  })[];
 };
 
 export type Diagnosis = {

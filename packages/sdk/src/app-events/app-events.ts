@@ -67,6 +67,10 @@ export interface AppEvents {
   subscribe(subscription: AppSubscriptionSpec): Promise<AppSubscription>;
   /** Deletes a subscription. Unfinished runs keep theirs. @throws BatonError subscription_not_found */
   unsubscribe(id: string): Promise<void>;
+  /** Delivers the events that a subscription has missed while it was inactive, in the background. @throws BatonError subscription_not_found */
+  replayMissed(subscriptionId: string): Promise<{ readonly eventCount: number }>;
+  /** Gives those events up. @throws BatonError subscription_not_found */
+  dismissMissed(subscriptionId: string): Promise<{ readonly eventCount: number }>;
 }
 
 export function makeEmit({ services }: Calls, limits: CallLimits) {
@@ -134,6 +138,8 @@ export function makeAppEvents({ services: { appEvents, parseJson }, ask }: Calls
     subscribe: async (spec) =>
       toSubscription(await ask(appEvents.putSubscription, toWireSubscription(spec))),
     unsubscribe: async (id) => void (await ask(appEvents.deleteSubscription, { id })),
+    replayMissed: (id) => ask(appEvents.replayMissed, { id }),
+    dismissMissed: (id) => ask(appEvents.dismissMissed, { id }),
   };
 }
 

@@ -20,6 +20,8 @@ export interface Defaults {
   readonly asksBeforeRetry: boolean;
   /** For a task or function that does not set `abortOnLeaseExpiry`. */
   readonly abortsOnLeaseExpiry: boolean;
+  /** For a worker that sets no `restartGrace`. Undefined: older code takes over as soon as the worker has drained. */
+  readonly restartGraceMs: number | undefined;
 }
 
 export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
@@ -31,6 +33,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     taskMaxAttempts: undefined,
     asksBeforeRetry: false,
     abortsOnLeaseExpiry: true,
+    restartGraceMs: undefined,
   },
   v2: {
     version: 2,
@@ -41,6 +44,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     taskMaxAttempts: 10,
     asksBeforeRetry: true,
     abortsOnLeaseExpiry: false,
+    restartGraceMs: 30_000,
   },
 };
 

@@ -87,6 +87,8 @@ export const WELCOME_TIMEOUT_MS = 10_000;
 export const QUICK_WELCOME_TIMEOUT_MS = 3_000;
 /** How long to wait for Welcome from a server that has queued the hello. A new hello would only queue again. */
 export const QUEUED_WELCOME_TIMEOUT_MS = 60_000;
+/** For the option `restartGrace`. */
+export const RESTART_GRACE_MS_MAX = 86_400_000;
 /** A worker that no server has answered for this long aborts all its handlers. No timeout or cancel could reach them. */
 export const ORPHANED_MS = 5 * 60_000;
 /** An event loop that is blocked for this many leases counts as hung. No timeout would end the jobs of its durable functions. */

@@ -34,6 +34,15 @@ export interface Deployments {
    * @param name of a subscription: its id
    */
   reset(kind: DeclaredKind, name: string): Promise<{ readonly isPending: boolean }>;
+  /**
+   * Puts the declarations of one version of an application in force, whichever workers run, until {@link unsetCurrent}.
+   *
+   * @param version a `version` or `codeVersion` with which a worker has connected
+   * @throws BatonError change_refused
+   */
+  setCurrent(source: string, version: string): Promise<{ readonly hasWorkers: boolean }>;
+  /** Lets the newest running version apply again. */
+  unsetCurrent(source: string): Promise<{ readonly wasSet: boolean }>;
 }
 
 export function makeDeployments({ services: { deployments }, ask }: Calls): Deployments {
@@ -54,5 +63,7 @@ export function makeDeployments({ services: { deployments }, ask }: Calls): Depl
       return toView({ ...check, dangers: [...refused, ...check.dangers] });
     },
     reset: (kind, name) => ask(deployments.reset, { kind, name }),
+    setCurrent: (source, version) => ask(deployments.setCurrent, { source, version }),
+    unsetCurrent: (source) => ask(deployments.unsetCurrent, { source }),
   };
 }

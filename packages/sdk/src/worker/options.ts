@@ -1,8 +1,10 @@
 import { hostname } from "node:os";
 
+import { codeOf } from "../functions/function-task.ts";
 import { defaultsOf, withDefaults } from "../base/defaults.ts";
 import { BatonError, refuse } from "../base/errors.ts";
 import {
+  RESTART_GRACE_MS_MAX,
   WORKER_LEASE_MS_MAX,
   WORKER_LEASE_MS_MIN,
   WORKER_PREFETCH_MAX,
@@ -35,7 +37,7 @@ import { extrasOf, isWorkflow, type Workflow } from "../workflows/workflow-build
 import { codeVersions, projectVersion } from "../workflows/code-version.ts";
 import { isolatedFile } from "./isolate/run-isolated.ts";
 
-export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
+export interface WorkerOptions extends ConnectionOptions, Durations<"lease" | "restartGrace"> {
   /** Up to 500 with different names, including one for each durable function. A worker needs at least one. */
   readonly tasks: readonly Task[];
   /**
@@ -84,6 +86,11 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease"> {
    * schedules that have left the code. Needs `source`. @default false
    */
   readonly prune?: boolean | undefined;
+  /**
+   * How long a restart of this worker may take, up to a day. If it is the last worker of its code, its declarations stay in force for that
+   * long, although older workers run. @default 30,000 with `@baton/sdk/v2`; otherwise the same, but only until the worker has drained
+   */
+  readonly restartGraceMs?: number | undefined;
   /** See `Manifest.databaseSchema`. @internal */
   readonly databaseSchema?: string | undefined;
   /**
@@ -154,6 +161,7 @@ export interface WorkerSettings {
   readonly version: string;
   readonly codeVersion: string;
   readonly prune: boolean;
+  readonly restartGraceMs: number | undefined;
   readonly databaseSchema: string | undefined;
   readonly onError: (error: unknown, job: HandlerJobInfo | undefined) => void;
   readonly logger: WorkerLogger;
@@ -171,6 +179,7 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
   source: true,
   version: true,
   prune: true,
+  restartGraceMs: true,
   databaseSchema: true,
   codeVersion: true,
   onError: true,
@@ -214,6 +223,8 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     source = "worker",
     version = "",
     prune = false,
+    restartGraceMs = defaultsOf(options, ...tasks.values(), ...[...tasks.values()].map(codeOf))
+      .restartGraceMs,
     databaseSchema,
     codeVersion,
     leaseMs: _leaseMs,
@@ -238,6 +249,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
   if (typeof prune !== "boolean") refuse(`prune must be true or false, got ${shown(prune)}`);
   if (prune && source === "worker")
     refuse("prune needs a source, or it would remove what other programs declare");
+  checkInteger("restartGraceMs", restartGraceMs ?? 0, 0, RESTART_GRACE_MS_MAX);
   const hasFunctions = workflows.some((one) => extrasOf(one).function !== undefined);
   checkLabels(labels);
   checkFatal(fatal);
@@ -276,6 +288,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     version,
     codeVersion: projectVersion(codeVersion, hasFunctions),
     prune,
+    restartGraceMs,
     databaseSchema,
     onError: onError ?? (() => undefined),
     logger: logger ?? stderrLogger,

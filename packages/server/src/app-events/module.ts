@@ -8,6 +8,9 @@ import { NO_EFFECTS } from "../engine/transactions/effects.ts";
 import type { Workflows } from "../workflows/module.ts";
 import { createStarts } from "./dispatch/create-starts.ts";
 import { Emits, type EmitParts } from "./dispatch/emits.ts";
+import { missedEventReplay } from "./dispatch/replay-missed.ts";
+import { gapPrune } from "./store/gap.ts";
+import { MISSED_EVENTS } from "./operations/missed-events.ts";
 import { APP_EVENTS } from "./operations/app-events.ts";
 import { EVENT_RISKS } from "./operations/event-risks.ts";
 import { APP_SUBSCRIPTIONS } from "./operations/subscriptions.ts";
@@ -18,7 +21,7 @@ import { subscriptionPart } from "./operations/subscription-part.ts";
 import { ruleChangeNext } from "../workflows/store/rule-change.ts";
 import { spreadRules } from "../workflows/transactions/messages/take-rules.ts";
 
-export const APP_EVENT_OPERATIONS = { ...APP_EVENTS, ...APP_SUBSCRIPTIONS };
+export const APP_EVENT_OPERATIONS = { ...APP_EVENTS, ...APP_SUBSCRIPTIONS, ...MISSED_EVENTS };
 
 /** The shortest deduplication window. */
 const KEPT_DAYS_MIN = 7;
@@ -68,11 +71,12 @@ export function appEventModule(
       },
     },
   );
+  const replays = new DueBatches({ ...core, announce }, missedEventReplay(db, parts));
   const passOnce = async (): Promise<number> =>
-    Math.min(await ruleChanges.passOnce(), await pending.passOnce());
+    Math.min(await ruleChanges.passOnce(), await pending.passOnce(), await replays.passOnce());
   return {
     operations: provide(APP_EVENT_OPERATIONS, { ...parts, emits }),
-    declares: { subscription: subscriptionPart(engine, payloadBytesMax) },
+    declares: { subscription: subscriptionPart(engine, payloadBytesMax, runs.wakeDeliveries) },
     stop: () => emits.idle(),
     // Not among the passes that every write of a delayed job wakes.
     loops: {
@@ -90,6 +94,7 @@ export function appEventModule(
         untilDone((limit) =>
           eventPrune(pool, Math.max(KEPT_DAYS_MIN, historyDays(retention)), limit),
         ),
+      app_missed: () => untilDone((limit) => gapPrune(pool, limit)),
     }),
   };
 }

@@ -4,6 +4,7 @@ import { every, unlessIdle, provide, type Module } from "../engine/server-module
 import type { Schedules } from "../schedules/module.ts";
 import type { Workflows } from "../workflows/module.ts";
 import { INDEX_INTERVAL_MS, SearchIndexer } from "./dispatch/search-indexer.ts";
+import { VERSION_CHOICES } from "./operations/deployments/choose-version.ts";
 import { DEPLOYMENTS } from "./operations/deployments/deployments.ts";
 import { EXPLANATIONS } from "./operations/explanations.ts";
 import { HOLDS } from "./operations/holds.ts";
@@ -17,6 +18,7 @@ import { searchSegmentPrune } from "./store/search-index.ts";
 export const APP_OPERATIONS = {
   ...EXPLANATIONS,
   ...DEPLOYMENTS,
+  ...VERSION_CHOICES,
   ...HOLDS,
   ...SEARCH,
   ...KEY_ROTATION,

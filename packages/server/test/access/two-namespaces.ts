@@ -2,12 +2,15 @@
 import assert from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
 
+import { gapBegin, gapEnd, missedInsert } from "../../src/app-events/store/gap.ts";
 import type { Operations } from "../../src/app/operations.ts";
 import type { App } from "../../src/app/start-app.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import { startExecution } from "../../src/compat/conductor/routes/executions.ts";
 import type { Db } from "../../src/db/db.ts";
+import { sql } from "../../src/db/sql.ts";
 import type { AttemptRef } from "../../src/engine/domain/job.ts";
+import { namespaceFind } from "../../src/engine/store/namespace.ts";
 import { undeliveredKeep } from "../../src/engine/store/undelivered.ts";
 import { aPlayedWorker, refOf, type PlayedWorker } from "../an-engine.ts";
 import { present } from "../engine/a-job.ts";
@@ -87,6 +90,14 @@ async function aBusyTenant(
   const worker = await aPlayedWorker(engine, {
     namespace,
     tasks: [{ name: "t", description: SECRET }, { name: "overridden" }],
+    manifest: {
+      source: "shop",
+      version: "1",
+      codeVersion: "",
+      origin: "whole",
+      prunes: [],
+      declarations: [],
+    },
     queues: ["q"],
     slots: 1,
   });
@@ -125,6 +136,8 @@ async function aBusyTenant(
   await operations.secretPut({ name: "their-secret", value: marked("secretValue") });
   await haveWebhook(operations);
   const subscriptionId = await haveAppEvent(operations);
+  await haveMissedEvent(db, namespace, subscriptionId);
+  await operations.currentVersionSet("shop", "1");
   await undeliveredKeep(db, {
     loop: "theirs",
     item: "message 1",
@@ -279,6 +292,18 @@ export async function haveAppEvent(operations: Operations): Promise<string> {
   return (await operations.appSubscriptionPut({ ...spec, filter: `event.id == "${SECRET}"` })).id;
 }
 
+/** The subscription was inactive when the tenant's app event was emitted, and an operator has not decided yet. */
+async function haveMissedEvent(db: Db, namespace: string, id: string): Promise<void> {
+  const namespaceId = present(await namespaceFind(db, namespace));
+  const gap = { id, event: APP_EVENT.name, target: "task t", replacement: undefined };
+  await gapBegin(db, namespaceId, [{ ...gap, appliesWhenFull: false, mayBeRestart: false }]);
+  const events = await db.query<{ readonly eventNumber: number }>(
+    sql`select number as "eventNumber" from baton.app_event where namespace_id = ${namespaceId}`,
+  );
+  await missedInsert(db, [{ subscriptionId: id, ...present(events[0]) }]);
+  await gapEnd(db, [id]);
+}
+
 /** Submits a job of the task `t`. @returns its id */
 export async function aJob({ operations }: Tenant, queue: string): Promise<string> {
   const job = { task: "t", queue, input: markerJson("jobInput"), maxAttempts: 1 };
@@ -316,6 +341,8 @@ export async function contentsOf({ operations }: Tenant): Promise<string> {
     operations.webhookList(),
     operations.appEventList({}),
     operations.appSubscriptionList(),
+    operations.deploymentList().then(({ currentVersions }) => currentVersions),
+    operations.riskList().then((risks) => risks.filter(({ kind }) => kind === "app_events_missed")),
     operations.errorList({}).then(({ groups }) => groups.map(({ known }) => known)),
     operations.refusalList(),
     operations.limitList(),

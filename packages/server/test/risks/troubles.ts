@@ -283,6 +283,22 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
       return { loop: "notifications", fix: () => receiver.answer(200) };
     }),
   ),
+  app_events_missed: [
+    trouble(["app-events replay", "app-events replay"], async ({ client, deploy }) => {
+      const start = (on: string[]) => deploy({ tasks: [aTask("a", { on })] });
+      for (const on of [["placed"], []]) await (await start(on)).drain();
+      await client.emit("placed", null);
+      await start(["placed"]);
+      return { event: "placed" };
+    }),
+  ],
+  declaration_inactive: [
+    trouble([], async ({ deploy }) => {
+      const old = await deploy({ tasks: [aTask("a", { on: "placed" })] });
+      await deploy({ tasks: [aTask("a", { on: "paid" })] });
+      return { task: "a", fix: () => old.drain() };
+    }),
+  ],
   task_undeclared: [leftOver("tasks delete", aTask(ODD_NAME))],
   schedule_undeclared: [leftOver("schedules delete", aTask("a").schedule(RARELY))],
   subscription_undeclared: [

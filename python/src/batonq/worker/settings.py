@@ -62,6 +62,11 @@ class _PlainOptions(TypedDict, total=False):
     """Of the application. The declarations of the newest running version are in force."""
     prune: bool
     """This worker has all the code of its `source`, so what has left that code is removed."""
+    restart_grace: Annotated[Duration, 0, 86_400_000]
+    """Its declarations stay in force for this long while it restarts beside older workers.
+
+    Default with `batonq.v2`: 30 s. Otherwise the same, but only until the worker has drained.
+    """
     code_version: Annotated[str, 1, 128]
     """Must change with the functions. Default: `BATON_CODE_VERSION`, else a digest of sources."""
     setup: str
@@ -220,6 +225,7 @@ class Settings:
 
     def _manifest(self, plain: dict[str, Any]) -> wire.Manifest:
         functions = (one.function for one in self.functions.values())
+        defaults = defaults_of(self, *self._found.values())
         prunes = ["schedule"] if self.schedules.is_pruning else []
         return wire.Manifest(
             source=self.schedules.source,
@@ -237,6 +243,7 @@ class Settings:
             schedules=self.schedules.schedules,
             prunes=["task", "subscription", "schedule"] if plain.get("prune") else prunes,
             database_schema=self.database_schema,
+            restart_grace_ms=plain.get("restartGraceMs", defaults.restart_grace_ms),
         )
 
 

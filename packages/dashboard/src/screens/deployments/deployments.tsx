@@ -14,6 +14,8 @@ import { Empty, Note } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
+import { Time } from "../../parts/time.tsx";
+import { CurrentVersionNote, SetCurrentButton } from "./current-version.tsx";
 import styles from "./deployments.module.css";
 import { ManifestCard, manifestName } from "./manifest-card.tsx";
 import { MoveDialog } from "./move-dialog.tsx";
@@ -31,11 +33,14 @@ const NEEDS = {
 export function Deployments() {
   const { data, error } = useQuery(deployments);
   if (data === undefined) return <Unread title="Deployments" error={error} />;
-  const { manifests, functions, notes, overrides } = data;
+  const { manifests, functions, notes, overrides, currentVersions, inactive } = data;
   return (
     <Page title="Deployments">
-      {notes.length > 0 && (
+      {currentVersions.length + notes.length > 0 && (
         <div className={styles.stack}>
+          {currentVersions.map((one) => (
+            <CurrentVersionNote key={one.source} {...one} />
+          ))}
           {notes.map(({ message, command }) => (
             <Note key={message} look="warning" title={visibleText(message)}>
               {command !== null && (
@@ -57,7 +62,9 @@ export function Deployments() {
         )}
         <div className={styles.stack}>
           {manifests.map((one) => (
-            <ManifestCard key={one.id} manifest={one} />
+            <ManifestCard key={one.id} manifest={one}>
+              <SetCurrentButton manifest={one} currentVersions={currentVersions} />
+            </ManifestCard>
           ))}
         </div>
       </Section>
@@ -69,6 +76,15 @@ export function Deployments() {
             keyOf={({ command }) => command}
             columns={OVERRIDE_COLUMNS}
             actions={(one) => !one.isReset && <ResetButton {...one} />}
+          />
+        </Section>
+      )}
+      {inactive.length > 0 && (
+        <Section title="Inactive declarations">
+          <ListTable
+            rows={inactive}
+            keyOf={({ kind, name }) => `${kind} ${name}`}
+            columns={INACTIVE_COLUMNS}
           />
         </Section>
       )}
@@ -149,6 +165,13 @@ function openRuns({ workflow, codeVersion, pinnedCount, unpinnedCount }: Functio
     </>
   );
 }
+
+type Inactive = DeploymentList["inactive"][number];
+
+const INACTIVE_COLUMNS = {
+  Declaration: ({ title }: Inactive) => visibleText(title),
+  "Left the code": ({ since }: Inactive) => <Time at={since} />,
+};
 
 const OVERRIDE_COLUMNS = {
   Override: ({ message, isReset }: DeclarationOverride) => (

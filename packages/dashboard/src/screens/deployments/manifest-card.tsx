@@ -1,5 +1,5 @@
 import { Link } from "@tanstack/react-router";
-import { Fragment } from "react";
+import { Fragment, type ReactNode } from "react";
 
 import type { DeploymentList } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
@@ -17,7 +17,13 @@ export function manifestName({ source, version }: Manifest): string {
 }
 
 /** One version of an application: its workers, what follows it, and where it differs from what is in force. */
-export function ManifestCard({ manifest }: { readonly manifest: Manifest }) {
+export function ManifestCard({
+  manifest,
+  children,
+}: {
+  readonly manifest: Manifest;
+  readonly children: ReactNode;
+}) {
   const { codeVersion, workers, workerCount, differences, differenceCount } = manifest;
   const names = [...manifest.tasks, ...manifest.workflows];
   const facts = {
@@ -61,6 +67,7 @@ export function ManifestCard({ manifest }: { readonly manifest: Manifest }) {
           {more(differenceCount - differences.length)}
         </details>
       )}
+      {children}
     </article>
   );
 }

@@ -12,6 +12,8 @@ const PAGES = new Map(
     paused: "/paused",
     code_version_missing: "/deployments",
     applications_overlap: "/deployments",
+    app_events_missed: "/subscriptions",
+    declaration_inactive: "/deployments",
     declaration_refused: "/deployments",
     task_undeclared: "/deployments",
     subscription_undeclared: "/subscriptions",

@@ -18,7 +18,7 @@ import { workflowRefused } from "./send-workflows.ts";
  * @throws BatonError if that is a subscription, or a workflow that declares app events
  */
 export function manifestOf(settings: WorkerSettings): Manifest | Promise<Manifest> {
-  const { source, version, codeVersion, databaseSchema, tasks } = settings;
+  const { source, version, codeVersion, databaseSchema, restartGraceMs, tasks } = settings;
   const workflows = settings.workflows.flatMap((one) => {
     try {
       const removedSteps = [...(one[WORKFLOW].function?.removed ?? [])];
@@ -44,6 +44,7 @@ export function manifestOf(settings: WorkerSettings): Manifest | Promise<Manifes
       version,
       codeVersion,
       databaseSchema,
+      restartGraceMs,
       workflows,
       subscriptions,
       schedules,

@@ -347,6 +347,8 @@ function fullOperations(): Operations {
       functions: [{ workflow: "w", codeVersion: "1", workerCount: 1, manifestIds: [] }],
       notes: [{ risk: "r", message: "m" }],
       overrides: [],
+      currentVersions: [],
+      inactive: [],
     }),
     overrideList: async () => [
       { kind: "task", name: "t", message: "m", command: "c", isReset: false, at: AT },

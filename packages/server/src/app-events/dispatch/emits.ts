@@ -44,6 +44,8 @@ interface EmitCall extends Emit<CheckedJob> {
   readonly reject: (error: unknown) => void;
 }
 
+type EmitPlan = Plan & Pick<Subscribers, "missedBy">;
+
 export class Emits {
   readonly #parts: EmitParts;
   readonly #subscribers = new TurnReads<Subscribers>();
@@ -73,7 +75,7 @@ export class Emits {
     let before: Subscribers | undefined;
     for (let plans = 1; ; plans += 1) {
       const subscribers = await this.#subscribersOf(event);
-      const { subscriptions, hasRules } = subscribers;
+      const { subscriptions, missedBy, hasRules } = subscribers;
       const isFinal =
         plans === PLANS_MAX || (before !== undefined && isDeepStrictEqual(before, subscribers));
       const emitted = await withStarts(this.#parts, { event, subscriptions }, async (planned) => {
@@ -82,7 +84,10 @@ export class Emits {
             delivery.state === "quarantined" && subscriptions[index]?.template !== undefined,
         );
         if (isRefused && !isFinal) return undefined;
-        return this.#commit({ event, starts: planned.filter(isWanted), requestId }, hasRules);
+        return this.#commit(
+          { event, starts: planned.filter(isWanted), missedBy, requestId },
+          hasRules,
+        );
       });
       if (emitted !== undefined) return emitted;
       before = subscribers;
@@ -127,10 +132,10 @@ export class Emits {
     const plans = await this.#firstPlans(events);
     return withStartsOfAll(this.#parts, plans, async (planned) => {
       const emits: Emit<CheckedJob>[] = [];
-      for (const [index, { event }] of plans.entries()) {
+      for (const [index, { event, missedBy }] of plans.entries()) {
         const starts = planned[index]?.filter(isWanted);
         if (starts?.every(isCertain) !== true) break;
-        emits.push({ event, starts, requestId: requestIds[index] });
+        emits.push({ event, starts, missedBy, requestId: requestIds[index] });
       }
       const namespaceId = emits[0]?.event.namespaceId;
       const jobCount = emits.flatMap(({ starts }) => starts).filter(({ job }) => job).length;
@@ -151,21 +156,38 @@ export class Emits {
   }
 
   #subscribersOf({ namespaceId, name }: NamedEvent): Promise<Subscribers> {
-    const { db } = this.#parts;
-    return this.#subscribers.read(`${namespaceId} ${name}`, () =>
-      withRetry(db, () => subscribersOf(db, namespaceId, name)),
-    );
+    const { db, lanes } = this.#parts;
+    // While an ordered task gets the events that it has missed, a new event must queue behind those.
+    const mustWait = ({
+      isCatchingUp,
+      definition,
+    }: Subscribers["subscriptions"][number]): boolean =>
+      isCatchingUp &&
+      definition.task !== undefined &&
+      lanes.limits
+        .all(namespaceId)
+        .some(({ ordered, task = definition.task }) => ordered && task === definition.task);
+    return this.#subscribers.read(`${namespaceId} ${name}`, async () => {
+      const { subscriptions, missedBy, hasRules } = await withRetry(db, () =>
+        subscribersOf(db, namespaceId, name),
+      );
+      return {
+        subscriptions: subscriptions.filter((one) => !mustWait(one)),
+        missedBy: [...missedBy, ...subscriptions.filter(mustWait).map(({ id }) => id)],
+        hasRules,
+      };
+    });
   }
 
   /** Of as many events as fit one transaction. */
-  async #firstPlans(events: readonly NamedEvent[]): Promise<readonly Plan[]> {
+  async #firstPlans(events: readonly NamedEvent[]): Promise<readonly EmitPlan[]> {
     const byName = new Map<string, Subscribers>();
-    const plans: Plan[] = [];
+    const plans: EmitPlan[] = [];
     let [bytes, startCount] = [0, 0];
     for (const event of events) {
       const own = byName.get(event.name) ?? (await this.#subscribersOf(event));
       byName.set(event.name, own);
-      const plan = { event, subscriptions: own.subscriptions };
+      const plan = { event, subscriptions: own.subscriptions, missedBy: own.missedBy };
       bytes += bytesOfPlan(plan);
       startCount += own.subscriptions.length;
       if (own.hasRules || bytes > BATCH_BYTES_MAX || startCount > RUN_BATCH_MAX) break;

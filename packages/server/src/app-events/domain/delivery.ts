@@ -58,7 +58,12 @@ export function quarantined(error: unknown): Outcome {
 
 /** The delivery of a rule before its runs are looked for. @returns undefined if its filter is false */
 export function ruleDelivery(
-  rule: { readonly id: string; readonly workflow: string; readonly definition: EventRule },
+  rule: {
+    readonly id: string;
+    readonly workflow: string;
+    readonly definition: EventRule;
+    readonly isInactive?: boolean;
+  },
   values: ExpressionContext,
 ): Delivery | undefined {
   const { filter, key, signal } = rule.definition;
@@ -68,6 +73,7 @@ export function ruleDelivery(
     if (!passesFilter(filter, values)) return undefined;
     return { ...target, state: "unmatched", key: fillKey("key", key, values) };
   } catch (error) {
-    return { ...target, ...quarantined(error) };
+    // The rule may have been rolled back because of this very error.
+    return rule.isInactive === true ? undefined : { ...target, ...quarantined(error) };
   }
 }

@@ -1,4 +1,7 @@
 /** The sources of risks about app events. */
+import { COUNT_MAX } from "../../base/limits.ts";
+import { workflowOfTarget } from "../../engine/domain/manifests/manifest.ts";
+import { gapsUndecided } from "../store/gap.ts";
 import type { RiskSource } from "../../engine/dispatch/risks/risk-reader.ts";
 import { removal } from "../../engine/domain/manifests/notes.ts";
 import { eventRepairs } from "../../engine/domain/orders/blocker.ts";
@@ -32,6 +35,29 @@ export const EVENT_RISKS: readonly RiskSource[] = [
         kind: "subscription_undeclared",
         ...row,
         repairs: [removal("app-events unsubscribe", row.id)],
+      })),
+  },
+  {
+    kinds: ["app_events_missed"],
+    find: async (db, query) =>
+      (await gapsUndecided(db, query)).map(({ target, count, replacement, ...row }) => ({
+        kind: "app_events_missed",
+        ...row,
+        name: `${workflowOfTarget(target) ?? target} on ${row.event}`,
+        detail:
+          `It has missed ${count >= COUNT_MAX ? "at least " : ""}${count} ${count === 1 ? "event" : "events"}.` +
+          (replacement === null
+            ? ""
+            : ` The ${replacement} was active in its place, and may have done the same work.`),
+        repairs: [
+          { summary: "Deliver the missed events", name: "app-events replay", operands: [row.id] },
+          {
+            summary: "Give them up",
+            name: "app-events replay",
+            operands: [row.id],
+            flags: { dismiss: true },
+          },
+        ],
       })),
   },
   {

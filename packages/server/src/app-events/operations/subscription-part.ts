@@ -19,6 +19,8 @@ import {
 import type { EngineParts } from "../../engine/operations/context.ts";
 import { fullLimitWarning } from "../dispatch/full-limit-warning.ts";
 import type { SubscriptionSpec } from "../domain/app-event.ts";
+import { deactivationOf } from "../domain/gap.ts";
+import { gapListInactive } from "../store/gap.ts";
 import {
   hashOf,
   maybeRenamed,
@@ -43,6 +45,7 @@ import { fitOf } from "../../engine/domain/manifests/templates.ts";
 export function subscriptionPart(
   parts: EngineParts,
   bytesMax: number,
+  wakeDeliveries: () => void,
 ): ManifestPart<SubscriptionSpec, Subscription> {
   const { db, lanes } = parts;
   return {
@@ -106,12 +109,17 @@ export function subscriptionPart(
         if (fits === (version === undefined)) await subscriptionBindVersion(db, one.id, version);
       }
     },
-    write: (scope, manifest, changes) =>
-      withRetry(db, () =>
+    inactive: (namespaceId) => gapListInactive(db, namespaceId),
+    write: async (scope, manifest, changes) => {
+      const written = await withRetry(db, () =>
         changeSubscriptions(db, scope.namespaceId, (stored) =>
           decide(scope, stored, manifest, changes),
         ),
-      ),
+      );
+      // A subscription that has returned may have missed events.
+      if (written.put.length > 0) wakeDeliveries();
+      return written;
+    },
   };
 }
 
@@ -136,11 +144,13 @@ function decide(
     if (!mayReplace(manifest, old.source)) return isSame ? "same" : "foreign";
     return !isSame && hash === old.hashes.at(-1) ? "edited" : "put";
   });
-  const deleted = changes.flatMap(({ target, wanted, kept }) =>
-    (byTarget.get(target) ?? []).filter(
-      ({ id, source }) =>
-        mayReplace(manifest, source) && ![...wanted, ...kept].some(({ name }) => name === id),
-    ),
+  const left = changes.flatMap(({ target, wanted, kept, isRollback }) =>
+    (byTarget.get(target) ?? [])
+      .filter(
+        ({ id, source }) =>
+          mayReplace(manifest, source) && ![...wanted, ...kept].some(({ name }) => name === id),
+      )
+      .map((subscription) => ({ subscription, isRollback })),
   );
   const returning = changes
     .flatMap(({ lasting, hashes }) => lasting.filter((one) => keyOf(one) in hashes))
@@ -153,21 +163,23 @@ function decide(
     workflows: manifest.targets.flatMap((target) => workflowOfTarget(target) ?? []),
   };
   const appliesWhenFull = manifest.origin === "whole" && manifest.isAfter04 !== true;
+  const written = put
+    .map(({ name, old, definition }): Subscription => ({
+      ...withDeclared(old, name, definition, manifest),
+      appliesWhenFull,
+    }))
+    .concat(returning);
+  const activated = written.filter((one) => !stored.some(({ id }) => id === one.id));
   return {
-    put: put
-      .map(({ name, old, definition }): Subscription => ({
-        ...withDeclared(old, name, definition, manifest),
-        appliesWhenFull,
-      }))
-      .concat(returning),
-    deleted: deleted.map(({ id }) => id),
+    put: written,
+    deactivated: left.map((one) => deactivationOf(one.subscription, activated, one.isRollback)),
     edited,
     problems: foreign.map(({ kind, name, target, definition, old }) => ({
       ...{ kind, name, target },
       message: `${subscriptionText(definition)} differs from this code, and stays as it is: it ${old?.source === undefined ? "was made by hand" : `belongs to ${show(old.source)}`}.`,
     })),
     warnings: maybeRenamed(namespaceId, stored, code)
-      .filter((one) => !deleted.includes(one))
+      .filter((one) => !left.some(({ subscription }) => subscription === one))
       .map((one) => renamedWarning(one.id, one.definition, namespace)),
   };
 }

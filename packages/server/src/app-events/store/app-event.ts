@@ -3,6 +3,7 @@ import { BatchColumns, nameFor } from "../../db/batch-columns.ts";
 import { queryViews, sql, type Db } from "../../db/sql.ts";
 import type { AppEventFilter, AppEventView } from "../domain/app-event.ts";
 import type { NamedEvent, StoredEvent } from "../domain/delivery.ts";
+import { isMissed } from "./gap.ts";
 
 const columns = sql`number, uuid, namespace_id as "namespaceId", name, id, emitted_by as "emittedBy", trace_parent as "traceParent", payload, tags`;
 
@@ -75,6 +76,12 @@ export async function eventLockUntaken(tx: Db, number: number): Promise<boolean>
     sql`select from baton.app_event where number = ${number} and subscriber_count = 0 and not is_dismissed for update`,
   );
   return rows.length > 0;
+}
+
+export async function eventLock(tx: Db, numbers: readonly number[]): Promise<void> {
+  await tx.query(
+    sql`select from baton.app_event where number = any(${numbers}::bigint[]) order by number for update`,
+  );
 }
 
 export function eventRead(db: Db, numbers: readonly number[]): Promise<readonly StoredEvent[]> {
@@ -172,6 +179,7 @@ export async function eventPrune(db: Db, daysKept: number, limit: number): Promi
                   and not exists (select from baton.app_delivery where event_number = old.number and state in ('pending', 'quarantined'))
                   and not exists (select from baton.app_delivery as sent
                                    where event_number = old.number and state = 'delivered' and action = 'start' and ${mayBeMappedAgain})
+                  and not ${isMissed(sql`old.number`)}
                   and not exists (select from needed where namespace_id = old.namespace_id and event = old.name and after_number < old.number)
                   and not exists (select from baton.app_delivery as sent
                                     join baton.run_subscription as own on rule_id = subscription_id and own.key = sent.key
@@ -182,6 +190,8 @@ export async function eventPrune(db: Db, daysKept: number, limit: number): Promi
       returning number
     ), deliveries as (
       delete from baton.app_delivery where event_number = any(array(select number from gone))
+    ), missed as (
+      delete from baton.app_missed where event_number = any(array(select number from gone))
     )
     select from gone`);
   return rows.length;

@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 
 import { queryViews, sql, type Db } from "../../db/sql.ts";
+import { isDisplaced } from "../../workflows/store/rule-change.ts";
 import type { RuleRow } from "../../workflows/store/run-subscription.ts";
 import { type Subscription, declaredTemplate } from "../domain/subscription.ts";
+import { isCatchingUp, isInactive } from "./gap.ts";
 
 /** Whether a row of `run_rule` belongs to the latest version of its workflow. */
 export const isLatestRule = sql`(
@@ -15,6 +17,7 @@ export const isLatestRule = sql`(
 const byTarget = sql`order by definition ->> 'workflow', definition ->> 'task'`;
 /** Of a row of `run_rule`: new runs get it, or a run still has it. */
 const isInUse = sql`(${isLatestRule} or (select true from baton.run_subscription where rule_id = id order by key limit 1))`;
+const getsEvents = sql`(${isInUse} or ${isDisplaced})`;
 
 export function subscriptionList(db: Db, namespaceId: number): Promise<readonly Subscription[]> {
   return queryViews(
@@ -36,10 +39,14 @@ interface Subscriber extends Pick<
   readonly workflowVersion: number | null;
   /** See {@link declaredTemplate}. */
   readonly template?: string | undefined;
+  /** The events that it has missed are being delivered. */
+  readonly isCatchingUp: boolean;
 }
 
 export interface Subscribers {
   readonly subscriptions: readonly Subscriber[];
+  /** The ids of the subscriptions that get the event later, if at all. */
+  readonly missedBy: readonly string[];
   /** Whether the event can cancel or signal runs. */
   readonly hasRules: boolean;
 }
@@ -53,18 +60,22 @@ export async function subscribersOf(
   const version = sql`coalesce(bound_version, (
     select max(version) from baton.workflow
      where workflow.namespace_id = app_subscription.namespace_id and name = app_subscription.definition ->> 'workflow'))`;
+  const catchesUp = sql`exists (select from baton.app_subscription_gap as gap where subscription_id = app_subscription.id and ${isCatchingUp})`;
   const [row] = await db.query<Subscribers>(
     sql`
     select coalesce(json_agg(json_build_object('id', id, 'definition', definition, 'hashes', source_hashes,
-                                               'appliesWhenFull', applies_when_full, 'workflowVersion', ${version}) ${byTarget}), '[]') as subscriptions,
-           exists (select from baton.run_rule where ${isOwn} and ${isInUse}) as "hasRules"
+                                               'appliesWhenFull', applies_when_full, 'workflowVersion', ${version},
+                                               'isCatchingUp', ${catchesUp}) ${byTarget}), '[]') as subscriptions,
+           array(select subscription_id::text from baton.app_subscription_gap as gap where ${isOwn} and ${isInactive} order by 1) as "missedBy",
+           exists (select from baton.run_rule where ${isOwn} and ${getsEvents}) as "hasRules"
       from baton.app_subscription
      where ${isOwn}`,
     "app_event_subscribers",
   );
-  const { subscriptions, hasRules } = row ?? assert.fail("an aggregate gives a row");
+  const { subscriptions, missedBy, hasRules } = row ?? assert.fail("an aggregate gives a row");
   return {
     hasRules,
+    missedBy,
     subscriptions: subscriptions.map((one) => ({ ...one, template: declaredTemplate(one) })),
   };
 }
@@ -122,12 +133,12 @@ export function ruleListInUse(
   db: Db,
   namespaceId: number,
   events: readonly string[],
-): Promise<readonly RuleRow[]> {
+): Promise<readonly (RuleRow & { readonly isInactive: boolean })[]> {
   return db.query(
     sql`
-    select id, workflow, definition
+    select id, workflow, definition, ${isInUse} is not true as "isInactive"
       from baton.run_rule
-     where namespace_id = ${namespaceId} and event = any(${events}::text[]) and ${isInUse}
+     where namespace_id = ${namespaceId} and event = any(${events}::text[]) and ${getsEvents}
      order by id`,
     "rule_list_in_use",
   );

@@ -6,7 +6,9 @@ import { ruleId, rulesOf, withRules } from "../../workflows/domain/messages/even
 import { nameLock } from "../../workflows/store/missed-event.ts";
 import { workflowFind } from "../../workflows/store/workflow.ts";
 import { putWorkflow } from "../../workflows/transactions/put-workflow.ts";
+import type { Deactivation } from "../domain/gap.ts";
 import type { Subscription } from "../domain/subscription.ts";
+import { gapBegin, gapDelete, gapEnd } from "../store/gap.ts";
 import {
   ruleList,
   subscriptionDelete,
@@ -23,8 +25,7 @@ const LOCK = ["*"];
 
 export interface SubscriptionChanges {
   readonly put: readonly Subscription[];
-  /** Ids. */
-  readonly deleted?: readonly string[];
+  readonly deactivated?: readonly Deactivation[];
 }
 
 /** In one commit, so an event meets either the old subscriptions or the new ones. @throws AppError resource_exhausted */
@@ -39,11 +40,11 @@ export function changeSubscriptions<Changes extends SubscriptionChanges>(
       subscriptionList(tx, namespaceId),
     ]);
     const changes = decide(stored);
-    const { put: changed, deleted = [] } = changes;
+    const { put: changed, deactivated = [] } = changes;
     const events = new Map(
       [...stored, ...changed].map(({ id, definition }) => [id, definition.event]),
     );
-    for (const id of deleted) {
+    for (const { id } of deactivated) {
       events.delete(id);
       await subscriptionDelete(tx, namespaceId, id);
     }
@@ -57,12 +58,20 @@ export function changeSubscriptions<Changes extends SubscriptionChanges>(
         "resource_exhausted",
         `Cannot subscribe: the limit is ${STARTS_MAX} subscriptions to an event, and ${SUBSCRIPTIONS_MAX} in a namespace.`,
       );
-    if (changed.length > 0) await subscriptionPut(tx, namespaceId, changed);
+    if (deactivated.length > 0) await gapBegin(tx, namespaceId, deactivated);
+    if (changed.length === 0) return changes;
+    await subscriptionPut(tx, namespaceId, changed);
+    const added = changed.filter(({ id }) => !stored.some((one) => one.id === id));
+    if (added.length > 0)
+      await gapEnd(
+        tx,
+        added.map(({ id }) => id),
+      );
     return changes;
   });
 }
 
-/** For a rule, saves a version of its workflow without it. @returns whether it existed @throws AppError precondition_failed */
+/** Also forgets an inactive one. For a rule, saves a version of its workflow without it. @returns whether it existed @throws AppError precondition_failed */
 export async function deleteSubscription(db: Database, scope: Scope, id: string): Promise<boolean> {
   const { namespaceId } = scope;
   const rule = (await ruleList(db, namespaceId)).find((one) => one.id === id);
@@ -70,7 +79,8 @@ export async function deleteSubscription(db: Database, scope: Scope, id: string)
   if (latest === undefined)
     return db.transaction(async (tx) => {
       await nameLock(tx, namespaceId, LOCK);
-      return subscriptionDelete(tx, namespaceId, id);
+      const hadGap = await gapDelete(tx, namespaceId, id);
+      return (await subscriptionDelete(tx, namespaceId, id)) || hadGap;
     });
   const { name, version, definition } = latest;
   const others = rulesOf(definition).filter((one) => ruleId(namespaceId, name, one) !== id);

@@ -33,6 +33,7 @@ import {
   eventSummary,
 } from "../store/app-event.ts";
 import { deliveryFanOut, deliveryInsert, type NewDelivery } from "../store/delivery.ts";
+import { missedInsert } from "../store/gap.ts";
 import { ruleListInUse } from "../store/subscription.ts";
 import { deliverPending, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
 import { holdTurn, startAll, startEach, type Start, type StartParts } from "./deliver-starts.ts";
@@ -43,6 +44,8 @@ const RUNS_MAX = 200_000;
 export interface Emit<Job> {
   readonly event: NamedEvent;
   readonly starts: readonly Start<Job>[];
+  /** The ids of the subscriptions that do not get it now. */
+  readonly missedBy: readonly string[];
   readonly requestId: string | undefined;
 }
 
@@ -82,6 +85,12 @@ export async function emitEvents<Job>(
   if (emits.length > 1 && refused.some(({ jobId }) => jobId !== undefined))
     throw new Error("a held turn would stand behind the jobs of later events");
   await deliveryInsert(tx.unawaited(), deliveries);
+  await missedInsert(
+    tx.unawaited(),
+    fresh.flatMap(({ number: eventNumber, missedBy }) =>
+      missedBy.map((subscriptionId) => ({ subscriptionId, eventNumber })),
+    ),
+  );
 
   const answers = all.map(async ({ event, starts: own, number, uuid, isNew }) => {
     const { subscriberCount, quarantinedCount } =
@@ -104,11 +113,11 @@ async function storeEvents<Job>(
 ): Promise<readonly StoredEmit<Job>[]> {
   const numbers = await eventInsert(tx, emits);
   const all: StoredEmit<Job>[] = [];
-  for (const { event, starts, requestId } of emits) {
+  for (const { event, starts, missedBy, requestId } of emits) {
     const own = numbers.get(event.uuid);
     const { number, uuid } =
       own === undefined ? await requireSame(tx, event) : { number: own, uuid: event.uuid };
-    all.push({ event, starts, requestId, number, uuid, isNew: own !== undefined });
+    all.push({ event, starts, missedBy, requestId, number, uuid, isNew: own !== undefined });
   }
   const receipts = all.flatMap(({ event: { namespaceId }, requestId, uuid }) =>
     requestId === undefined ? [] : { namespaceId, requestId, items: [{ id: uuid }] },

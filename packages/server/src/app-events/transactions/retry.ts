@@ -1,4 +1,4 @@
-/** Retries or dismisses the quarantined deliveries of an event, and replays one that nothing took. */
+/** Retries or dismisses the quarantined deliveries of an event, and delivers it late to the subscriptions that did not take it. */
 import assert from "node:assert/strict";
 
 import { AppError } from "../../base/errors.ts";
@@ -18,10 +18,12 @@ import {
 import {
   eventAddSubscribers,
   eventListLater,
+  eventLock,
   eventRead,
   eventLockUntaken,
 } from "../store/app-event.ts";
 import * as store from "../store/delivery.ts";
+import { missedDelete, missedTake } from "../store/gap.ts";
 import { startEach, type Start, type StartParts, holdTurn } from "./deliver-starts.ts";
 import { deliverPending, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
 import { ruleListInUse } from "../store/subscription.ts";
@@ -77,14 +79,50 @@ export async function replayEvent<Job>(
   );
   const { runIds, others } = await matchRuns(tx, eventNumber, ofRules, true);
   await deliverPending(tx, parts, runIds);
+  await store.deliveryInsert(
+    tx,
+    others.map((one) => ({ eventNumber, ...one })),
+  );
+  await missedDelete(
+    tx,
+    eventNumber,
+    starts.map(({ delivery }) => delivery.subscriptionId),
+  );
+  await deliverLate(tx, parts, event, starts);
+}
+
+/**
+ * Delivers events that one subscription has missed. Safe to repeat, also on several servers at once.
+ *
+ * @param gap the id of the subscription, and the numbers of its events. An event that has expired has no entry in `late`
+ */
+export async function deliverMissed<Job>(
+  tx: Transaction,
+  parts: StartParts<Job>,
+  gap: { readonly id: string; readonly numbers: readonly number[] },
+  late: readonly { readonly event: StoredEvent; readonly starts: readonly Start<Job>[] }[],
+): Promise<void> {
+  // First, as in `replayEvent`. Both would otherwise deliver an event that nothing has taken, or deadlock.
+  await eventLock(tx, gap.numbers);
+  const taken = await missedTake(tx, gap.id, gap.numbers);
+  for (const { event, starts } of late)
+    if (taken.includes(event.number)) await deliverLate(tx, parts, event, starts);
+}
+
+async function deliverLate<Job>(
+  tx: Transaction,
+  parts: StartParts<Job>,
+  event: StoredEvent,
+  starts: readonly Start<Job>[],
+): Promise<void> {
   const made: Delivery[] = [];
   for (const start of starts.filter(({ delivery }) => delivery.state !== "skipped"))
     made.push(await holdTurn(tx, await startLate(tx, parts, event, start), start));
   await store.deliveryInsert(
     tx,
-    [...others, ...made].map((one) => ({ eventNumber, ...one })),
+    made.map((one) => ({ eventNumber: event.number, ...one })),
   );
-  await eventAddSubscribers(tx, eventNumber, made.length);
+  await eventAddSubscribers(tx, event.number, made.length);
   await deliverPending(
     tx,
     parts,

@@ -82,6 +82,7 @@ export const HOLDS = {
         beginPause(db, namespaceId, { ...target, reason, until, thenStops, by: caller.name }),
       );
       announce(effects);
+      await settleDeployment(context, target);
       return pause;
     },
   }),
@@ -103,9 +104,16 @@ export const HOLDS = {
       });
       if (!wasPaused) throw notPaused(target, context.namespace);
       announce(effects);
+      await settleDeployment(context, target);
     },
   }),
 };
+
+/** A paused worker has no say in which code is in force, and a blue/green switch must be complete when its command returns. */
+async function settleDeployment(context: HoldContext, { kind }: Pausable): Promise<void> {
+  // The pause itself has been stored, so a failure is left to the loop that applies manifests.
+  if (kind === "worker") await context.manifests.settle(context.namespaceId).catch(() => undefined);
+}
 
 function named({ namespace }: HoldContext, { kind, name }: Pausable): Pausable {
   return { kind, name: kind === "namespace" && name === "" ? namespace : name };

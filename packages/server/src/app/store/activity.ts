@@ -1,6 +1,7 @@
 /** The one poll of an idle server. A loop may rest only if all of its work shows here. */
 import assert from "node:assert/strict";
 
+import { isCatchingUp } from "../../app-events/store/gap.ts";
 import { LOOK_AHEAD_MS, type Activity } from "../../base/time/idleness.ts";
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
@@ -23,6 +24,7 @@ export async function activityRead(db: Db): Promise<Activity> {
              or exists (select from baton.schedule_backfill)
              or exists (select from baton.pending_tick)
              or (select min(event_number) from baton.app_delivery where state = 'pending') is not null
+             or exists (select from baton.app_subscription_gap as gap where ${isCatchingUp})
              or exists (select from baton.step_claim where line is not null)
              or exists (select from baton.function_rollout where is_mixed)
              or exists (select from baton.undelivered where resend_at is not null)

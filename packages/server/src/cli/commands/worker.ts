@@ -30,6 +30,7 @@ interface Flags extends ConnectionFlags {
   readonly leaseMs?: number;
   readonly source?: string;
   readonly prune?: true;
+  readonly restartGraceMs?: number;
   readonly sourceVersion?: string;
   readonly drainTimeoutMs?: number;
   readonly until?: Date;
@@ -85,6 +86,11 @@ export function createCommand(): Command {
       "remove the tasks, subscriptions and schedules that have left the application",
     )
     .option(
+      "--restart-grace-ms <duration>",
+      "how long its declarations stay in force beside older workers while it restarts (default with the v2 imports: 30s)",
+      parseDuration,
+    )
+    .option(
       "--drain-timeout-ms <duration>",
       "how long running jobs can continue after a stop request (default: no limit)",
       parseDuration,
@@ -137,6 +143,7 @@ export function createCommand(): Command {
         labels: workerLabels(flags.label),
         version: flags.sourceVersion,
         prune: flags.prune,
+        restartGraceMs: flags.restartGraceMs,
       },
       end: { until: flags.until, idleMs: flags.idle },
       taskFiles: flags.tasks ?? [],

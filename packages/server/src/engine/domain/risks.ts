@@ -86,6 +86,19 @@ const RULES = {
     remedy: "Remove or replace them.",
     needs: ["app_events:read"],
   },
+  app_events_missed: {
+    what: "Subscriptions have missed app events while a deployment had made them inactive",
+    remedy:
+      "Replay the events, or dismiss them if other code has handled them. A replay would then repeat their effects.",
+    needs: ["app_events:read"],
+  },
+  declaration_inactive: {
+    what: "Running code declares subscriptions or schedules that other code of the same version has replaced",
+    remedy:
+      "If a rollout is under way, finish it. If both kinds of workers are meant to run, give them the same declarations.",
+    needs: ["app_events:read", "schedules:read"],
+    isRoutine: true,
+  },
   run_unsubscribed: {
     what: "App events cannot cancel or signal runs whose keys could not be computed",
     remedy:

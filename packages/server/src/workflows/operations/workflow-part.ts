@@ -4,6 +4,7 @@ import { withRetry } from "../../db/retry.ts";
 import type { ManifestPart } from "../../engine/dispatch/manifests/part.ts";
 import { targetOf, type Named, type Manifest } from "../../engine/domain/manifests/manifest.ts";
 import type { EngineParts } from "../../engine/operations/context.ts";
+import type { EventRule } from "../domain/program.ts";
 import { readDefinition as readShape } from "../domain/read-definition.ts";
 import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
 import { wakeForNewCode } from "../transactions/wake-for-code.ts";
@@ -11,9 +12,9 @@ import type { WorkflowContext, WorkflowParts } from "./context.ts";
 import { readUsable, ruleNeedsOf, type DeclaredWorkflow } from "./workflows.ts";
 import { targetForget } from "../../engine/store/manifests/override.ts";
 import { workflowFind } from "../store/workflow.ts";
-import { lingeringRules, rulesOf, withRules } from "../domain/messages/event-rules.ts";
+import { lingeringRules, ruleId, rulesOf, withRules } from "../domain/messages/event-rules.ts";
 import { publishRules, rulesOfWorkers, spreadRules } from "../transactions/messages/take-rules.ts";
-import { lastEventNumber, type FunctionName } from "../store/rule-change.ts";
+import { lastEventNumber, rulesDisplace, type FunctionName } from "../store/rule-change.ts";
 import {
   storedTemplates,
   type Templates,
@@ -35,10 +36,13 @@ export function workflowPart(parts: EngineParts & WorkflowParts): ManifestPart<D
     write: async (scope, manifest, changes) => {
       const edited: Named[] = [];
       const unfinished: string[] = [];
-      for (const { wanted, before } of changes)
+      for (const { wanted, before, isRollback } of changes)
         for (const one of wanted) {
           const result = await withRetry(db, () =>
-            save({ ...parts, ...scope }, manifest, one.definition, before === undefined),
+            save({ ...parts, ...scope }, manifest, one.definition, {
+              isFirst: before === undefined,
+              isRollback,
+            }),
           );
           if (result === "edited") edited.push(one);
           if (result === "lingering") unfinished.push(one.target);
@@ -67,7 +71,7 @@ async function save(
   context: WorkflowContext,
   manifest: Manifest,
   { definition: given }: DeclaredWorkflow,
-  isFirst: boolean,
+  { isFirst, isRollback }: { readonly isFirst: boolean; readonly isRollback: boolean },
 ): Promise<"saved" | "edited" | "lingering"> {
   const { db, namespaceId, caller } = context;
   const { definition } = await readUsable(context, given);
@@ -84,8 +88,14 @@ async function save(
       : [];
   const whole =
     lingering.length === 0 ? definition : withRules(definition, [...declared, ...lingering]);
-  const afterNumber = declared.length === 0 ? 0 : await lastEventNumber(db);
+  const afterNumber = declared.length + inForce.length === 0 ? 0 : await lastEventNumber(db);
   const keepsRules = !isPermitted(caller, "app_events:change");
+  if (isFunction && isRollback && !keepsRules) {
+    const idsOf = (rules: readonly EventRule[]): Set<string> =>
+      new Set(rules.map((rule) => ruleId(namespaceId, definition.name, rule)));
+    // Before the rules end, so that no event passes without leaving its key.
+    await rulesDisplace(db, [...idsOf(inForce).difference(idsOf(rulesOf(whole)))], afterNumber);
+  }
   const templates = await templatesOf(context, manifest, definition.name);
   const bind = async (version?: number): Promise<void> => {
     for (const kind of TRIGGER_KINDS)

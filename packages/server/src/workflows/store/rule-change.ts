@@ -4,6 +4,7 @@ import { bigintArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../db/sql.ts";
 import { ruleId } from "../domain/messages/event-rules.ts";
 import type { EventRule } from "../domain/program.ts";
+import { RESTART_MS_MAX } from "../../engine/domain/manifests/manifest.ts";
 import type { Templates } from "../../engine/domain/manifests/templates.ts";
 
 /** Runs of any workflow that one statement looks at. */
@@ -56,6 +57,39 @@ export async function ruleEnsure(
     insert into baton.run_rule (id, namespace_id, event, workflow, definition, program_ids)
     values (${ruleId(namespaceId, workflow, rule)}, ${namespaceId}, ${rule.event}, ${workflow}, ${JSON.stringify(rule)}, '{}')
         on conflict do nothing`);
+}
+
+/** Of a row of `run_rule`: its worker may only be restarting, so events keep leaving their keys for it. */
+export const isDisplaced: Statement = sql`(displaced_at > baton.clock() - ${RESTART_MS_MAX}::integer * interval '1 ms') is true`;
+
+/** Records that older code lacks these rules. @param afterNumber the last event that they have surely seen */
+export async function rulesDisplace(
+  db: Db,
+  ids: readonly string[],
+  afterNumber: number,
+): Promise<void> {
+  if (ids.length === 0) return;
+  await db.query(sql`
+    update baton.run_rule set displaced_at = baton.clock(), displaced_after = ${afterNumber} where id = any(${uuidArray(ids)}::uuid[])`);
+}
+
+/** By the id of each displaced rule, the last event before its gap. */
+export async function displacedRules(
+  db: Db,
+  name: FunctionName,
+): Promise<ReadonlyMap<string, number>> {
+  const rows = await db.query<{ id: string; number: number }>(
+    sql`select id, displaced_after as number from baton.run_rule where ${isOf(name)} and ${isDisplaced}`,
+  );
+  return new Map(rows.map(({ id, number }) => [id, number]));
+}
+
+/** For rules that are in force again. */
+export async function rulesRestore(db: Db, ids: readonly string[]): Promise<void> {
+  if (ids.length === 0) return;
+  await db.query(
+    sql`update baton.run_rule set displaced_at = null where id = any(${uuidArray(ids)}::uuid[])`,
+  );
 }
 
 export async function codeRulesFind(db: Db, name: FunctionName): Promise<CodeRules | undefined> {

@@ -63,6 +63,22 @@ export const APP_EVENT_CASES = {
       },
     ],
   },
+  appSubscriptionReplay: {
+    changes: [
+      rest("POST /api/v1/app-subscriptions/{id}/replay", {
+        param: (theirs) => theirs.subscriptionId,
+      }),
+      rpc(Service.replayMissed, (theirs) => ({ id: theirs.subscriptionId })),
+    ],
+  },
+  appSubscriptionDismiss: {
+    changes: [
+      rest("POST /api/v1/app-subscriptions/{id}/dismiss", {
+        param: (theirs) => theirs.subscriptionId,
+      }),
+      rpc(Service.dismissMissed, (theirs) => ({ id: theirs.subscriptionId })),
+    ],
+  },
   appSubscriptionDelete: {
     changes: [
       rest("DELETE /api/v1/app-subscriptions/{id}", { param: (theirs) => theirs.subscriptionId }),

@@ -7,6 +7,13 @@ import {
 
 import { again, named, nothing, rest, rpc, type Cases } from "./call.ts";
 
+const CHANGES_OTHER_KINDS = [
+  "queues:change",
+  "workflows:change",
+  "app_events:change",
+  "schedules:change",
+] as const;
+
 export const DEPLOYMENT_CASES = {
   deploymentList: {
     shows: [rest("GET /api/v1/deployments"), rpc(DeploymentServiceService.list, nothing)],
@@ -37,6 +44,21 @@ export const DEPLOYMENT_CASES = {
       rest("DELETE /api/v1/overrides/{kind}/{name}", { param: () => ["task", "overridden"] }),
       rpc(DeploymentServiceService.reset, () => ({ kind: "task", name: "overridden" })),
     ].map((call) => ({ ...call, alsoNeeds: ["tasks:change"] as const })),
+  },
+  currentVersionSet: {
+    changes: [
+      rest("PUT /api/v1/current-versions/{source}", {
+        ...named("shop"),
+        body: { version: "1" },
+      }),
+      rpc(DeploymentServiceService.setCurrent, () => ({ source: "shop", version: "1" })),
+    ].map((call) => ({ ...call, alsoNeeds: CHANGES_OTHER_KINDS })),
+  },
+  currentVersionUnset: {
+    changes: [
+      rest("DELETE /api/v1/current-versions/{source}", named("shop")),
+      rpc(DeploymentServiceService.unsetCurrent, () => ({ source: "shop" })),
+    ].map((call) => ({ ...call, alsoNeeds: CHANGES_OTHER_KINDS })),
   },
   taskDelete: {
     changes: [

@@ -223,6 +223,16 @@ export interface DeleteAppSubscriptionRequest {
 export interface DeleteAppSubscriptionResponse {
 }
 
+export interface MissedEventsRequest {
+  /** Of the subscription. */
+  id: string;
+}
+
+export interface MissedEventsResponse {
+  /** Up to 10,000. */
+  eventCount: number;
+}
+
 function createBaseEmitRequest(): EmitRequest {
   return {
     event: "",
@@ -2033,6 +2043,116 @@ export const DeleteAppSubscriptionResponse: MessageFns<DeleteAppSubscriptionResp
   },
 };
 
+function createBaseMissedEventsRequest(): MissedEventsRequest {
+  return { id: "" };
+}
+
+export const MissedEventsRequest: MessageFns<MissedEventsRequest> = {
+  encode(message: MissedEventsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MissedEventsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMissedEventsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<MissedEventsRequest>, I>>(base?: I): MissedEventsRequest {
+    return MissedEventsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<MissedEventsRequest>, I>>(object: I): MissedEventsRequest {
+    const message = createBaseMissedEventsRequest();
+    message.id = object.id ?? "";
+    return message;
+  },
+};
+
+function createBaseMissedEventsResponse(): MissedEventsResponse {
+  return { eventCount: 0 };
+}
+
+export const MissedEventsResponse: MessageFns<MissedEventsResponse> = {
+  encode(message: MissedEventsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.eventCount !== 0) {
+      writer.uint32(8).int32(message.eventCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MissedEventsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMissedEventsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.eventCount = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<MissedEventsResponse>, I>>(base?: I): MissedEventsResponse {
+    return MissedEventsResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<MissedEventsResponse>, I>>(object: I): MissedEventsResponse {
+    const message = createBaseMissedEventsResponse();
+    message.eventCount = object.eventCount ?? 0;
+    return message;
+  },
+};
+
 export type AppEventServiceDefinition = typeof AppEventServiceDefinition;
 export const AppEventServiceDefinition = {
   name: "AppEventService",
@@ -2123,6 +2243,24 @@ export const AppEventServiceDefinition = {
       requestType: DeleteAppSubscriptionRequest as typeof DeleteAppSubscriptionRequest,
       requestStream: false,
       responseType: DeleteAppSubscriptionResponse as typeof DeleteAppSubscriptionResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Delivers the events that a subscription has missed while it was inactive, in the background. Safe to repeat. */
+    replayMissed: {
+      name: "ReplayMissed",
+      requestType: MissedEventsRequest as typeof MissedEventsRequest,
+      requestStream: false,
+      responseType: MissedEventsResponse as typeof MissedEventsResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Gives those events up. Safe to repeat. */
+    dismissMissed: {
+      name: "DismissMissed",
+      requestType: MissedEventsRequest as typeof MissedEventsRequest,
+      requestStream: false,
+      responseType: MissedEventsResponse as typeof MissedEventsResponse,
       responseStream: false,
       options: {},
     },
@@ -2236,6 +2374,28 @@ export const AppEventServiceService = {
       Buffer.from(DeleteAppSubscriptionResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteAppSubscriptionResponse => DeleteAppSubscriptionResponse.decode(value),
   },
+  /** Delivers the events that a subscription has missed while it was inactive, in the background. Safe to repeat. */
+  replayMissed: {
+    path: "/baton.v1.AppEventService/ReplayMissed" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: MissedEventsRequest): Buffer => Buffer.from(MissedEventsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): MissedEventsRequest => MissedEventsRequest.decode(value),
+    responseSerialize: (value: MissedEventsResponse): Buffer =>
+      Buffer.from(MissedEventsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): MissedEventsResponse => MissedEventsResponse.decode(value),
+  },
+  /** Gives those events up. Safe to repeat. */
+  dismissMissed: {
+    path: "/baton.v1.AppEventService/DismissMissed" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: MissedEventsRequest): Buffer => Buffer.from(MissedEventsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): MissedEventsRequest => MissedEventsRequest.decode(value),
+    responseSerialize: (value: MissedEventsResponse): Buffer =>
+      Buffer.from(MissedEventsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): MissedEventsResponse => MissedEventsResponse.decode(value),
+  },
 } as const;
 
 export interface AppEventServiceServer extends UntypedServiceImplementation {
@@ -2257,6 +2417,10 @@ export interface AppEventServiceServer extends UntypedServiceImplementation {
   /** Registers what a worker's code declares, all or none. Deletes nothing. */
   applySubscriptions: handleUnaryCall<ApplyAppSubscriptionsRequest, ApplyAppSubscriptionsResponse>;
   deleteSubscription: handleUnaryCall<DeleteAppSubscriptionRequest, DeleteAppSubscriptionResponse>;
+  /** Delivers the events that a subscription has missed while it was inactive, in the background. Safe to repeat. */
+  replayMissed: handleUnaryCall<MissedEventsRequest, MissedEventsResponse>;
+  /** Gives those events up. Safe to repeat. */
+  dismissMissed: handleUnaryCall<MissedEventsRequest, MissedEventsResponse>;
 }
 
 export interface AppEventServiceClient extends Client {
@@ -2411,6 +2575,38 @@ export interface AppEventServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteAppSubscriptionResponse) => void,
+  ): ClientUnaryCall;
+  /** Delivers the events that a subscription has missed while it was inactive, in the background. Safe to repeat. */
+  replayMissed(
+    request: MissedEventsRequest,
+    callback: (error: ServiceError | null, response: MissedEventsResponse) => void,
+  ): ClientUnaryCall;
+  replayMissed(
+    request: MissedEventsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: MissedEventsResponse) => void,
+  ): ClientUnaryCall;
+  replayMissed(
+    request: MissedEventsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: MissedEventsResponse) => void,
+  ): ClientUnaryCall;
+  /** Gives those events up. Safe to repeat. */
+  dismissMissed(
+    request: MissedEventsRequest,
+    callback: (error: ServiceError | null, response: MissedEventsResponse) => void,
+  ): ClientUnaryCall;
+  dismissMissed(
+    request: MissedEventsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: MissedEventsResponse) => void,
+  ): ClientUnaryCall;
+  dismissMissed(
+    request: MissedEventsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: MissedEventsResponse) => void,
   ): ClientUnaryCall;
 }
 

@@ -31,6 +31,30 @@ export interface DeploymentList {
   functions: FunctionVersion[];
   notes: DeploymentNote[];
   overrides: DeclarationOverride[];
+  /** Those that operators have stated. */
+  currentVersions: CurrentVersion[];
+  /** Declarations that have left the code, and continue if they return. At most 1,000 of each kind. */
+  inactive: InactiveDeclaration[];
+}
+
+export interface CurrentVersion {
+  source: string;
+  /** A version or a code version. */
+  version: string;
+  /** Removes this choice. */
+  command: string;
+  by: string;
+  at: Date | undefined;
+}
+
+export interface InactiveDeclaration {
+  /** task, limit, subscription or schedule. */
+  kind: string;
+  /** Of a subscription: its id. */
+  name: string;
+  /** Display name. */
+  title: string;
+  since: Date | undefined;
 }
 
 export interface DeployedManifest {
@@ -149,6 +173,25 @@ export interface ResetOverrideResponse {
   isPending: boolean;
 }
 
+export interface SetCurrentVersionRequest {
+  source: string;
+  /** A version or a code version with which a worker has connected. */
+  version: string;
+}
+
+export interface SetCurrentVersionResponse {
+  /** A worker of that version takes jobs. */
+  hasWorkers: boolean;
+}
+
+export interface UnsetCurrentVersionRequest {
+  source: string;
+}
+
+export interface UnsetCurrentVersionResponse {
+  wasSet: boolean;
+}
+
 function createBaseListDeploymentsRequest(): ListDeploymentsRequest {
   return {};
 }
@@ -193,7 +236,7 @@ export const ListDeploymentsRequest: MessageFns<ListDeploymentsRequest> = {
 };
 
 function createBaseDeploymentList(): DeploymentList {
-  return { manifests: [], functions: [], notes: [], overrides: [] };
+  return { manifests: [], functions: [], notes: [], overrides: [], currentVersions: [], inactive: [] };
 }
 
 export const DeploymentList: MessageFns<DeploymentList> = {
@@ -209,6 +252,12 @@ export const DeploymentList: MessageFns<DeploymentList> = {
     }
     for (const v of message.overrides ?? []) {
       DeclarationOverride.encode(v!, writer.uint32(34).fork()).join();
+    }
+    for (const v of message.currentVersions ?? []) {
+      CurrentVersion.encode(v!, writer.uint32(42).fork()).join();
+    }
+    for (const v of message.inactive ?? []) {
+      InactiveDeclaration.encode(v!, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -258,6 +307,22 @@ export const DeploymentList: MessageFns<DeploymentList> = {
             message.overrides.push(DeclarationOverride.decode(reader, reader.uint32()));
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.currentVersions.push(CurrentVersion.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.inactive.push(InactiveDeclaration.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -279,6 +344,202 @@ export const DeploymentList: MessageFns<DeploymentList> = {
     message.functions = object.functions?.map((e) => FunctionVersion.fromPartial(e)) || [];
     message.notes = object.notes?.map((e) => DeploymentNote.fromPartial(e)) || [];
     message.overrides = object.overrides?.map((e) => DeclarationOverride.fromPartial(e)) || [];
+    message.currentVersions = object.currentVersions?.map((e) => CurrentVersion.fromPartial(e)) || [];
+    message.inactive = object.inactive?.map((e) => InactiveDeclaration.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseCurrentVersion(): CurrentVersion {
+  return { source: "", version: "", command: "", by: "", at: undefined };
+}
+
+export const CurrentVersion: MessageFns<CurrentVersion> = {
+  encode(message: CurrentVersion, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.source !== "") {
+      writer.uint32(10).string(message.source);
+    }
+    if (message.version !== "") {
+      writer.uint32(18).string(message.version);
+    }
+    if (message.command !== "") {
+      writer.uint32(26).string(message.command);
+    }
+    if (message.by !== "") {
+      writer.uint32(34).string(message.by);
+    }
+    if (message.at !== undefined) {
+      Timestamp.encode(toTimestamp(message.at), writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CurrentVersion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCurrentVersion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.command = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.at = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CurrentVersion>, I>>(base?: I): CurrentVersion {
+    return CurrentVersion.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CurrentVersion>, I>>(object: I): CurrentVersion {
+    const message = createBaseCurrentVersion();
+    message.source = object.source ?? "";
+    message.version = object.version ?? "";
+    message.command = object.command ?? "";
+    message.by = object.by ?? "";
+    message.at = object.at ?? undefined;
+    return message;
+  },
+};
+
+function createBaseInactiveDeclaration(): InactiveDeclaration {
+  return { kind: "", name: "", title: "", since: undefined };
+}
+
+export const InactiveDeclaration: MessageFns<InactiveDeclaration> = {
+  encode(message: InactiveDeclaration, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.title !== "") {
+      writer.uint32(26).string(message.title);
+    }
+    if (message.since !== undefined) {
+      Timestamp.encode(toTimestamp(message.since), writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): InactiveDeclaration {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseInactiveDeclaration();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.title = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.since = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<InactiveDeclaration>, I>>(base?: I): InactiveDeclaration {
+    return InactiveDeclaration.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<InactiveDeclaration>, I>>(object: I): InactiveDeclaration {
+    const message = createBaseInactiveDeclaration();
+    message.kind = object.kind ?? "";
+    message.name = object.name ?? "";
+    message.title = object.title ?? "";
+    message.since = object.since ?? undefined;
     return message;
   },
 };
@@ -1408,6 +1669,238 @@ export const ResetOverrideResponse: MessageFns<ResetOverrideResponse> = {
   },
 };
 
+function createBaseSetCurrentVersionRequest(): SetCurrentVersionRequest {
+  return { source: "", version: "" };
+}
+
+export const SetCurrentVersionRequest: MessageFns<SetCurrentVersionRequest> = {
+  encode(message: SetCurrentVersionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.source !== "") {
+      writer.uint32(10).string(message.source);
+    }
+    if (message.version !== "") {
+      writer.uint32(18).string(message.version);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetCurrentVersionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetCurrentVersionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetCurrentVersionRequest>, I>>(base?: I): SetCurrentVersionRequest {
+    return SetCurrentVersionRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetCurrentVersionRequest>, I>>(object: I): SetCurrentVersionRequest {
+    const message = createBaseSetCurrentVersionRequest();
+    message.source = object.source ?? "";
+    message.version = object.version ?? "";
+    return message;
+  },
+};
+
+function createBaseSetCurrentVersionResponse(): SetCurrentVersionResponse {
+  return { hasWorkers: false };
+}
+
+export const SetCurrentVersionResponse: MessageFns<SetCurrentVersionResponse> = {
+  encode(message: SetCurrentVersionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.hasWorkers !== false) {
+      writer.uint32(8).bool(message.hasWorkers);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetCurrentVersionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetCurrentVersionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.hasWorkers = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetCurrentVersionResponse>, I>>(base?: I): SetCurrentVersionResponse {
+    return SetCurrentVersionResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetCurrentVersionResponse>, I>>(object: I): SetCurrentVersionResponse {
+    const message = createBaseSetCurrentVersionResponse();
+    message.hasWorkers = object.hasWorkers ?? false;
+    return message;
+  },
+};
+
+function createBaseUnsetCurrentVersionRequest(): UnsetCurrentVersionRequest {
+  return { source: "" };
+}
+
+export const UnsetCurrentVersionRequest: MessageFns<UnsetCurrentVersionRequest> = {
+  encode(message: UnsetCurrentVersionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.source !== "") {
+      writer.uint32(10).string(message.source);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnsetCurrentVersionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnsetCurrentVersionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<UnsetCurrentVersionRequest>, I>>(base?: I): UnsetCurrentVersionRequest {
+    return UnsetCurrentVersionRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UnsetCurrentVersionRequest>, I>>(object: I): UnsetCurrentVersionRequest {
+    const message = createBaseUnsetCurrentVersionRequest();
+    message.source = object.source ?? "";
+    return message;
+  },
+};
+
+function createBaseUnsetCurrentVersionResponse(): UnsetCurrentVersionResponse {
+  return { wasSet: false };
+}
+
+export const UnsetCurrentVersionResponse: MessageFns<UnsetCurrentVersionResponse> = {
+  encode(message: UnsetCurrentVersionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.wasSet !== false) {
+      writer.uint32(8).bool(message.wasSet);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnsetCurrentVersionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnsetCurrentVersionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.wasSet = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<UnsetCurrentVersionResponse>, I>>(base?: I): UnsetCurrentVersionResponse {
+    return UnsetCurrentVersionResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UnsetCurrentVersionResponse>, I>>(object: I): UnsetCurrentVersionResponse {
+    const message = createBaseUnsetCurrentVersionResponse();
+    message.wasSet = object.wasSet ?? false;
+    return message;
+  },
+};
+
 export type DeploymentServiceDefinition = typeof DeploymentServiceDefinition;
 export const DeploymentServiceDefinition = {
   name: "DeploymentService",
@@ -1437,6 +1930,24 @@ export const DeploymentServiceDefinition = {
       requestType: ResetOverrideRequest as typeof ResetOverrideRequest,
       requestStream: false,
       responseType: ResetOverrideResponse as typeof ResetOverrideResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Puts the declarations of one version of an application in force, whichever workers run. Safe to repeat. */
+    setCurrent: {
+      name: "SetCurrent",
+      requestType: SetCurrentVersionRequest as typeof SetCurrentVersionRequest,
+      requestStream: false,
+      responseType: SetCurrentVersionResponse as typeof SetCurrentVersionResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Lets the newest running version apply again. Safe to repeat. */
+    unsetCurrent: {
+      name: "UnsetCurrent",
+      requestType: UnsetCurrentVersionRequest as typeof UnsetCurrentVersionRequest,
+      requestStream: false,
+      responseType: UnsetCurrentVersionResponse as typeof UnsetCurrentVersionResponse,
       responseStream: false,
       options: {},
     },
@@ -1478,6 +1989,30 @@ export const DeploymentServiceService = {
       Buffer.from(ResetOverrideResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ResetOverrideResponse => ResetOverrideResponse.decode(value),
   },
+  /** Puts the declarations of one version of an application in force, whichever workers run. Safe to repeat. */
+  setCurrent: {
+    path: "/baton.v1.DeploymentService/SetCurrent" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetCurrentVersionRequest): Buffer =>
+      Buffer.from(SetCurrentVersionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetCurrentVersionRequest => SetCurrentVersionRequest.decode(value),
+    responseSerialize: (value: SetCurrentVersionResponse): Buffer =>
+      Buffer.from(SetCurrentVersionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetCurrentVersionResponse => SetCurrentVersionResponse.decode(value),
+  },
+  /** Lets the newest running version apply again. Safe to repeat. */
+  unsetCurrent: {
+    path: "/baton.v1.DeploymentService/UnsetCurrent" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: UnsetCurrentVersionRequest): Buffer =>
+      Buffer.from(UnsetCurrentVersionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): UnsetCurrentVersionRequest => UnsetCurrentVersionRequest.decode(value),
+    responseSerialize: (value: UnsetCurrentVersionResponse): Buffer =>
+      Buffer.from(UnsetCurrentVersionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): UnsetCurrentVersionResponse => UnsetCurrentVersionResponse.decode(value),
+  },
 } as const;
 
 export interface DeploymentServiceServer extends UntypedServiceImplementation {
@@ -1487,6 +2022,10 @@ export interface DeploymentServiceServer extends UntypedServiceImplementation {
   check: handleUnaryCall<CheckDeploymentRequest, DeploymentCheck>;
   /** Ends an override, or hands a subscription or schedule to the code that declares it. Safe to repeat. */
   reset: handleUnaryCall<ResetOverrideRequest, ResetOverrideResponse>;
+  /** Puts the declarations of one version of an application in force, whichever workers run. Safe to repeat. */
+  setCurrent: handleUnaryCall<SetCurrentVersionRequest, SetCurrentVersionResponse>;
+  /** Lets the newest running version apply again. Safe to repeat. */
+  unsetCurrent: handleUnaryCall<UnsetCurrentVersionRequest, UnsetCurrentVersionResponse>;
 }
 
 export interface DeploymentServiceClient extends Client {
@@ -1537,6 +2076,38 @@ export interface DeploymentServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ResetOverrideResponse) => void,
+  ): ClientUnaryCall;
+  /** Puts the declarations of one version of an application in force, whichever workers run. Safe to repeat. */
+  setCurrent(
+    request: SetCurrentVersionRequest,
+    callback: (error: ServiceError | null, response: SetCurrentVersionResponse) => void,
+  ): ClientUnaryCall;
+  setCurrent(
+    request: SetCurrentVersionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetCurrentVersionResponse) => void,
+  ): ClientUnaryCall;
+  setCurrent(
+    request: SetCurrentVersionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetCurrentVersionResponse) => void,
+  ): ClientUnaryCall;
+  /** Lets the newest running version apply again. Safe to repeat. */
+  unsetCurrent(
+    request: UnsetCurrentVersionRequest,
+    callback: (error: ServiceError | null, response: UnsetCurrentVersionResponse) => void,
+  ): ClientUnaryCall;
+  unsetCurrent(
+    request: UnsetCurrentVersionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: UnsetCurrentVersionResponse) => void,
+  ): ClientUnaryCall;
+  unsetCurrent(
+    request: UnsetCurrentVersionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: UnsetCurrentVersionResponse) => void,
   ): ClientUnaryCall;
 }
 

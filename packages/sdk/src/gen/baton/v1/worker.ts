@@ -156,7 +156,14 @@ export interface Manifest {
   /** task, subscription, schedule: the kinds of which it has all that its application declares. The server removes the others. */
   prunes: string[];
   /** Of an embedding application: the schema that its database URL selects, or "public". */
-  databaseSchema?: string | undefined;
+  databaseSchema?:
+    | string
+    | undefined;
+  /**
+   * How long it stays in force beside older code after its last worker has stopped taking jobs, up to a day.
+   * Absent: 30 s, but only until that worker has left in order.
+   */
+  restartGraceMs?: number | undefined;
 }
 
 export interface ManifestWorkflow {
@@ -1639,6 +1646,7 @@ function createBaseManifest(): Manifest {
     schedules: [],
     prunes: [],
     databaseSchema: undefined,
+    restartGraceMs: undefined,
   };
 }
 
@@ -1667,6 +1675,9 @@ export const Manifest: MessageFns<Manifest> = {
     }
     if (message.databaseSchema !== undefined) {
       writer.uint32(66).string(message.databaseSchema);
+    }
+    if (message.restartGraceMs !== undefined) {
+      writer.uint32(72).int32(message.restartGraceMs);
     }
     return writer;
   },
@@ -1748,6 +1759,14 @@ export const Manifest: MessageFns<Manifest> = {
             message.databaseSchema = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.restartGraceMs = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1773,6 +1792,7 @@ export const Manifest: MessageFns<Manifest> = {
     message.schedules = object.schedules?.map((e) => ScheduleSpec.fromPartial(e)) || [];
     message.prunes = object.prunes?.map((e) => e) || [];
     message.databaseSchema = object.databaseSchema ?? undefined;
+    message.restartGraceMs = object.restartGraceMs ?? undefined;
     return message;
   },
 };

@@ -63,6 +63,8 @@ export function appEventMethods(
         return { warnings };
       },
       deleteSubscription: ({ id }, operations) => operations.appSubscriptionDelete(id),
+      replayMissed: ({ id }, operations) => operations.appSubscriptionReplay(id),
+      dismissMissed: ({ id }, operations) => operations.appSubscriptionDismiss(id),
     },
     { emitGroup: emitGroupMethod(context, payloadBytesMax) },
   );

@@ -27,5 +27,7 @@ export function deploymentMethods(
     },
     reset: ({ kind = "", name = "" }, operations) =>
       operations.overrideReset({ kind: memberOf(DECLARED_KINDS, kind, "kind"), name }),
+    setCurrent: ({ source, version }, operations) => operations.currentVersionSet(source, version),
+    unsetCurrent: ({ source }, operations) => operations.currentVersionUnset(source),
   });
 }

@@ -1,9 +1,11 @@
 /** From a worker's manifest to the engine's words. */
 import type { Manifest } from "@baton/sdk/contract";
+import { RESTART_GRACE_MS_MAX } from "@baton/sdk/internal";
 
 import { AppError } from "../../../base/errors.ts";
-import { show } from "../../../base/names.ts";
+import { problemAt, show } from "../../../base/names.ts";
 import { itsName } from "../../../base/operation.ts";
+import { refuse } from "../../../base/pages.ts";
 import {
   targetOf,
   type SentDeclaration,
@@ -47,7 +49,24 @@ export function manifestFromMessage(message: Manifest, payloadBytesMax: number):
   const prunes = (["task", "subscription", "schedule"] as const).filter((part) =>
     message.prunes.includes(part),
   );
-  return { source, version, codeVersion, origin: "whole", prunes, databaseSchema, declarations };
+  const { restartGraceMs } = message;
+  if (restartGraceMs !== undefined && (restartGraceMs < 0 || restartGraceMs > RESTART_GRACE_MS_MAX))
+    refuse(
+      problemAt(
+        "restartGraceMs",
+        `must be from 0 to ${RESTART_GRACE_MS_MAX}, got ${restartGraceMs}`,
+      ),
+    );
+  return {
+    source,
+    version,
+    codeVersion,
+    origin: "whole",
+    prunes,
+    databaseSchema,
+    restartGraceMs,
+    declarations,
+  };
 }
 
 function namedDefinition(name: string, text: string): unknown {

@@ -120,4 +120,20 @@ export function appEventRoutes(app: HttpApp): void {
     response: { 204: Type.Null(), ...refusals(400, 404) },
     handler: ({ params, operations }) => operations.appSubscriptionDelete(params.id),
   });
+
+  const missed = Type.Object({ eventCount: Type.Integer({ description: "Up to 10,000." }) });
+  route("POST /app-subscriptions/:id/replay", {
+    operationId: "replayMissedAppEvents",
+    summary: "Delivers the events that a subscription has missed while it was inactive",
+    description: "They are delivered in the background, the oldest first.",
+    response: { 200: missed, ...refusals(400, 404) },
+    handler: ({ params, operations }) => operations.appSubscriptionReplay(params.id),
+  });
+
+  route("POST /app-subscriptions/:id/dismiss", {
+    operationId: "dismissMissedAppEvents",
+    summary: "Gives up the events that a subscription has missed while it was inactive",
+    response: { 200: missed, ...refusals(400, 404) },
+    handler: ({ params, operations }) => operations.appSubscriptionDismiss(params.id),
+  });
 }

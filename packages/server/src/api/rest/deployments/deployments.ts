@@ -41,4 +41,30 @@ export function deploymentRoutes(app: HttpApp): void {
     response: { 200: Type.Object({ isPending }), ...refusals(400, 404, 409) },
     handler: ({ params, operations }) => operations.overrideReset(params),
   });
+
+  const hasWorkers = Type.Boolean({ description: "A worker of that version takes jobs." });
+  route("PUT /current-versions/:source", {
+    operationId: "setCurrentVersion",
+    summary: "States which version of an application is current",
+    description:
+      "Its declarations are in force, whichever workers run. Needs the permissions to change every kind of declaration.",
+    body: Type.Object(
+      {
+        version: Type.String({
+          description: "A version or a code version with which a worker has connected.",
+        }),
+      },
+      { additionalProperties: false },
+    ),
+    response: { 200: Type.Object({ hasWorkers }), ...refusals(400, 404, 409) },
+    handler: ({ params, body, operations }) =>
+      operations.currentVersionSet(params.source, body.version),
+  });
+
+  route("DELETE /current-versions/:source", {
+    operationId: "unsetCurrentVersion",
+    summary: "Lets the newest running version of an application apply again",
+    response: { 200: Type.Object({ wasSet: Type.Boolean() }), ...refusals(400, 404) },
+    handler: ({ params, operations }) => operations.currentVersionUnset(params.source),
+  });
 }

@@ -76,6 +76,20 @@ const FunctionVersion = resource({
 });
 export type FunctionVersionView = View<typeof FunctionVersion>;
 
+const CurrentVersion = resource({
+  source: Type.String(),
+  version: Type.String({ description: "A version or a code version." }),
+  command: Type.String({ description: "Removes this choice." }),
+  by: Type.String(),
+  at: instant(),
+});
+
+const InactiveDeclaration = resource({
+  ...named,
+  title: Type.String({ description: "Display name." }),
+  since: instant(),
+});
+
 export const DeploymentList = resource(
   {
     manifests: Type.Array(DeployedManifest, {
@@ -93,6 +107,13 @@ export const DeploymentList = resource(
       }),
     ),
     overrides: Type.Array(refTo(DeclarationOverride)),
+    currentVersions: Type.Array(CurrentVersion, {
+      description: "Those that operators have stated.",
+    }),
+    inactive: Type.Array(InactiveDeclaration, {
+      description:
+        "Declarations that have left the code, and continue if they return. At most 1,000 of each kind.",
+    }),
   },
   { $id: "DeploymentList" },
 );

@@ -10,6 +10,8 @@ import {
   type Manifest,
   type Rollout,
 } from "../../../engine/domain/manifests/manifest.ts";
+import { choiceNote } from "../../../engine/domain/manifests/notes.ts";
+import { isOverruled } from "../../../engine/domain/manifests/standing.ts";
 import type { Danger } from "./deployment-view.ts";
 import { titleOf, type Difference } from "./difference.ts";
 
@@ -53,6 +55,8 @@ export function overlaps(rollout: Rollout, own: Manifest): readonly Danger[] {
 }
 
 export function olderNotices(rollout: Rollout, own: Manifest): readonly string[] {
+  const choice = rollout.choices.find((one) => isOverruled(own, [one]));
+  if (choice !== undefined) return [choiceNote(choice).message];
   const [newest] = rivalsOf(rollout, own)
     .filter((one) => !isOtherApplication(own, one) && one.contentRank !== own.contentRank)
     .sort(newestFirst);

@@ -15,6 +15,7 @@ import {
   NEEDS,
 } from "../../../engine/domain/manifests/manifest.ts";
 import { isForeign } from "../../../engine/domain/manifests/notes.ts";
+import { standingOf } from "../../../engine/domain/manifests/standing.ts";
 import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
 import type { EngineContext } from "../../../engine/operations/context.ts";
 import { taskList } from "../../../engine/store/lane.ts";
@@ -66,7 +67,7 @@ export const DEPLOYMENTS = {
         ({ kind, successor }) => kind === "subscription" || successor !== undefined,
       );
       const manifests = needsManifests
-        ? await read(reads, () => manifestList(reads, namespaceId))
+        ? standingOf(await read(reads, () => manifestList(reads, namespaceId)), []).manifests
         : [];
       return overrideViews(context, { overrides, manifests });
     },

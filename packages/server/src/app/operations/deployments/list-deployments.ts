@@ -5,7 +5,12 @@ import { isPermitted, type Scope } from "../../../base/scope.ts";
 import { readRollout } from "../../../engine/dispatch/manifests/reconcile.ts";
 import { newestFirst, shownOverrides } from "../../../engine/domain/manifests/elect.ts";
 import { workflowOfTarget, type Rollout } from "../../../engine/domain/manifests/manifest.ts";
-import { notesOf, overrideNote } from "../../../engine/domain/manifests/notes.ts";
+import {
+  choiceNote,
+  notesOf,
+  overrideNote,
+  titleOf,
+} from "../../../engine/domain/manifests/notes.ts";
 import { manifestDefinitions } from "../../../engine/store/manifests/manifest.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import type {
@@ -68,6 +73,10 @@ export async function listDeployments(context: ScheduleContext): Promise<Deploym
       differenceCount: differences.length,
     });
   }
+  const inactive = await Array.fromAsync(
+    Object.values(context.manifests.handlers),
+    (handler) => handler.inactive?.(namespaceId) ?? [],
+  );
   const functions = await functionVersions(reads, namespaceId);
   return {
     manifests,
@@ -80,6 +89,14 @@ export async function listDeployments(context: ScheduleContext): Promise<Deploym
       risk !== undefined && mayRead(caller, kind) ? { risk, message, command } : [],
     ),
     overrides: overrideViews(context, rollout),
+    currentVersions: rollout.choices.map((choice) => ({
+      ...choice,
+      command: commandText(choiceNote(choice).repair, namespace),
+    })),
+    inactive: inactive
+      .flat()
+      .filter(({ kind }) => mayRead(caller, kind))
+      .map((one) => ({ kind: one.kind, name: one.name, title: titleOf(one), since: one.since })),
   };
 }
 

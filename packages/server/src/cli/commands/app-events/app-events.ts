@@ -9,9 +9,11 @@ import type {
 import { START_OPTIONS } from "@baton/sdk/internal";
 import { Command, Option } from "commander";
 
+import { COUNT_MAX } from "../../../base/limits.ts";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { CliError } from "../../failure.ts";
 import { limitOption, take } from "../../input/list-limit.ts";
+import { countText } from "../../output/count-text.ts";
 import { hintText } from "../../output/hint-text.ts";
 import { parseJsonText } from "../../output/json-text.ts";
 import { optionsOfFlags, withOptionFlags } from "../../input/option-flags.ts";
@@ -42,7 +44,8 @@ export function createCommand(): Command {
       }),
     )
     .addCommand(subscribeCommand())
-    .addCommand(unsubscribeCommand());
+    .addCommand(unsubscribeCommand())
+    .addCommand(replayCommand());
 }
 
 function listCommand(): Command {
@@ -184,6 +187,24 @@ function unsubscribeCommand(): Command {
       note(
         `The subscription is deleted. If code declares it, see: ${hintText({ name: "deployments" }, flags)}`,
       );
+    });
+}
+
+function replayCommand(): Command {
+  return clientCommand(
+    "replay",
+    "Delivers the events that a subscription has missed while it was inactive.",
+  )
+    .argument("<id>", "id of the subscription")
+    .option("--dismiss", "give these events up instead")
+    .action(async (id: string, flags: ClientFlags & { readonly dismiss?: true }) => {
+      const { eventCount } = await useClient(flags, (client) =>
+        flags.dismiss ? client.appEvents.dismissMissed(id) : client.appEvents.replayMissed(id),
+      );
+      if (flags.json) return writeJson({ id, eventCount });
+      if (eventCount === 0) return note("The subscription has no missed events.");
+      const events = `${eventCount >= COUNT_MAX ? "at least " : ""}${countText(eventCount, "missed event")}`;
+      note(flags.dismiss ? `Dismissed ${events}.` : `Delivering ${events}, the oldest first.`);
     });
 }
 

@@ -3,10 +3,12 @@ import { Argument, Command } from "commander";
 
 import { COUNT_MAX } from "../../../base/limits.ts";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
+import { hintText } from "../../output/hint-text.ts";
 import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
 import { sheetText, tableText, type Column } from "../../output/table.ts";
 import { paint, printable, withCommandName } from "../../output/terminal.ts";
 import { agoText } from "../../output/time-text.ts";
+import { warn } from "../../output/warnings.ts";
 import { changeLines } from "./change-text.ts";
 
 const KINDS: readonly DeclaredKind[] = ["task", "limit", "workflow", "subscription", "schedule"];
@@ -14,8 +16,10 @@ const KINDS: readonly DeclaredKind[] = ["task", "limit", "workflow", "subscripti
 /** `baton deployments` */
 export function createCommand(): Command {
   return new Command("deployments")
-    .description("Shows which code is in force, and ends overrides.")
+    .description("Shows which code is in force, states the current version, and ends overrides.")
     .addCommand(listCommand(), { isDefault: true })
+    .addCommand(setCurrentCommand())
+    .addCommand(unsetCurrentCommand())
     .addCommand(resetCommand());
 }
 
@@ -25,6 +29,13 @@ function listCommand(): Command {
       const list = await useClient(flags, (client) => client.deployments.list());
       if (flags.json) return writeView(list);
       const blocks = [
+        ...list.currentVersions.map(({ source, version, by, at, command }) =>
+          noteText(
+            "current:",
+            `Version ${version} of ${source}, set by ${by}, ${agoText(at)}. To let the newest running version apply:`,
+            command,
+          ),
+        ),
         ...list.manifests.map(manifestText),
         ...(list.functions.length > 0 ? [tableText(FUNCTION_COLUMNS, list.functions)] : []),
         ...list.notes.map(({ message, command }) => noteText("note:", message, command)),
@@ -35,11 +46,50 @@ function listCommand(): Command {
             isReset ? "It is reset, and ends with its next worker." : command,
           ),
         ),
+        ...list.inactive.map(({ title, since }) =>
+          noteText("inactive:", `${title} left the code ${agoText(since)}.`, undefined),
+        ),
       ];
       if (blocks.length === 0) return note("No worker has connected.");
       await writeLine(blocks.join("\n\n"));
     },
   );
+}
+
+function setCurrentCommand(): Command {
+  return clientCommand(
+    "set-current",
+    "Puts the declarations of one version in force, whichever workers run.",
+  )
+    .argument("<source>", "name of the application")
+    .argument("<version>", "a version or code version with which a worker has connected")
+    .action(async (source: string, version: string, flags: ClientFlags) => {
+      const { hasWorkers } = await useClient(flags, (client) =>
+        client.deployments.setCurrent(source, version),
+      );
+      if (flags.json) return writeJson({ source, version, hasWorkers });
+      const undo = hintText({ name: "deployments unset-current", operands: [source] }, flags);
+      note(
+        `Version ${printable(version)} of ${printable(source)} is current. Later deployments do not apply until you run: ${undo}`,
+      );
+      if (!hasWorkers) warn("No worker of this version takes jobs. Start one.");
+    });
+}
+
+function unsetCurrentCommand(): Command {
+  return clientCommand("unset-current", "Lets the newest running version apply again.")
+    .argument("<source>", "name of the application")
+    .action(async (source: string, flags: ClientFlags) => {
+      const { wasSet } = await useClient(flags, (client) =>
+        client.deployments.unsetCurrent(source),
+      );
+      if (flags.json) return writeJson({ source, wasSet });
+      note(
+        wasSet
+          ? `The newest running version of ${printable(source)} is in force.`
+          : `No version of ${printable(source)} was set as current.`,
+      );
+    });
 }
 
 function resetCommand(): Command {

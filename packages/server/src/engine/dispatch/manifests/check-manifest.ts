@@ -51,7 +51,7 @@ export interface CheckOptions {
 export async function checkManifest(
   handlers: ManifestParts,
   scope: Scope,
-  { declarations: sent, ...head }: SentManifest,
+  { declarations: sent, restartGraceMs: _restartGraceMs, ...head }: SentManifest,
   { parts = head.origin === "whole" ? PARTS : ["task"], targets = [], isKnown }: CheckOptions = {},
 ): Promise<CheckedManifest> {
   const mayChange = (part: Part): boolean => {

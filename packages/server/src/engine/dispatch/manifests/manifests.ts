@@ -16,11 +16,16 @@ import {
   type SentManifest,
 } from "../../domain/manifests/manifest.ts";
 import { datedNotes, notesOf, type Note } from "../../domain/manifests/notes.ts";
-import { manifestArrive, manifestLink, releasedWorkers } from "../../store/manifests/manifest.ts";
+import {
+  manifestArrive,
+  manifestLink,
+  releasedWorkers,
+  type Arriving,
+} from "../../store/manifests/manifest.ts";
 import { overridePut } from "../../store/manifests/override.ts";
 import {
   inForceList,
-  stampOf,
+  stampsOf,
   stateEndTurn,
   stateListDue,
   stateRead,
@@ -69,10 +74,14 @@ export class Manifests {
   }
 
   /** It counts as having a worker until {@link link}. @returns its id */
-  arrive(namespaceId: number, { outline, definitions }: CheckedManifest): Promise<number> {
+  arrive(
+    namespaceId: number,
+    { outline, definitions }: CheckedManifest,
+    arriving: Arriving = {},
+  ): Promise<number> {
     const { db } = this.#options;
     const texts = definitions.map((one) => JSON.stringify(one));
-    return withRetry(db, () => manifestArrive(db, namespaceId, outline, texts));
+    return withRetry(db, () => manifestArrive(db, namespaceId, outline, texts, arriving));
   }
 
   link(id: number, workerIds: readonly number[]): Promise<void> {
@@ -178,9 +187,10 @@ export class Manifests {
   async #reconcile(
     namespaceId: number,
     holder: number,
-    { namespace, revision, epoch }: Turn,
+    turn: Turn,
     before: readonly Note[],
   ): Promise<Settled> {
+    const { namespace, revision, epoch } = turn;
     const { db, onError } = this.#options;
     let done: Parameters<typeof stateEndTurn>[3] = { revision };
     try {
@@ -190,7 +200,10 @@ export class Manifests {
       done = {
         revision,
         notes,
-        stamp: mustRetry(reconciled.rollout) ? undefined : stampOf(reconciled.rollout),
+        stamps: mustRetry(reconciled.rollout)
+          ? undefined
+          : stampsOf(turn, reconciled.rollout.listed),
+        dueInMs: reconciled.rollout.dueInMs,
       };
       return { ...reconciled, notes };
     } catch (cause) {

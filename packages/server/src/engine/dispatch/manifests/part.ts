@@ -4,6 +4,7 @@ import type { Election } from "../../domain/manifests/elect.ts";
 import {
   UNNAMED,
   type Declaration,
+  type Inactive,
   type Manifest,
   type ManifestHead,
   type Named,
@@ -54,6 +55,8 @@ export interface ManifestPart<Definition = unknown, Fields = object> {
     declared: readonly Declaration[],
   ): Promise<void>;
   owned?(namespaceId: number): Promise<readonly Owned[]>;
+  /** Those that have left the code, and whose state is kept. At most 1,000. */
+  inactive?(namespaceId: number): Promise<readonly Inactive[]>;
   /** Must be safe to repeat. @throws AppError: then each change is tried alone */
   write(
     scope: Scope,

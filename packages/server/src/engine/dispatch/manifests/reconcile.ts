@@ -11,11 +11,18 @@ import {
   PARTS,
   refusalOf,
   workflowOfTarget,
+  type Declaration,
   type InForce,
-  type Manifest,
   type Rollout,
 } from "../../domain/manifests/manifest.ts";
-import { manifestDefinitions, manifestList } from "../../store/manifests/manifest.ts";
+import { standingOf, type Standing } from "../../domain/manifests/standing.ts";
+import { choiceList } from "../../store/manifests/choice.ts";
+import {
+  manifestDefinitions,
+  manifestList,
+  manifestNoteIdle,
+  type ListedManifest,
+} from "../../store/manifests/manifest.ts";
 import { overrideDelete, overrideList, overridePut } from "../../store/manifests/override.ts";
 import { inForceList, inForcePut, inForceVoid } from "../../store/manifests/state.ts";
 import type { AuditPart, Change, ManifestPart, ManifestParts, Written } from "./part.ts";
@@ -29,19 +36,26 @@ export interface ReconcileParts {
 
 export interface Reconciled {
   /** Afterwards. */
-  readonly rollout: Rollout;
+  readonly rollout: StoredRollout;
   /** By the id of the manifest whose writes have caused them. */
   readonly warnings: ReadonlyMap<number, readonly string[]>;
+}
+
+export interface StoredRollout extends Rollout, Standing {
+  /** As they were read, with the states of their workers. */
+  readonly listed: readonly ListedManifest[];
 }
 
 export async function readRollout(
   { db, handlers }: Pick<ReconcileParts, "db" | "handlers">,
   namespaceId: number,
   epoch = "",
-): Promise<Rollout> {
+): Promise<StoredRollout> {
+  const listed = await manifestList(db, namespaceId);
+  const choices = await choiceList(db, namespaceId);
   return {
-    manifests: await manifestList(db, namespaceId),
-    epoch,
+    ...{ listed, choices, epoch },
+    ...standingOf(listed, choices),
     ...(await readStored(db, handlers, namespaceId)),
   };
 }
@@ -50,7 +64,7 @@ async function readStored(
   db: Db,
   handlers: ManifestParts,
   namespaceId: number,
-): Promise<Omit<Rollout, "manifests" | "epoch">> {
+): Promise<Pick<Rollout, "inForce" | "overrides" | "owned">> {
   const owned = [];
   for (const part of PARTS) owned.push((await handlers[part]?.owned?.(namespaceId)) ?? []);
   return {
@@ -68,6 +82,7 @@ export async function reconcile(
 ): Promise<Reconciled> {
   const { db, handlers } = parts;
   const { namespaceId } = place;
+  await manifestNoteIdle(db, namespaceId);
   const rollout = await readRollout(parts, namespaceId, epoch);
   const warnings = new Map<number, readonly string[]>();
   /** A template must not meet the workflow or the limits of another manifest. */
@@ -97,7 +112,7 @@ export async function reconcile(
     );
     for (const [manifest, own] of Map.groupBy(due, (one) => one.manifest)) {
       const scope = { ...place, caller: callerOf(manifest.sender) };
-      const written = await writeEach(parts, handler, scope, await changesOf(db, manifest, own));
+      const written = await writeEach(parts, handler, scope, await changesOf(db, own));
       for (const target of await record(parts, scope, own, written))
         if (part !== "subscription") failed.add(target);
       warnings.set(manifest.id, [
@@ -117,13 +132,15 @@ export async function reconcile(
 
 async function changesOf(
   db: Db,
-  manifest: Manifest,
   elections: readonly Election[],
 ): Promise<readonly Change<unknown>[]> {
-  const texts = elections.some(({ wanted }) => wanted.length > 0)
-    ? await manifestDefinitions(db, manifest.id)
-    : [];
-  const textOf = new Map(manifest.declarations.map((one, index) => [one, texts[index] ?? "null"]));
+  const textOf = new Map<Declaration, string | undefined>();
+  const writing = elections.filter(({ wanted }) => wanted.length > 0);
+  for (const one of new Set(writing.flatMap(({ manifest, lenders }) => [manifest, ...lenders]))) {
+    const texts = await manifestDefinitions(db, one.id);
+    for (const [index, declaration] of one.declarations.entries())
+      textOf.set(declaration, texts[index]);
+  }
   return elections.map((election) => ({
     ...election,
     wanted: election.wanted.map((one) => ({

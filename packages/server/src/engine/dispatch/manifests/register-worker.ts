@@ -82,7 +82,10 @@ export async function registerWorker(
   const isHolding = hello.held.length > 0;
   if (!isHolding) await refuseOtherEnvironment(parts, namespaceId, checked.outline, hello.queues);
 
-  const id = await manifests.arrive(namespaceId, checked);
+  const id = await manifests.arrive(namespaceId, checked, {
+    isStart: hello.connection <= 1,
+    restartGraceMs: sent.restartGraceMs,
+  });
   const tellParts = async (): Promise<void> => {
     for (const [index, { kind, isRefused }] of checked.outline.declarations.entries())
       if (!isRefused)

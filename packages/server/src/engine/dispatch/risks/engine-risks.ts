@@ -79,6 +79,7 @@ const OF_JOBS: RiskSource = {
 const DECLARATIONS: RiskSource = {
   kinds: [
     "applications_overlap",
+    "declaration_inactive",
     "declaration_refused",
     "schedule_undeclared",
     "subscription_undeclared",

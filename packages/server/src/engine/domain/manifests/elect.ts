@@ -5,6 +5,7 @@ import { isPermitted } from "../../../base/scope.ts";
 import {
   callerOf,
   isNamed,
+  isSibling,
   keyOf,
   partOf,
   type Declaration,
@@ -15,6 +16,7 @@ import {
   type Part,
   type Rollout,
 } from "./manifest.ts";
+import { omittedBy } from "./omitted.ts";
 
 /** One part of one target, as it must be. */
 export interface Election {
@@ -22,8 +24,12 @@ export interface Election {
   readonly target: string;
   readonly manifest: Manifest;
   readonly before: InForce | undefined;
+  /** The manifest is older than the one that was in force. */
+  readonly isRollback: boolean;
   /** To be written. What the target has besides these and `kept` has left its code. */
   readonly wanted: readonly Declaration[];
+  /** The other manifests that have some of `wanted`. */
+  readonly lenders: readonly Manifest[];
   /** To be left as they are, present or absent. */
   readonly kept: readonly Named[];
   /** Of an override, in place of those of the task. */
@@ -96,22 +102,18 @@ export function elect(rollout: Rollout, part: Part): readonly Election[] {
   return [...winners]
     .sort(([, one], [, other]) => newestFirst(one, other))
     .map(([target, manifest]) => {
-      const declared = declaredBy(manifest, target);
+      const others = manifest.targets.includes(target) ? (live.get(target) ?? []) : [];
+      const { lingering, borrowed, lenders } = omittedBy(manifest, target, others, (one) =>
+        declaredBy(one, target),
+      );
+      const declared = [...declaredBy(manifest, target), ...borrowed];
       const claimOf = (one: Named): string => `${manifest.source} ${keyOf(one)}`;
       const withheld = declared.filter(
         (one) => one.isRefused === true || claimed.has(claimOf(one)),
       );
       for (const one of declared) claimed.add(claimOf(one));
-      const others = manifest.targets.includes(target) ? (live.get(target) ?? []) : [];
-      const lingering = others
-        .filter((other) => other.source === manifest.source || !isNamed(other))
-        .flatMap((other) =>
-          onlyRemoved(declaredBy(other, target), declared).filter(
-            (one) => !hasMoved(one, other, manifest),
-          ),
-        )
-        // Released SDKs never end an order by omission. Their part keeps it, and reports that.
-        .filter(({ ordered }) => ordered !== true || manifest.origin === "whole");
+      const before = inForce.get(target);
+      const incumbent = stating.find(({ id }) => id === before?.manifestId);
       const own = overrides.filter(
         (one) => one.target === target || declared.some((it) => keyOf(it) === keyOf(one)),
       );
@@ -122,9 +124,9 @@ export function elect(rollout: Rollout, part: Part): readonly Election[] {
       const kept = [...withheld, ...lingering, ...lasting.filter((one) => isKept(one, declared))];
       const keptKeys = new Set(kept.map(keyOf));
       return {
-        ...{ part, target, manifest, kept, ended, lasting },
+        ...{ part, target, manifest, before, lenders, kept, ended, lasting },
+        isRollback: incumbent !== undefined && newestFirst(incumbent, manifest) < 0,
         fields: lasting.find(({ kind }) => kind === "task")?.fields,
-        before: inForce.get(target),
         wanted: declared.filter((one) => !keptKeys.has(keyOf(one))),
         hashes: Object.fromEntries(declared.map((one) => [keyOf(one), one.hash])),
         signature: hashText(
@@ -132,6 +134,7 @@ export function elect(rollout: Rollout, part: Part): readonly Election[] {
             manifest.id,
             rollout.epoch,
             [...new Set([...withheld, ...lingering].map(keyOf))].sort(),
+            ...borrowed.map(({ hash }) => hash),
           ]),
         ),
       };
@@ -145,7 +148,7 @@ function winnerAmong(
 ): Manifest | undefined {
   // Or stopping all workers would leave the declarations of the one that happens to end last.
   const eligible = rivals
-    .filter((one) => one.presence === "open" || one === incumbent)
+    .filter((one) => one.presence === "open" || (one === incumbent && one.presence === "leaving"))
     .filter((one) => !mayBeOfClient(one) || !isNamed(one) || one.source === incumbent?.source);
   // The versions of two applications cannot be compared, so the one that has the target keeps it.
   const named = eligible.filter(isNamed).sort((one, other) => one.id - other.id);
@@ -238,37 +241,6 @@ function undoneRenames(
     );
     return older === undefined ? [] : [[target, older] as const];
   });
-}
-
-/** Whether both are known to be of one deployment, whose workers have different tasks. */
-export function isSibling(one: Manifest, other: Manifest): boolean {
-  return (
-    one.version !== "" && one.version === other.version && one.codeVersion === other.codeVersion
-  );
-}
-
-/** Those of other workers that the winner lacks, and has nothing in place of. */
-function onlyRemoved(
-  theirs: readonly Declaration[],
-  declared: readonly Declaration[],
-): readonly Declaration[] {
-  const namesake = (one: Named, among: readonly Declaration[]): Declaration | undefined =>
-    among.find((other) => keyOf(other) === keyOf(one));
-  return theirs.filter((one) =>
-    one.ordered === true
-      ? namesake(one, declared)?.ordered === undefined &&
-        !declared.some((own) => own.ordered === true && namesake(own, theirs)?.ordered !== true)
-      : namesake(one, declared) === undefined && declared.every((own) => namesake(own, theirs)),
-  );
-}
-
-/** Whether the winner has a new trigger in its place on another target. With both, an event or a period would have two effects. */
-function hasMoved({ kind, event }: Declaration, from: Manifest, winner: Manifest): boolean {
-  if (kind !== "subscription" && kind !== "schedule") return false;
-  const known = new Set(from.declarations.map(keyOf));
-  return winner.declarations.some(
-    (one) => one.kind === kind && one.event === event && !known.has(keyOf(one)),
-  );
 }
 
 /** An edited trigger leaves with its code, or it would apply beside the one that it had replaced. Its part brings the edit back. */

@@ -53,6 +53,8 @@ export interface ManifestHead {
 
 /** A manifest as it arrives. Each definition is read by itself, so that a bad one stops no other. */
 export interface SentManifest extends ManifestHead {
+  /** How long it stays in force after its last worker has stopped taking jobs. It is no part of the manifest's identity. */
+  readonly restartGraceMs?: number | undefined;
   readonly declarations: readonly SentDeclaration[];
 }
 
@@ -79,8 +81,26 @@ export interface Manifest extends Outline {
   readonly codeRank: number;
   readonly contentRank: number;
   readonly createdAt: Date;
-  /** `leaving`: each of its workers drains or has no connection. */
-  readonly presence: "open" | "leaving" | "gone";
+  readonly presence: Presence;
+}
+
+/**
+ * The say of a manifest in an election, as standing.ts decides it.
+ *
+ * - `open`: it can come into force.
+ * - `leaving`: it stays in force where it is, but displaces no other manifest.
+ * - `outvoted`: it still has workers, but other code has taken over. Only its limits last, because its running handlers may rely on them.
+ * - `gone`: it has no say.
+ */
+export type Presence = "open" | "leaving" | "outvoted" | "gone";
+
+/** An operator's statement of which version of an application is current. */
+export interface Choice {
+  readonly source: string;
+  /** A version or a code version. */
+  readonly version: string;
+  readonly by: string;
+  readonly at: Date;
 }
 
 /** Why a declaration is not in force. */
@@ -148,10 +168,25 @@ export interface Owned extends Named {
   readonly isPaused?: boolean | undefined;
 }
 
+/** A declaration that has left the code. Its state is kept in case the code returns. */
+export interface Inactive extends Named {
+  readonly target: string;
+  /** Of a subscription. */
+  readonly event?: string | undefined;
+  readonly since: Date;
+}
+
+/** How long the state of an inactive declaration is kept. */
+export const INACTIVE_DAYS = 30;
+
+/** If older code has displaced a declaration for longer, that was no restart. What it has missed is then not delivered unasked: a reminder may be wrong by now. */
+export const RESTART_MS_MAX = 10 * 60_000;
+
 /** All that decides about the declarations of a namespace. */
 export interface Rollout {
-  /** Those that have a worker or are in force. */
+  /** Those that have a worker, have had one lately, are in force or are chosen. */
   readonly manifests: readonly Manifest[];
+  readonly choices: readonly Choice[];
   readonly inForce: readonly InForce[];
   readonly overrides: readonly Override[];
   readonly owned: readonly Owned[];
@@ -191,6 +226,13 @@ export function keyOf({ kind, name }: Named): string {
 
 export function isNamed({ source }: Pick<ManifestHead, "source">): boolean {
   return source !== UNNAMED && source !== "";
+}
+
+/** Whether both are known to be of one deployment, whose workers have different tasks. */
+export function isSibling(one: ManifestHead, other: ManifestHead): boolean {
+  return (
+    one.version !== "" && one.version === other.version && one.codeVersion === other.codeVersion
+  );
 }
 
 /** A workflow has the name of its function's task, so that both follow one manifest. */

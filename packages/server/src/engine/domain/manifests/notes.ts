@@ -3,12 +3,15 @@ import { commandText } from "../../../base/shell/command-line.ts";
 import { show } from "../../../base/names.ts";
 import type { Repair } from "../risk-list.ts";
 import type { RiskKind } from "../risks.ts";
-import { isSibling, liveByTarget, mayBeOfClient, mayPruneTask, shownOverrides } from "./elect.ts";
+import { liveByTarget, mayBeOfClient, mayPruneTask, shownOverrides } from "./elect.ts";
 import {
   isNamed,
+  isSibling,
   keyOf,
   targetText,
   workflowOfTarget,
+  type Choice,
+  type Declaration,
   type DeclaredKind,
   type Manifest,
   type Named,
@@ -16,11 +19,13 @@ import {
   type Problem,
   type Rollout,
 } from "./manifest.ts";
+import { isPeer } from "./omitted.ts";
+import { isOverruled } from "./standing.ts";
 
 const NOTES_MAX = 1_000;
 
 export interface Note {
-  /** Absent for an override, which is intended. */
+  /** Absent for what an operator has intended. */
   readonly risk?: RiskKind;
   readonly kind: DeclaredKind;
   readonly subject: string;
@@ -45,6 +50,8 @@ export function notesOf(rollout: Rollout, namespace: string): readonly Note[] {
     ...overlaps(live),
     ...problems(rollout).filter(({ target }) => live.has(target)),
     ...leftOver(rollout, live),
+    ...replacedByPeers(rollout, live),
+    ...overruled(rollout),
     ...shownOverrides(rollout)
       .filter(({ isReset }) => !isReset)
       .map((one) => overrideNote(one, rollout.manifests)),
@@ -211,18 +218,76 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
   return [...triggers, ...tasks];
 }
 
-/** @param manifests know the event of a subscription */
+/** Without versions, Baton cannot tell a rollout that replaces a trigger from two pools of workers that disagree about it. */
+function replacedByPeers(
+  { manifests, inForce, overrides, owned }: Rollout,
+  live: Live,
+): readonly Note[] {
+  const settled = new Set([
+    ...inForce.flatMap(({ hashes }) => Object.keys(hashes)),
+    ...[...overrides, ...owned].map(keyOf),
+  ]);
+  const notes = inForce.flatMap(({ part, target, manifestId }) => {
+    const winner = manifests.find(({ id }) => id === manifestId);
+    if (winner === undefined || (part !== "subscription" && part !== "schedule")) return [];
+    return (live.get(target) ?? [])
+      .filter((one) => one.source === winner.source && isPeer(one, winner))
+      .flatMap(({ declarations }) => declarations)
+      .filter((one) => one.kind === part && one.target === target && !settled.has(keyOf(one)))
+      .map((one): Note => ({
+        ...{ kind: part, target, risk: "declaration_inactive", subject: keyOf(one) },
+        message: `${titleOf(one)} is inactive, although running code declares it: it does not fit the code that connected later, or that code has another in its place.`,
+      }));
+  });
+  return [...new Map(notes.map((note) => [note.subject, note])).values()];
+}
+
+/** An operator may have forgotten the choice, and wonder why a deployment changes nothing. */
+function overruled({ manifests, choices }: Rollout): readonly Note[] {
+  return choices.flatMap((choice) => {
+    const other = manifests.find((one) => one.presence !== "gone" && isOverruled(one, [choice]));
+    if (other === undefined) return [];
+    const { source } = choice;
+    return { kind: "task", subject: source, target: "", source, ...choiceNote(choice) };
+  });
+}
+
+export function choiceNote({
+  source,
+  version,
+}: Choice): Pick<Note, "message"> & { readonly repair: Repair } {
+  return {
+    message: `An operator has made ${show(version)} the current version of ${show(source)}, so the declarations of its other versions do not apply.`,
+    repair: {
+      summary: "Let the newest running version apply",
+      name: "deployments unset-current",
+      operands: [source],
+    },
+  };
+}
+
+/** Begins a sentence. */
+export function titleOf({
+  kind,
+  name,
+  target,
+  event,
+}: Named & Pick<Declaration, "target" | "event">): string {
+  return kind === "subscription"
+    ? `The subscription of the ${targetText(target)} to ${event ? show(event) : "an event"}`
+    : `The ${kind} ${show(name)}`;
+}
+
+/** @param manifests know the event of a subscription of a subscription */
 export function overrideNote(
   override: Override,
   manifests: readonly Manifest[],
 ): Note & { readonly repair: Repair } {
   const { kind, name, target, ownHash } = override;
   const declarations = manifests.values().flatMap((one) => one.declarations);
-  const event = kind === "subscription" && declarations.find((one) => one.name === name)?.event;
-  const what =
-    kind === "subscription"
-      ? `The subscription of the ${targetText(target)} to ${event ? show(event) : "an event"}`
-      : `The ${kind} ${show(name)}`;
+  const event =
+    kind === "subscription" ? declarations.find((one) => one.name === name)?.event : undefined;
+  const what = titleOf({ kind, name, target, event });
   return {
     kind,
     subject: keyOf(override),

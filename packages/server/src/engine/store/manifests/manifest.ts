@@ -5,23 +5,33 @@ import { hashText } from "../../../base/hash-text.ts";
 import { bigintArray, textArray } from "../../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
 import type { Manifest, Outline } from "../../domain/manifests/manifest.ts";
+import { GRACE_MS_DEFAULT, type StoredManifest } from "../../domain/manifests/standing.ts";
 import { isOpen } from "../hold.ts";
+import { isWorkerPaused } from "../pause.ts";
+import { hasVersion } from "./choice.ts";
 
 /** Longer than a worker waits for its welcome. */
 const arrivalEnd = sql`baton.clock() + interval '15 seconds'`;
 /** Of a namespace, without workers and not in force. One that is forgotten counts as new if it returns. */
 const KEPT_MAX = 500;
 
-/** The manifests of a namespace that have workers: `manifest_id`, and whether one of them `is_open`. */
+/**
+ * The manifests of a namespace that have workers: `manifest_id`, and the `WorkerState` of its `workers`. Servers of release 0.4 know only
+ * whether one of them `is_open`.
+ */
 export function liveManifests(namespaceId: Statement): Statement {
   return sql`(
-    select manifest_id, bool_or(is_open) as is_open
-      from (select manifest_id, ${isOpen} as is_open
+    select manifest_id, bool_or(is_open) as is_open, (array['taking_jobs', 'disconnected', 'paused', 'draining'])[min(state)] as workers
+      from (select manifest_id, ${isOpen} as is_open,
+                   case when worker.is_draining then 4
+                        when ${isWorkerPaused} then case when worker.detached_at is null then 3 else 4 end
+                        when worker.detached_at is null then 1
+                        else 2 end as state
               from baton.worker
               join baton.manifest_worker on worker_id = worker.id
              where worker.namespace_id = ${namespaceId} and gone_at is null
              union all
-            select arriving.id, true from baton.manifest as arriving
+            select arriving.id, true, 1 from baton.manifest as arriving
              where arriving.namespace_id = ${namespaceId} and arriving_until > baton.clock()) as link
      group by manifest_id)`;
 }
@@ -70,24 +80,34 @@ export async function manifestRanks(
   return { id, codeRank: row?.code ?? id, contentRank: row?.content ?? id };
 }
 
+/** What a worker says beside its manifest. */
+export interface Arriving {
+  /** The worker is new, and does not just reconnect. */
+  readonly isStart?: boolean | undefined;
+  readonly restartGraceMs?: number | undefined;
+}
+
 /** Stores a manifest, which counts as having a worker until {@link manifestLink}. @returns its id */
 export async function manifestArrive(
   db: Db,
   namespaceId: number,
   outline: Outline,
   definitions: readonly string[],
+  { isStart = false, restartGraceMs }: Arriving,
 ): Promise<number> {
   const hashes = hashesOf(outline);
   const [row] = await db.query<{ readonly id: number }>(sql`
     with state as (insert into baton.manifest_state (namespace_id) values (${namespaceId}) on conflict do nothing)
-    insert into baton.manifest (namespace_id, origin, code_hash, content_hash, sender_hash, outline, definitions, arriving_until, code_rank, content_rank)
+    insert into baton.manifest (namespace_id, origin, code_hash, content_hash, sender_hash, outline, definitions, arriving_until,
+                                started_at, restart_grace_ms, code_rank, content_rank)
     select ${namespaceId}, ${outline.origin}, ${hashes.code}, ${hashes.content}, ${hashes.sender}, ${JSON.stringify(outline)}::json,
-           ${textArray(definitions)}::text[], ${arrivalEnd},
+           ${textArray(definitions)}::text[], ${arrivalEnd}, case when ${isStart} then baton.clock() end, ${restartGraceMs ?? null}::integer,
            min(coalesce(code_rank, id)), min(coalesce(content_rank, id)) filter (where content_hash = ${hashes.content})
       from baton.manifest
      where namespace_id = ${namespaceId} and code_hash = ${hashes.code}
         on conflict (namespace_id, content_hash, sender_hash) do update
-       set arriving_until = excluded.arriving_until, seen_at = baton.clock()
+       set arriving_until = excluded.arriving_until, seen_at = baton.clock(), idle_since = null,
+           started_at = coalesce(excluded.started_at, manifest.started_at), restart_grace_ms = excluded.restart_grace_ms
     returning id`);
   return row?.id ?? assert.fail("an aggregate gives a row");
 }
@@ -112,15 +132,52 @@ export async function manifestLink(
         on conflict do nothing`);
 }
 
-/** Those that have a worker or are in force. */
-export async function manifestList(db: Db, namespaceId: number): Promise<readonly Manifest[]> {
-  const rows = await db.query<Omit<Manifest, keyof Outline> & { readonly outline: Outline }>(sql`
+/** A row of `manifest` is in force for something. */
+const isInForce = sql`id in (select manifest_id from baton.manifest_target as target where target.namespace_id = manifest.namespace_id)`;
+const isChosen = sql`exists (
+  select from baton.manifest_choice as choice
+   where choice.namespace_id = manifest.namespace_id and ${hasVersion(sql`choice.source`, sql`choice.version`)})`;
+
+/** Records which manifests have lost their last worker that takes jobs, and which have one again. Grace periods count from that record. */
+export async function manifestNoteIdle(db: Db, namespaceId: number): Promise<void> {
+  const isWorking = sql`id in (select manifest_id from ${liveManifests(sql`${namespaceId}`)} as live where workers = 'taking_jobs')`;
+  await db.query(sql`
+    update baton.manifest
+       set idle_since = case when idle_since is null then baton.clock() end
+     where namespace_id = ${namespaceId} and (idle_since is not null) = (${isWorking})
+       and (started_at is not null or idle_since is not null or ${isInForce})`);
+}
+
+export interface ListedManifest extends StoredManifest {
+  /** See {@link liveManifests}. Null without workers. */
+  readonly isOpen: boolean | null;
+}
+
+/** Those that have a worker, may be in their grace period, are in force or are chosen. */
+export async function manifestList(
+  db: Db,
+  namespaceId: number,
+): Promise<readonly ListedManifest[]> {
+  const msSince = (time: Statement): Statement =>
+    sql`date_part('epoch', baton.clock() - ${time}) * 1000`;
+  const rows = await db.query<
+    Omit<ListedManifest, keyof Outline> & { readonly outline: Outline }
+  >(sql`
     select id, outline, coalesce(code_rank, id) as "codeRank", coalesce(content_rank, id) as "contentRank", created_at as "createdAt",
-           case live.is_open when true then 'open' when false then 'leaving' else 'gone' end as presence
+           live.is_open as "isOpen", coalesce(live.workers, 'none') as workers, restart_grace_ms as "restartGraceMs",
+           coalesce(${msSince(sql`idle_since`)}, 0) as "idleMs", ${msSince(sql`started_at`)} as "startedAgoMs",
+           live.manifest_id is null and coalesce((
+             select detached_at is not null
+               from baton.worker
+               join baton.manifest_worker as link on link.worker_id = worker.id and link.manifest_id = manifest.id
+              where gone_at > baton.clock() - ${GRACE_MS_DEFAULT}::integer * interval '1 ms'
+              order by gone_at desc
+              limit 1), false) as "wasLost"
       from baton.manifest
       left join ${liveManifests(sql`${namespaceId}`)} as live on live.manifest_id = id
      where namespace_id = ${namespaceId}
-       and (live.manifest_id is not null or id in (select manifest_id from baton.manifest_target where namespace_id = ${namespaceId}))
+       and (live.manifest_id is not null or ${isInForce} or ${isChosen}
+            or ${msSince(sql`idle_since`)} < coalesce(restart_grace_ms, ${GRACE_MS_DEFAULT}::integer))
      order by id`);
   return rows.map(({ outline, ...row }) => ({ ...outline, ...row }));
 }
@@ -176,7 +233,7 @@ export async function manifestPrune(db: Db): Promise<void> {
        and id in (select id
                     from (select id, row_number() over (partition by namespace_id order by seen_at desc) as place
                             from baton.manifest
-                           where id not in (select manifest_id from baton.manifest_target)
+                           where id not in (select manifest_id from baton.manifest_target) and not ${isChosen}
                              and id not in (select manifest_id from baton.manifest_worker join baton.worker on worker.id = worker_id where gone_at is null)) as unused
                    where place > ${KEPT_MAX})`);
 }

@@ -1,18 +1,25 @@
 /** Statements about what is in force, and about the one server that reconciles a namespace. */
 import { textArray } from "../../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
-import type { InForce, Part, Rollout } from "../../domain/manifests/manifest.ts";
+import type { InForce, Part } from "../../domain/manifests/manifest.ts";
 import type { Note } from "../../domain/manifests/notes.ts";
 import { FOUND_MAX, type RiskQuery } from "../../domain/risk-list.ts";
 import { isAsked, namespaceName } from "../risk.ts";
-import { liveManifests } from "./manifest.ts";
+import { liveManifests, type ListedManifest } from "./manifest.ts";
 
 const epoch = sql`array(select id from baton.server where stopped_at is null and not has_at_most_once order by id)::text
                   || coalesce((select max(id) from baton.server where not has_at_most_once), 0)`;
-/** Of the relation `state`: what {@link stampOf} would give now. */
-const stamp = sql`${epoch} || array_to_string(array(
-    select ' ' || manifest_id || is_open from ${liveManifests(sql`state.namespace_id`)} as live order by manifest_id), '')`;
-export const isStateDue: Statement = sql`(server_id is not null or revision <> reconciled_revision or state.stamp is distinct from (${stamp}))`;
+/** Of the relation `state`: the `full` stamp that {@link stampsOf} would give now. */
+const fullStamp = sql`revision || ${epoch} || array_to_string(array(
+    select ' ' || manifest_id || is_open || workers from ${liveManifests(sql`state.namespace_id`)} as live order by manifest_id), '')`;
+export const isStateDue: Statement = sql`(
+  server_id is not null or stamp is null or (due_at <= baton.clock()) is true or full_stamp is distinct from (${fullStamp}))`;
+
+export interface Stamps {
+  readonly full: string;
+  /** What servers of release 0.4 compare. With another stamp in its column, the two releases would reconcile in turns for ever. */
+  readonly released: string;
+}
 
 export interface Turn {
   readonly namespace: string;
@@ -21,9 +28,13 @@ export interface Turn {
 }
 
 /** Changes with everything about workers and servers that can change an election. */
-export function stampOf(rollout: Rollout): string {
-  const live = rollout.manifests.filter(({ presence }) => presence !== "gone");
-  return rollout.epoch + live.map(({ id, presence }) => ` ${id}${presence === "open"}`).join("");
+export function stampsOf(turn: Turn, manifests: readonly ListedManifest[]): Stamps {
+  const live = manifests.filter(({ isOpen }) => isOpen !== null);
+  const full = live.map(({ id, isOpen, workers }) => ` ${id}${isOpen}${workers}`).join("");
+  return {
+    full: `${turn.revision}${turn.epoch}${full}`,
+    released: turn.epoch + live.map(({ id, isOpen }) => ` ${id}${isOpen}`).join(""),
+  };
 }
 
 export async function stateListDue(db: Db): Promise<readonly number[]> {
@@ -67,7 +78,7 @@ export async function stateTakeTurn(
 /**
  * A server that was declared dead meanwhile may have overwritten its successor's work, so then everything is written again.
  *
- * @param done `stamp` is absent if the next pass must try again
+ * @param done `stamps` is absent if the next pass must try again
  */
 export async function stateEndTurn(
   db: Db,
@@ -75,7 +86,9 @@ export async function stateEndTurn(
   serverId: number,
   done: {
     readonly revision: number;
-    readonly stamp?: string | undefined;
+    readonly stamps?: Stamps | undefined;
+    /** When the next election is due although no worker has come or left. */
+    readonly dueInMs?: number | undefined;
     readonly notes?: readonly Note[];
   },
 ): Promise<void> {
@@ -83,7 +96,9 @@ export async function stateEndTurn(
     with ended as (
       update baton.manifest_state
          set server_id = null, reconciled_revision = ${done.revision},
-             stamp = ${done.stamp ?? null}, notes = coalesce(${done.notes ? JSON.stringify(done.notes) : null}::json, notes)
+             stamp = ${done.stamps?.released ?? null}, full_stamp = ${done.stamps?.full ?? null},
+             due_at = baton.clock() + ${done.dueInMs ?? null}::float8 * interval '1 ms',
+             notes = coalesce(${done.notes ? JSON.stringify(done.notes) : null}::json, notes)
        where namespace_id = ${namespaceId} and server_id = ${serverId}
       returning 1
     ), voided as (

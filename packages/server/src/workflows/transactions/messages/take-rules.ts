@@ -45,11 +45,12 @@ export async function publishRules(
 ): Promise<boolean> {
   if ((await store.ruleEvents(db, name)).length === 0) return false;
   const before = await store.codeRulesFind(db, name);
+  const displaced = await store.displacedRules(db, name);
   const rules = rulesOf(definition).map(
     (rule) =>
       before?.rules.find((one) => idOf(name, one.rule) === idOf(name, rule)) ?? {
         rule,
-        afterNumber,
+        afterNumber: displaced.get(idOf(name, rule)) ?? afterNumber,
       },
   );
   // A version between the two can have had any rules.
@@ -58,6 +59,10 @@ export async function publishRules(
     version > before.version + 1 ||
     JSON.stringify(rules) !== JSON.stringify(before.rules);
   await store.codeRulesPut(db, name, { version, rules, templates }, isChange);
+  await store.rulesRestore(
+    db,
+    rules.map(({ rule }) => idOf(name, rule)).filter((id) => displaced.has(id)),
+  );
   return isChange;
 }
 

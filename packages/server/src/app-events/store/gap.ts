@@ -1,0 +1,204 @@
+/** Statements about inactive subscriptions, and about the events that they have missed. See docs/deployment-reference.md#missed-events. */
+import { COUNT_MAX } from "../../base/limits.ts";
+import { isAmong, type Among, type DueItem } from "../../db/among.ts";
+import { bigintArray, uuidArray } from "../../db/array-parameter.ts";
+import { queryViews, sql, type Db, type Statement } from "../../db/sql.ts";
+import {
+  INACTIVE_DAYS,
+  RESTART_MS_MAX,
+  type Inactive,
+} from "../../engine/domain/manifests/manifest.ts";
+import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
+import { isAsked, namespaceName, type RiskRow } from "../../engine/store/risk.ts";
+import type { Deactivation } from "../domain/gap.ts";
+
+const LISTED_MAX = 1_000;
+
+// The next three are about a row of `app_subscription_gap as gap`.
+export const isInactive: Statement = sql`not exists (select from baton.app_subscription as active where active.id = gap.subscription_id)`;
+/** The `event_number` of each missed event that is neither delivered nor dismissed. */
+const missed = sql`select event_number from baton.app_missed where subscription_id = gap.subscription_id and event_number > gap.dismissed_up_to`;
+export const isCatchingUp: Statement = sql`(gap.is_replaying and not (${isInactive}) and exists (${missed}))`;
+
+/** Of a row of `app_event`: an active subscription still waits for it. */
+export function isMissed(eventNumber: Statement): Statement {
+  return sql`exists (
+    select from baton.app_missed join baton.app_subscription_gap as gap using (subscription_id)
+     where event_number = ${eventNumber} and event_number > gap.dismissed_up_to and not (${isInactive}))`;
+}
+
+/** Events of an earlier gap that wait for an operator's decision keep waiting for it. */
+export async function gapBegin(
+  tx: Db,
+  namespaceId: number,
+  deactivations: readonly Deactivation[],
+): Promise<void> {
+  await tx.query(sql`
+    insert into baton.app_subscription_gap as gap (subscription_id, namespace_id, event, target, applies_when_full, may_be_restart, replacement)
+    select id, ${namespaceId}, event, target, "appliesWhenFull", "mayBeRestart", replacement
+      from json_to_recordset(${JSON.stringify(deactivations)}::json)
+           as given(id uuid, event text, target text, "appliesWhenFull" boolean, "mayBeRestart" boolean, replacement text)
+        on conflict (subscription_id) do update
+       set began_at = excluded.began_at, ended_at = null, is_replaying = false, applies_when_full = excluded.applies_when_full,
+           may_be_restart = excluded.may_be_restart and (gap.is_replaying or not exists (${missed})),
+           replacement = coalesce(excluded.replacement, case when exists (${missed}) then gap.replacement end)`);
+}
+
+/** For subscriptions that are active again. After a restart, their missed events are delivered. */
+export async function gapEnd(tx: Db, ids: readonly string[]): Promise<void> {
+  await tx.query(sql`
+    with ended as (
+      update baton.app_subscription_gap
+         set ended_at = baton.clock(),
+             is_replaying = may_be_restart and began_at > baton.clock() - ${RESTART_MS_MAX}::integer * interval '1 ms'
+       where subscription_id = any(${uuidArray(ids)}::uuid[]) and ended_at is null
+      returning subscription_id, applies_when_full
+    )
+    update baton.app_subscription set applies_when_full = ended.applies_when_full from ended where id = subscription_id`);
+}
+
+/** With its missed events. @returns whether it existed */
+export async function gapDelete(tx: Db, namespaceId: number, id: string): Promise<boolean> {
+  const rows = await tx.query(sql`
+    with gone as (
+      delete from baton.app_subscription_gap where namespace_id = ${namespaceId} and subscription_id = ${id} returning subscription_id
+    ), events as (delete from baton.app_missed where subscription_id = (select subscription_id from gone))
+    select from gone`);
+  return rows.length > 0;
+}
+
+export function gapListInactive(db: Db, namespaceId: number): Promise<readonly Inactive[]> {
+  return queryViews(
+    db,
+    sql`
+    select 'subscription' as kind, subscription_id as name, target, event, began_at as since
+      from baton.app_subscription_gap as gap
+     where namespace_id = ${namespaceId} and ${isInactive}
+     order by target, event
+     limit ${LISTED_MAX}`,
+  );
+}
+
+/** Starts the delivery of an active subscription's missed events, or gives them up. @returns how many there are, up to `COUNT_MAX` */
+export async function gapSettle(
+  db: Db,
+  namespaceId: number,
+  id: string,
+  action: "replay" | "dismiss",
+): Promise<number> {
+  const change =
+    action === "replay"
+      ? sql`is_replaying = true`
+      : sql`is_replaying = false, dismissed_up_to = coalesce((select max(event_number) from (${missed}) as own), dismissed_up_to)`;
+  const [row] = await db.query<{ readonly count: number }>(sql`
+    with settled as (
+      update baton.app_subscription_gap as gap set ${change} where namespace_id = ${namespaceId} and subscription_id = ${id}
+    )
+    select (select count(*) from (${missed} limit ${COUNT_MAX}) as own) as count
+      from baton.app_subscription_gap as gap
+     where namespace_id = ${namespaceId} and subscription_id = ${id}`);
+  return row?.count ?? 0;
+}
+
+export async function missedInsert(
+  tx: Db,
+  rows: readonly { readonly subscriptionId: string; readonly eventNumber: number }[],
+): Promise<void> {
+  if (rows.length === 0) return;
+  await tx.query(
+    sql`
+    insert into baton.app_missed (subscription_id, event_number)
+    select * from unnest(${uuidArray(rows.map((one) => one.subscriptionId))}::uuid[], ${bigintArray(rows.map((one) => one.eventNumber))}::bigint[])`,
+    "app_missed_insert",
+  );
+}
+
+/** The subscriptions whose missed events are being delivered. */
+export function gapNextReplays(
+  db: Db,
+  limit: number,
+  among: Among,
+): Promise<readonly (DueItem & { readonly namespaceId: number })[]> {
+  return db.query(sql`
+    select subscription_id as id, namespace_id, namespace_id as "namespaceId", 0 as due_in_ms
+      from baton.app_subscription_gap as gap
+     where ${isCatchingUp} and ${isAmong(sql`subscription_id`, among)}
+     order by began_at
+     limit ${limit}`);
+}
+
+/** Its oldest missed events. */
+export async function missedFirst(
+  db: Db,
+  id: string,
+  limit: number,
+): Promise<{ readonly event: string; readonly numbers: readonly number[] } | undefined> {
+  const [row] = await db.query<{ readonly event: string; readonly numbers: number[] }>(sql`
+    select event, to_json(array(${missed} order by event_number limit ${limit})) as numbers
+      from baton.app_subscription_gap as gap
+     where subscription_id = ${id}`);
+  return row;
+}
+
+/** Locks the gap, so that servers deliver its events one after the other. @returns those of the numbers that this transaction must deliver */
+export async function missedTake(
+  tx: Db,
+  id: string,
+  numbers: readonly number[],
+): Promise<readonly number[]> {
+  const rows = await tx.query<{ readonly number: number }>(sql`
+    delete from baton.app_missed
+     where event_number = any(${bigintArray(numbers)}::bigint[])
+       and subscription_id = (select subscription_id from baton.app_subscription_gap where subscription_id = ${id} and is_replaying for update)
+    returning event_number as number`);
+  return rows.map(({ number }) => number);
+}
+
+/** For an event that reaches these subscriptions in another way. */
+export async function missedDelete(
+  tx: Db,
+  eventNumber: number,
+  ids: readonly string[],
+): Promise<void> {
+  await tx.query(sql`
+    delete from baton.app_missed where event_number = ${eventNumber} and subscription_id = any(${uuidArray(ids)}::uuid[])`);
+}
+
+/** The active subscriptions whose missed events wait for an operator's decision. */
+export function gapsUndecided(
+  db: Db,
+  query: RiskQuery,
+): Promise<
+  readonly (RiskRow<"id" | "event" | "target"> & {
+    readonly count: number;
+    readonly replacement: string | null;
+  })[]
+> {
+  return db.query(sql`
+    select ${namespaceName}, subscription_id as id, event, target, replacement, began_at as since,
+           (select count(*) from (${missed} limit ${COUNT_MAX}) as own) as count
+      from baton.app_subscription_gap as gap
+     where not is_replaying and not (${isInactive}) and exists (${missed}) and ${isAsked(query)}
+     limit ${FOUND_MAX}`);
+}
+
+/** Forgets subscriptions that have been inactive for too long, and gaps that are dealt with. Missed events go first. @returns how many rows */
+export async function gapPrune(db: Db, limit: number): Promise<number> {
+  // An emit that began during the gap can record its event a little after the end, so an ended gap stays for a day.
+  const isOver = sql`case when ${isInactive} then began_at < baton.clock() - ${INACTIVE_DAYS}::integer * interval '24 hours'
+                          else coalesce(ended_at, began_at) < baton.clock() - interval '24 hours' and not exists (${missed}) end`;
+  const rows = await db.query(sql`
+    with expired as (select subscription_id from baton.app_subscription_gap as gap where ${isOver}),
+    events as (
+      delete from baton.app_missed
+       where (subscription_id, event_number) in (
+               select subscription_id, event_number from baton.app_missed join expired using (subscription_id) limit ${limit})
+      returning 1
+    ), gaps as (
+      delete from baton.app_subscription_gap as gap
+       where ${isOver} and not exists (select from baton.app_missed where subscription_id = gap.subscription_id)
+      returning 1
+    )
+    select from events union all select from gaps`);
+  return rows.length;
+}
