@@ -11,6 +11,7 @@ import { errorPage, manualLine } from "./output/manual-link.ts";
 import { endWithReader, note } from "./output/output.ts";
 import { forgetWarnings } from "./output/warnings.ts";
 import { createProgram } from "./program.ts";
+import { holdYoungGeneration } from "./run/bound-heap.ts";
 
 /** @param given arguments after the program's name @returns the name of the command */
 export async function run(given: readonly string[]): Promise<string> {
@@ -21,6 +22,7 @@ export async function run(given: readonly string[]): Promise<string> {
   let flags: Partial<ConnectionFlags> = {};
   try {
     argv = loadEnvFiles(given);
+    if (argv[0] === "server" || argv[0] === "dev") holdYoungGeneration();
     program = await createProgram(argv);
     program.hook("preAction", (_program, command) => {
       flags = command.opts<Partial<ConnectionFlags>>();

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { describe, it } from "node:test";
+import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 const MIB = 2 ** 20;
@@ -30,6 +31,28 @@ describe("boundHeap", () => {
     const bytes = await youngest(["bounded"]);
 
     assert.ok(bytes > 13 * MIB && bytes <= 16 * MIB, `${bytes} bytes`);
+  });
+
+  it("keeps the young generation small while `baton server` loads its modules", async () => {
+    const report = `
+      import { getHeapSpaceStatistics } from "node:v8";
+      process.on("exit", () => {
+        const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
+        console.error(young.space_used_size + young.space_available_size);
+      });`;
+    const { stderr } = await promisify(execFile)(
+      process.execPath,
+      [
+        "--conditions=source",
+        `--import=data:text/javascript,${encodeURIComponent(report)}`,
+        fileURLToPath(new URL("../baton.ts", import.meta.url)),
+        "server",
+        "--help",
+      ],
+      { env: { ...process.env, NODE_OPTIONS: "" } },
+    );
+
+    assert.ok(Number.parseInt(stderr) <= 16 * MIB, `${stderr} bytes`);
   });
 
   it("lets a size stand that was given to Node", async () => {

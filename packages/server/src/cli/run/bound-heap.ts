@@ -26,11 +26,10 @@ const OLD_GROWTH_PERCENT = 100;
  * time.
  */
 export function boundHeap(): void {
-  const given = [...process.execArgv, process.env["NODE_OPTIONS"]].join(" ").replaceAll("_", "-");
-  if (given.includes("--max-semi-space-size")) return;
+  if (hasUserDecided()) return;
   setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
   // It doubles at a collection, and it shrinks at one when the process idles, after which it must be able to grow again.
-  let wasFull = false;
+  let wasFull: boolean | undefined;
   const observer = new PerformanceObserver(() => {
     const isFull = youngCapacity() > YOUNG_BYTES_MAX * (1 - UNTOLD_SHARE);
     if (isFull === wasFull) return;
@@ -38,6 +37,19 @@ export function boundHeap(): void {
     setFlagsFromString(`--semi-space-growth-factor=${isFull ? 1 : 2}`);
   });
   observer.observe({ entryTypes: ["gc"] });
+}
+
+/**
+ * Keeps the young generation at its size until {@link boundHeap} is called. Call it before the server's modules are imported: nearly all
+ * that they allocate survives, so V8 would grow the young generation to its maximum of 128 MiB, and keep that while the server is busy.
+ */
+export function holdYoungGeneration(): void {
+  if (!hasUserDecided()) setFlagsFromString("--semi-space-growth-factor=1");
+}
+
+function hasUserDecided(): boolean {
+  const given = [...process.execArgv, process.env["NODE_OPTIONS"]].join(" ").replaceAll("_", "-");
+  return given.includes("--max-semi-space-size");
 }
 
 /** Bytes for objects in one half. */

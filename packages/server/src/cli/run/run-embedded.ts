@@ -19,7 +19,7 @@ import { explainingDatabaseErrors } from "../database-error.ts";
 import { EXIT, type ExitCode } from "../exit-codes.ts";
 import { describeFailure } from "../failure.ts";
 import { note } from "../output/output.ts";
-import { boundHeap } from "./bound-heap.ts";
+import { boundHeap, holdYoungGeneration } from "./bound-heap.ts";
 import { firstKeyText } from "./first-key-text.ts";
 import { openLifetime } from "./lifetime.ts";
 import { createLogger } from "./log.ts";
@@ -134,6 +134,7 @@ async function lead(host: Host, { link, socket }: Election): Promise<void> {
 
 /** Imported late: a forwarding replica needs none of it. */
 function importServer() {
+  holdYoungGeneration();
   return Promise.all([import("../../main.ts"), import("./run-server.ts")]);
 }
 
