@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { request as httpRequest } from "node:http";
+import type { Socket } from "node:net";
 import { describe, it, type TestContext } from "node:test";
 
 import { JobServiceService, SubmitManyRequest } from "@baton/sdk/contract";
@@ -12,6 +13,7 @@ import { aListeningHttpApp } from "../../test/http-app.ts";
 import { until } from "../../test/until.ts";
 import type { Operations } from "../app/operations.ts";
 import { BULK_JOBS_MAX } from "../base/limits.ts";
+import { BulkUpload } from "../base/memory/bulk-upload.ts";
 import { UNPARSED_BULKS_BUDGET } from "../base/memory/memory-budget.ts";
 
 const FLOOD_BULKS = 30;
@@ -32,6 +34,17 @@ function aStalledIntake(t: TestContext) {
 
 function jobsOf(count: number): { task: string }[] {
   return Array.from({ length: count }, () => ({ task: "t" }));
+}
+
+/** A bulk of 100 jobs with 5 MB in all. */
+const LARGE_JOBS = jobsOf(100).map((job) => ({ ...job, input: "x".repeat(50_000) }));
+const LARGE_BULKS = 16;
+
+/** Resolves when two large bulks are being stored, and all others are counted as waiting. */
+function untilPiledUp(sizes: readonly number[]): Promise<unknown> {
+  return until(
+    () => sizes.length >= 2 && UNPARSED_BULKS_BUDGET.bytes > (LARGE_BULKS - 2.5) * 5_000_000,
+  );
 }
 
 /** Sends many bulks at once, and waits for the first response. @returns the outcomes, to which later ones are added */
@@ -106,6 +119,26 @@ describe("a flood of bulks over REST", () => {
     assert.equal(outcome, "429 resource_exhausted 1");
   });
 
+  it("is read only a little ahead if its bulks are large, and is then accepted", async (t) => {
+    const { submit, sizes, resume } = aStalledIntake(t);
+    const [app, origin] = await aListeningHttpApp(t, { submit }, { closeMsMax: 0 });
+    const sockets: Socket[] = [];
+    app.server.on("connection", (socket) => sockets.push(socket));
+    const text = JSON.stringify({ jobs: LARGE_JOBS });
+
+    const outcomes = Array.from({ length: LARGE_BULKS }, () =>
+      post(`${origin}/api/v1/jobs/bulk`, text),
+    );
+    await untilPiledUp(sizes);
+    const readCount = sockets.filter(({ bytesRead }) => bytesRead > text.length / 2).length;
+    const parsedCount = sizes.length;
+    resume();
+
+    assert.deepEqual(new Set(await Promise.all(outcomes)), new Set(["201"]));
+    assert.equal(parsedCount, 2);
+    assert.ok(readCount <= 7, `${readCount} bulks were read`);
+  });
+
   it("leaves room after bulks that were invalid", async (t) => {
     const { submit, resume } = aStalledIntake(t);
     resume();
@@ -140,6 +173,51 @@ describe("a flood of bulks over gRPC", () => {
     assert.ok(decodedCount <= 2, `${decodedCount} bulks were decoded`);
     assert.deepEqual(new Set(outcomes), new Set(["accepted", `{"code":"unavailable"}`]));
     assert.ok(outcomes.filter((outcome) => outcome === "accepted").length > 10);
+  });
+
+  const large = SubmitManyRequest.fromPartial({
+    jobs: LARGE_JOBS.map(({ task, input }) => ({ task, input: Buffer.from(`"${input}"`) })),
+  });
+
+  it("is read only a little ahead if its bulks are large, and is then accepted", async (t) => {
+    const { submit, sizes, resume } = aStalledIntake(t);
+    await using bench = await startGrpc({ submit });
+    const completions = t.mock.method(BulkUpload.prototype, "complete");
+
+    const answers = Array.from({ length: LARGE_BULKS }, () =>
+      bench.answer(JobServiceService.submitMany, large),
+    );
+    await untilPiledUp(sizes);
+    const [readCount, decodedCount] = [completions.mock.callCount(), sizes.length];
+    resume();
+    await Promise.all(answers);
+
+    assert.equal(decodedCount, 2);
+    assert.ok(readCount >= 2 && readCount <= 7, `${readCount} bulks were read`);
+  });
+
+  it("takes all large batches of many streams", async (t) => {
+    const { submit, sizes, resume } = aStalledIntake(t);
+    await using bench = await startGrpc({ submit });
+    const { path, requestSerialize, responseDeserialize } = JobServiceService.submitStream;
+    const send = (): Promise<unknown> =>
+      new Promise((resolve) => {
+        const stream = bench.client.makeClientStreamRequest(
+          path,
+          requestSerialize,
+          responseDeserialize,
+          (error, answer) => resolve(error ?? answer?.acceptedCount),
+        );
+        for (const batch of [large, requestOf(2), large, large, requestOf(3), large, large])
+          stream.write(batch);
+        stream.end();
+      });
+
+    const answers = Promise.all([send(), send(), send()]);
+    await until(() => sizes.length >= 2);
+    resume();
+
+    assert.deepEqual(await answers, [505, 505, 505]);
   });
 
   it("does not let a small batch of a stream overtake a large one", async (t) => {

@@ -7,8 +7,14 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 
 import type { Operations } from "../../app/operations.ts";
 import { listedObjectCount } from "../../base/json/json-outline.ts";
-import { BULK_JOBS_MAX, REQUEST_ENVELOPE_BYTES } from "../../base/limits.ts";
-import { UNQUEUED_ITEMS_MAX } from "../../base/memory/bulk-queue.ts";
+import { BULK_JOBS_MAX, DATABASE_WAIT_MS_MAX, REQUEST_ENVELOPE_BYTES } from "../../base/limits.ts";
+import {
+  tooManyBulks,
+  UNQUEUED_BYTES_MAX,
+  UNQUEUED_ITEMS_MAX,
+} from "../../base/memory/bulk-queue.ts";
+import { BulkUpload } from "../../base/memory/bulk-upload.ts";
+import { freeBuffer } from "../../base/memory/free-memory.ts";
 import {
   TEXT_FACTOR,
   UNCOUNTED_BYTES,
@@ -41,6 +47,9 @@ export const DOWNLOAD_BYTES = 3 * PART_BYTES;
 
 /** A shorter body is read even while the queue of bulks is full: it costs little, and may have too few jobs to wait there. */
 const UNREAD_BULK_BYTES_MIN = 64 * 1024;
+
+/** What a large bulk without `Content-Length` is expected to have. */
+const UNANNOUNCED_BULK_BYTES = 12 * 1024 * 1024;
 
 /** For all routes of `app`. */
 export function chargeRequests(app: HttpApp, budget: MemoryBudget, limits: ValueLimits): void {
@@ -108,6 +117,8 @@ async function receive(
   if (whole === undefined) return body;
   const isCut = hasPayloads(request) && bytes <= bytesMax && (length || bytes) === bytes;
   const rest = isCut ? await setPayloadsAside(request, whole, limits) : whole;
+  // The rest and the payloads are copies.
+  if (rest !== whole && request.routeOptions.config.isBulk) freeBuffer(whole);
   if (isCut) request.raw.headers["content-length"] = String(rest.length);
   return Readable.from([rest], { objectMode: false });
 }
@@ -119,21 +130,38 @@ async function readBulk(
   bytesMax: number,
 ): Promise<Buffer> {
   const { memory, headers } = request;
-  if (Number(headers["content-length"]) >= UNREAD_BULK_BYTES_MIN) memory.requireBulkRoom();
+  const announced = Number(headers["content-length"]) || 0;
+  if (announced >= UNREAD_BULK_BYTES_MIN) memory.requireBulkRoom();
   using unparsed = UNPARSED_BULKS_BUDGET.claim(memory.caller, "resource_exhausted");
-  const whole = await readBody(request, body, bytesMax, unparsed);
+  using upload = new BulkUpload(memory.caller);
+  let isLarge = false;
+  const whole = await readBody(request, body, bytesMax, async (bytes) => {
+    const expected = Math.max(bytes, announced);
+    if (!isLarge && expected > UNQUEUED_BYTES_MAX) {
+      isLarge = true;
+      // While it waits, it counts in full. That bounds how many wait.
+      unparsed.resize(expected);
+      const limits = { waitMsMax: DATABASE_WAIT_MS_MAX, signal: memory.whenLeft() };
+      if (!(await upload.awaitTurn(announced || UNANNOUNCED_BULK_BYTES, limits)))
+        throw tooManyBulks("resource_exhausted");
+    }
+    unparsed.resize(bytes);
+    upload.progress(bytes);
+  });
   if (whole.length > bytesMax) return whole;
+  if (isLarge) upload.complete(whole.length);
   // The queue may have filled while the body arrived. Counting its items would then be wasted.
   if (whole.length >= UNREAD_BULK_BYTES_MIN) memory.requireBulkRoom();
   const itemCount = listedObjectCount(whole, BULK_JOBS_MAX);
-  if (itemCount > UNQUEUED_ITEMS_MAX) await memory.awaitBulkTurn(itemCount, whole.length);
+  if (isLarge || itemCount > UNQUEUED_ITEMS_MAX)
+    await memory.awaitBulkTurn(itemCount, whole.length);
   return whole;
 }
 
 /**
  * Counts bytes as they arrive, so that a slow or announced body reserves nothing.
  *
- * @param second is charged too, besides the claim of the request
+ * @param onProgress gets the number of bytes so far. Nothing more is read until it resolves
  * @returns the body, or its start if that is longer than `bytesMax`
  * @throws AppError resource_exhausted
  */
@@ -141,7 +169,7 @@ export async function readBody(
   { memory, headers }: FastifyRequest,
   body: Readable,
   bytesMax: number,
-  second?: Claim,
+  onProgress?: (bytes: number) => Promise<void>,
 ): Promise<Buffer> {
   const expected = Number(headers["content-length"]) || bytesMax;
   const chunks: AsyncIterable<Buffer> = body.iterator({ destroyOnReturn: false });
@@ -150,11 +178,12 @@ export async function readBody(
     for await (const chunk of chunks) {
       const needed = bytes + chunk.length;
       memory.resize(needed);
-      second?.resize(needed);
+      await onProgress?.(needed);
       if (needed > buffer.length) {
         // Its unused pages take no memory. Joining chunks at the end would take twice the body's size.
         const larger = Buffer.allocUnsafeSlow(Math.max(needed, Math.min(8 * needed, expected)));
         buffer.copy(larger, 0, 0, bytes);
+        if (bytes > 0) freeBuffer(buffer);
         buffer = larger;
       }
       buffer.set(chunk, bytes);
@@ -199,16 +228,21 @@ class RequestClaim {
 
   /** The turn lasts until {@link endBulkTurn}, or the end of the request. @throws AppError resource_exhausted */
   async awaitBulkTurn(itemCount: number, bytes: number): Promise<void> {
-    this.#claim ??= this.#open();
-    this.#left = new AbortController();
-    if (!this.#isOpen) this.#left.abort();
     this.#bulkTurn = await this.#budget.bulks.enter({
       caller: this.caller,
       code: "resource_exhausted",
       itemCount,
       bytes,
-      signal: this.#left.signal,
+      signal: this.whenLeft(),
     });
+  }
+
+  /** @returns a signal that aborts when the client leaves */
+  whenLeft(): AbortSignal {
+    this.#claim ??= this.#open();
+    this.#left ??= new AbortController();
+    if (!this.#isOpen) this.#left.abort();
+    return this.#left.signal;
   }
 
   endBulkTurn(): void {

@@ -10,8 +10,8 @@ function aBulk(fields: Partial<Bulk> = {}): Bulk {
 
 /** Takes all room for running bulks. */
 function occupy(queue: BulkQueue): Promise<readonly Disposable[]> {
-  const huge = aBulk({ bytes: 60_000_000 });
-  return Promise.all([queue.enter(huge), queue.enter(huge)]);
+  const full = aBulk({ bytes: 10_000_000 });
+  return Promise.all([queue.enter(full), queue.enter(full)]);
 }
 
 describe("the queue of bulks", () => {
@@ -43,6 +43,40 @@ describe("the queue of bulks", () => {
 
     assert.equal(outcomes.filter(({ status }) => status === "rejected").length, 11);
     assert.deepEqual(order.slice(0, 3), ["flood", "other", "flood"]);
+  });
+
+  it("works on only one very large bulk at a time", async (t) => {
+    t.mock.timers.enable({ apis: ["setTimeout"] });
+    const queue = new BulkQueue();
+    const huge = aBulk({ bytes: 60_000_000 });
+    await queue.enter(huge);
+    const second = queue.enter(huge);
+
+    await nextIteration();
+    t.mock.timers.runAll();
+
+    await assert.rejects(second, { code: "unavailable" });
+  });
+
+  it("serves other callers, one bulk at a time, while the bulks of one caller are stuck", async (t) => {
+    t.mock.timers.enable({ apis: ["setTimeout"] });
+    const queue = new BulkQueue();
+    await occupy(queue);
+    const started: string[] = [];
+    const enter = (caller: string): Promise<Disposable> =>
+      queue.enter(aBulk({ caller })).finally(() => started.push(caller));
+    void enter("flood");
+    const [first, second] = [enter("first"), enter("second")];
+
+    t.mock.timers.tick(1_000);
+    const turn = await first;
+    await nextIteration();
+    const beside = [...started];
+    turn[Symbol.dispose]();
+    await second;
+
+    assert.deepEqual(beside, ["first"]);
+    assert.deepEqual(started, ["first", "second"]);
   });
 
   it("drops a waiting bulk whose client has left", async () => {

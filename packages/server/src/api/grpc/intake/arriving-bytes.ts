@@ -14,7 +14,12 @@ export const PREFIX_BYTES = 5;
 interface LibraryCall extends ServerInterceptingCallInterface {
   readonly stream: Readable;
   readonly readQueue: unknown[];
-  decoder: { write(chunk: Buffer): Buffer[] };
+  readonly isReadPending: boolean;
+  decoder: {
+    readonly readMessageSize?: number;
+    readonly readMessageRemaining?: number;
+    write(chunk: Buffer): Buffer[];
+  };
   readonly cancelled: boolean;
   readonly incomingEncoding: string;
   maxReceiveMessageSize: number;
@@ -44,11 +49,39 @@ export function watchArrivingBytes(
     });
 }
 
+/** The flow of a call's bytes. */
+export interface Arrival {
+  /** @param listener is called after the library has taken the chunk */
+  onChunk(listener: (count: number) => void): void;
+  /** The message of which only a part has arrived. */
+  unfinished(): { readonly bytes: number; readonly missingBytes: number } | undefined;
+  /** The library undoes this whenever the handler asks for a message. */
+  pause(): void;
+  /** Does nothing while the handler wants no message. The library then resumes by itself later. */
+  resume(): void;
+}
+
+export function arrivalOf(given: ServerInterceptingCallInterface): Arrival {
+  const call = libraryCall(given);
+  return {
+    onChunk: (listener) => call.stream.on("data", (chunk: Buffer) => listener(chunk.length)),
+    unfinished: () => {
+      const { readMessageSize: bytes = 0, readMessageRemaining: missingBytes = 0 } = call.decoder;
+      return missingBytes > 0 ? { bytes, missingBytes } : undefined;
+    },
+    pause: () => call.stream.pause(),
+    resume: () => {
+      if (call.isReadPending && call.readQueue.length === 0) call.stream.resume();
+    },
+  };
+}
+
 /** Drops what has arrived, and what still arrives. A caller can keep its side of an ended call open, and the library would keep the bytes. */
 export function stopBuffering(given: ServerInterceptingCallInterface): void {
   const call = libraryCall(given);
   call.decoder = { write: () => [] };
   call.readQueue.length = 0;
+  call.stream.resume();
 }
 
 function libraryCall(call: ServerInterceptingCallInterface): LibraryCall {

@@ -5,7 +5,11 @@ import { AppEventServiceService, JobServiceService, RunServiceService } from "@b
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
 
 import { BULK_JOBS_MAX } from "../../../base/limits.ts";
-import { UNQUEUED_ITEMS_MAX, type Bulk } from "../../../base/memory/bulk-queue.ts";
+import {
+  UNQUEUED_BYTES_MAX,
+  UNQUEUED_ITEMS_MAX,
+  type Bulk,
+} from "../../../base/memory/bulk-queue.ts";
 import { PROCESS_BUDGET } from "../../../base/memory/memory-budget.ts";
 import type { IncomingCall } from "../entrance-request.ts";
 import type { Received } from "./received.ts";
@@ -20,12 +24,20 @@ export const BULK_PATHS: ReadonlySet<string> = new Set([
   AppEventServiceService.emitGroup.path,
 ]);
 
+/** The methods whose large messages wait, however short their lists are. The SDK's groups of single calls are not among them. */
+export const LARGE_BULK_PATHS: ReadonlySet<string> = new Set([
+  JobServiceService.submitMany.path,
+  JobServiceService.submitStream.path,
+  RunServiceService.startMany.path,
+  RunServiceService.startUnique.path,
+]);
+
 /** In all of these requests. */
 const LIST_FIELD = 1;
 
 /**
  * @param call its cancellation ends the wait. Absent: the request is served even if its client leaves
- * @returns undefined if the list is short, and need not wait
+ * @returns undefined if the request is small, and need not wait
  * @throws AppError as {@link BulkQueue.enter}; the request is then dropped
  */
 export function bulkTurn(
@@ -35,7 +47,8 @@ export function bulkTurn(
 ): Promise<Disposable> | undefined {
   if (request.isSmall) return undefined;
   const itemCount = request.peek(listLength);
-  if (itemCount <= UNQUEUED_ITEMS_MAX) return undefined;
+  const isLarge = request.byteCount > UNQUEUED_BYTES_MAX && LARGE_BULK_PATHS.has(request.path);
+  if (!isLarge && itemCount <= UNQUEUED_ITEMS_MAX) return undefined;
   const left = new AbortController();
   // A multiplexed call cannot be cancelled by itself.
   if (call instanceof EventEmitter) call.once("cancelled", () => left.abort());

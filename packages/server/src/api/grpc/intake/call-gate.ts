@@ -24,8 +24,9 @@ import { requestOf, type IncomingCall } from "../entrance-request.ts";
 import { errorStatus } from "../error-status.ts";
 import type { MethodContext } from "../methods.ts";
 import { noteAdmitted } from "./admitted.ts";
-import { PREFIX_BYTES, stopBuffering, watchArrivingBytes } from "./arriving-bytes.ts";
-import { BULK_PATHS } from "./bulk-turn.ts";
+import { arrivalOf, PREFIX_BYTES, stopBuffering, watchArrivingBytes } from "./arriving-bytes.ts";
+import { BULK_PATHS, LARGE_BULK_PATHS } from "./bulk-turn.ts";
+import { PacedUploads } from "./paced-uploads.ts";
 import { Received } from "./received.ts";
 
 type Listener = Parameters<ServerInterceptingCallInterface["start"]>[0];
@@ -69,6 +70,7 @@ class GatedCall extends ServerInterceptingCall {
   /** Absent for public methods. */
   #operations: Operations | undefined;
   #claim: Claim | undefined;
+  #uploads: PacedUploads | undefined;
   /** Of complete and incomplete messages. */
   #arrivedBytes = 0;
   /** Of the complete messages that the handler could take. */
@@ -103,6 +105,7 @@ class GatedCall extends ServerInterceptingCall {
         this.#isOver = true;
         if (this.#arrivedBytes > 0) stopBuffering(this.#call);
         this.#request?.drop();
+        this.#uploads?.end();
         this.#claim?.resize(0);
         listener.onCancel();
       },
@@ -134,6 +137,13 @@ class GatedCall extends ServerInterceptingCall {
           this.#refuse(call, error, startMs);
         }
       });
+      if (this.#operations && LARGE_BULK_PATHS.has(path)) {
+        this.#uploads = new PacedUploads(arrivalOf(this.#call), {
+          caller: this.#operations.callerName,
+          isStream: this.#method.requestStream,
+          refuse: (error) => this.#refuse(call, error, startMs),
+        });
+      }
       listener.onReceiveMetadata(metadata);
     } catch (error) {
       this.#refuse(call, error, startMs);
@@ -145,6 +155,7 @@ class GatedCall extends ServerInterceptingCall {
     if (!this.#method.requestStream) this.#request ??= message;
     message.onTaken = () => {
       this.#readyBytes -= message.byteCount;
+      this.#uploads?.onTaken();
       this.#charge(-PREFIX_BYTES - message.byteCount);
       // Later, because the next message could otherwise reach the handler before it has started on this one.
       if (this.#isReadDeferred) queueMicrotask(() => this.startRead());
@@ -169,6 +180,7 @@ class GatedCall extends ServerInterceptingCall {
     const { path, requestStream } = this.#method;
     const status = errorStatus(error, path, logger);
     this.#isOver = true;
+    this.#uploads?.end();
     this.#call.sendStatus(status);
     stopBuffering(this.#call);
     // The handler of an admitted stream is running already, and reports the end itself.

@@ -22,16 +22,16 @@ export function receiver<Request>(
 }
 
 export class Received<Request> {
+  readonly path: string;
   readonly byteCount: number;
   /** Tells the call's gate that the bytes no longer wait. */
   onTaken: (() => void) | undefined;
-  readonly #path: string;
   readonly #decode: Decoder<Request>;
   #bytes: Buffer | undefined;
 
   constructor(path: string, bytes: Buffer, decode: Decoder<Request>) {
     this.byteCount = bytes.length;
-    this.#path = path;
+    this.path = path;
     this.#bytes = bytes;
     this.#decode = decode;
   }
@@ -69,7 +69,7 @@ export class Received<Request> {
     const { claimBytesMax } = PROCESS_BUDGET;
     let cost: RequestCost;
     try {
-      cost = requestCost(this.#path, bytes, claimBytesMax);
+      cost = requestCost(this.path, bytes, claimBytesMax);
     } catch (error) {
       if (error instanceof assert.AssertionError) throw error;
       return { kind: "malformed", reason: reasonOf(error) };
