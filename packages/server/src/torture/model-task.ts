@@ -53,7 +53,12 @@ export function modelTask(journal: JournalWriter, directory: string) {
       const { state, result } = jobEnd({ seed, failureRate, mark }, JSON.stringify(input));
       const random = randomOf(seed, crc32(result));
       // Half of the jobs finish although they are cancelled.
-      await sleep(random() * DURATION_MS_MAX, undefined, random() < 0.5 ? { signal } : {});
+      try {
+        await sleep(random() * DURATION_MS_MAX, undefined, random() < 0.5 ? { signal } : {});
+      } catch (error) {
+        journal.write("aborted", jobId, attempt);
+        throw error;
+      }
       journal.write(state === "failed" ? "threw" : "returned", jobId, attempt, MODEL_TASK);
       if (state === "failed") throw new Fatal("The plan makes this job fail.");
       return result;

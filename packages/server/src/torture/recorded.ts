@@ -62,9 +62,19 @@ export async function recordedAttempts(
   for (const { id: jobId } of jobs.filter(isTold)) {
     attempts.push({ jobId, attempt: 1, outcome: "succeeded", leasedAt: undefined, pid: ANY_PID });
   }
-  const rest = jobs.filter((job, index) => !isTold(job, index)).values();
+  const rest = jobs.filter((job, index) => !isTold(job, index)).map(({ id }) => id);
+  return [...attempts, ...(await attemptsOf(client, new Set(rest)))];
+}
+
+/** All attempts of these jobs. */
+export async function attemptsOf(
+  client: Client,
+  jobIds: ReadonlySet<string>,
+): Promise<readonly (RecordedAttempt & GivenAttempt)[]> {
+  const attempts: (RecordedAttempt & GivenAttempt)[] = [];
+  const rest = jobIds.values();
   const read = async (): Promise<void> => {
-    for (const { id } of rest) {
+    for (const id of rest) {
       for (const { attempt, outcome, leasedAt } of (await client.getJob(id)).attempts) {
         attempts.push({ jobId: id, attempt, outcome, leasedAt, pid: ANY_PID });
       }

@@ -28,8 +28,8 @@ import { Load } from "./load.ts";
 import { LongJobs } from "./loads/long-jobs.ts";
 import { driveModelRuns } from "./model-runs.ts";
 import { OutboxLoad } from "./loads/outbox-load.ts";
-import { ANY_PID, ledgerUntil, recordedAttempts, recordedJobs } from "./recorded.ts";
-import { findRepeats, repeatFaults } from "./costs/repeats.ts";
+import { ANY_PID, attemptsOf, ledgerUntil, recordedAttempts, recordedJobs } from "./recorded.ts";
+import { findRepeats, repeatFaults, withoutRetriedSteps } from "./costs/repeats.ts";
 import { runFaults } from "./run-faults.ts";
 import { tickFaults } from "./tick-faults.ts";
 import { TorturedRuns } from "./tortured-runs.ts";
@@ -213,9 +213,13 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     killedPids: new Set([ANY_PID]),
     leaseMs: LEASE_MS,
   });
-  // Operators retry the steps of runs, which would look like repeats.
-  const ofJobs = [...written.filter(({ jobId }) => !ofRuns.has(jobId)), ...herdJournal(journals)];
-  const repeats = findRepeats(ofJobs, outages, LEASE_MS);
+  const found = findRepeats([...written, ...herdJournal(journals)], outages, LEASE_MS);
+  const ofSteps = found.filter(({ jobId }) => ofRuns.has(jobId));
+  const stepAttempts = await attemptsOf(client, new Set(ofSteps.map(({ jobId }) => jobId)));
+  const repeats = [
+    ...found.filter(({ jobId }) => !ofRuns.has(jobId)),
+    ...withoutRetriedSteps(ofSteps, stepAttempts),
+  ];
   const faultCosts = await faultLog.costs(repeats);
   const times = handlerTimes(journal);
   const keys = jobs.flatMap(({ id, limitKey }) =>

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 
 import type { EntryKind, JournalEntry } from "../journal.ts";
 import { withoutAnyServer, type WorkerOutage } from "./outages.ts";
-import { findRepeats, repeatFaults } from "./repeats.ts";
+import { findRepeats, repeatFaults, withoutRetriedSteps } from "./repeats.ts";
 
 const PID = 100;
 const LEASE_MS = 7_000;
@@ -67,6 +67,27 @@ describe("findRepeats", () => {
         faults.map((fault) => fault.split(":")[0]),
         expected,
       );
+    });
+  }
+});
+
+describe("withoutRetriedSteps", () => {
+  const repeats = findRepeats(aJournal(["aborted", 25_000]), [], LEASE_MS);
+  const second = { jobId: "j", attempt: 2, outcome: "succeeded" };
+
+  for (const outcome of ["cancelled", "succeeded"]) {
+    it(`accepts an operator's retry of a step whose attempt is recorded as ${outcome}`, () => {
+      const recorded = [{ jobId: "j", attempt: 1, outcome }, second];
+
+      assert.deepEqual(withoutRetriedSteps(repeats, recorded), []);
+    });
+  }
+
+  for (const outcome of ["lost", "retry", undefined]) {
+    it(`reports a step that ran again after the outcome ${outcome}`, () => {
+      const recorded = [{ jobId: "j", attempt: 1, outcome }, second];
+
+      assert.equal(repeatFaults(withoutRetriedSteps(repeats, recorded)).length, 1);
     });
   }
 });

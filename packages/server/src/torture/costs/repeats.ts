@@ -2,8 +2,12 @@
  * Finds the jobs that ran again although their handlers had not failed. That loses no work, but a payment may be made twice. Baton may do
  * it only if the worker really was in trouble: never because Baton itself, or its database, was slow.
  */
+import type { RecordedAttempt } from "../history.ts";
 import { END_KINDS, fenceOf, type JournalEntry } from "../journal.ts";
 import type { WorkerOutage } from "./outages.ts";
+
+/** After these, Baton starts no further attempt by itself. */
+const FINAL_OUTCOMES: ReadonlySet<string> = new Set(["succeeded", "cancelled"]);
 
 export interface Repeat {
   readonly jobId: string;
@@ -65,6 +69,23 @@ export function findRepeats(
         return next === undefined ? [] : repeatOf(start, next);
       }),
   );
+}
+
+/**
+ * When an operator retries a run, a step that has ended gets its next attempt under the same job id. In a journal, that looks like a
+ * repeat: for example, the handler is aborted by a cancel, and starts again after the retry. The recorded outcome tells the two apart.
+ *
+ * @param ofSteps the repeats among the steps of runs
+ * @returns those whose attempt is not recorded as the end of its job
+ */
+export function withoutRetriedSteps(
+  ofSteps: readonly Repeat[],
+  recorded: readonly Pick<RecordedAttempt, "jobId" | "attempt" | "outcome">[],
+): readonly Repeat[] {
+  const ended = new Set(
+    recorded.filter(({ outcome = "" }) => FINAL_OUTCOMES.has(outcome)).map(fenceOf),
+  );
+  return ofSteps.filter((repeat) => !ended.has(fenceOf(repeat)));
 }
 
 export function repeatFaults(repeats: readonly Repeat[]): readonly string[] {
