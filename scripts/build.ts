@@ -7,6 +7,7 @@
 import { cp, glob, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
+import { compactGenerated } from "./build/compact-generated.ts";
 import { buildDashboard } from "./build/dashboard.ts";
 import { bundleEmbeddedServer } from "./build/embedded-bundle.ts";
 import { SERVER_ENTRIES, writeSdkEntries, writeServerEntry } from "./build/entries.ts";
@@ -34,6 +35,7 @@ for (const name of PACKAGES.slice(0, last + 1)) {
   }
   await vendorLibraries(root, name);
   if (name === "sdk") await Promise.all([writeSdkEntries(dist), copyProtos(join(root, folder))]);
+  if (name === "sdk") await compactGenerated(dist);
   if (name === "sdk") await cp(join(root, "docs"), join(dist, "docs"), { recursive: true });
   if (name === "server") for (const entry of SERVER_ENTRIES) await writeServerEntry(dist, entry);
   if (name === "server") await bundleEmbeddedServer(root, dist);
