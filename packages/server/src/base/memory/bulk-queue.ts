@@ -56,6 +56,11 @@ export class BulkQueue {
     this.#waitMsMax = waitMsMax;
   }
 
+  /** Of the bulks that have been read, and wait to be parsed. */
+  get waitingItemCount(): number {
+    return this.#waitingItemCount;
+  }
+
   /** @throws AppError of this code, if the caller's share of the queue is full */
   requireRoom(caller: string, code: Bulk["code"]): void {
     const ownCount = this.#itemCountByCaller.get(caller) ?? 0;
