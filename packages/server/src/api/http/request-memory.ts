@@ -7,13 +7,13 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 
 import type { Operations } from "../../app/operations.ts";
 import { listedObjectCount } from "../../base/json/json-outline.ts";
-import { BULK_JOBS_MAX, DATABASE_WAIT_MS_MAX, REQUEST_ENVELOPE_BYTES } from "../../base/limits.ts";
+import { BULK_JOBS_MAX, REQUEST_ENVELOPE_BYTES } from "../../base/limits.ts";
 import {
   tooManyBulks,
   UNQUEUED_BYTES_MAX,
   UNQUEUED_ITEMS_MAX,
 } from "../../base/memory/bulk-queue.ts";
-import { BulkUpload } from "../../base/memory/bulk-upload.ts";
+import { BulkUpload, UNREAD_MS_MAX } from "../../base/memory/bulk-upload.ts";
 import { freeBuffer } from "../../base/memory/free-memory.ts";
 import {
   TEXT_FACTOR,
@@ -141,7 +141,7 @@ async function readBulk(
       isLarge = true;
       // While it waits, it counts in full. That bounds how many wait.
       unparsed.resize(expected);
-      const limits = { waitMsMax: DATABASE_WAIT_MS_MAX, signal: memory.whenLeft() };
+      const limits = { waitMsMax: UNREAD_MS_MAX, signal: memory.whenLeft() };
       if (!(await upload.awaitTurn(announced || UNANNOUNCED_BULK_BYTES, limits)))
         throw tooManyBulks("resource_exhausted");
     }

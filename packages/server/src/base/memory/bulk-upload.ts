@@ -15,6 +15,12 @@ const STEADY_BYTES_MIN = 8 * 1024 * 1024;
 const TICK_MS = 100;
 const TICKS_MAX = 10;
 
+/**
+ * How long a bulk may wait unread. The slowest steady uploads need 43 seconds for all bytes that may wait, and none of those must be
+ * refused for that.
+ */
+export const UNREAD_MS_MAX = 60_000;
+
 /** The servers of a process share its memory. */
 const PROCESS_UPLOADS = new CallerTurns(READ_AHEAD_BYTES);
 

@@ -1,7 +1,6 @@
 /** Stops reading a call at the start of each large bulk, until the server has room for it. Flow control then holds the sender back. */
-import { DATABASE_WAIT_MS_MAX } from "../../../base/limits.ts";
 import { tooManyBulks, UNQUEUED_BYTES_MAX } from "../../../base/memory/bulk-queue.ts";
-import { BulkUpload } from "../../../base/memory/bulk-upload.ts";
+import { BulkUpload, UNREAD_MS_MAX } from "../../../base/memory/bulk-upload.ts";
 import { UNPARSED_BULKS_BUDGET } from "../../../base/memory/memory-budget.ts";
 import type { Arrival } from "./arriving-bytes.ts";
 
@@ -69,7 +68,7 @@ export class PacedUploads {
     // While a unary call waits, the rest of its message counts too. That bounds how many wait.
     using waiting = UNPARSED_BULKS_BUDGET.claim(caller, "unavailable");
     if (!isStream) waiting.resize(message.missingBytes);
-    const waitMsMax = isStream ? undefined : DATABASE_WAIT_MS_MAX;
+    const waitMsMax = isStream ? undefined : UNREAD_MS_MAX;
     if (!(await message.upload.awaitTurn(message.bytes, { waitMsMax })))
       throw tooManyBulks("unavailable");
     message.isWaiting = false;
