@@ -167,7 +167,7 @@ export class BatchLine {
     const ids = withinBytes(unknown).map(({ id }) => id);
     const rows = ids.length === 0 ? [] : await itemsGet(this.#db, ids, this.#readsInput);
     const nowMs = this.#now();
-    for (const row of rows) known.set(row.id, this.#toItem(row, nowMs));
+    for (const row of rows) known.set(row.id, this.#toItem(row, startMs, nowMs));
     const firstUnread = unknown[ids.length];
     this.#items = new Map();
     for (const head of heads) {
@@ -186,11 +186,14 @@ export class BatchLine {
     this.#window = Math.min(this.#window, Math.max(this.#firstWindow, 2 * all.length));
   }
 
-  #toItem(row: ItemRow, nowMs: number): Item {
+  /** The row was read between `startMs` and `nowMs`. */
+  #toItem(row: ItemRow, startMs: number, nowMs: number): Item {
     const { size, waitMs, key } = this.#declared;
     const { queue, task } = this.#lane;
     const input = row.input ?? "null";
     const sinceMs = nowMs - Math.max(0, row.age_ms);
+    // Measured from the start: after a slow answer, a job that has waited for its limit would seem new, and wait for a full batch again.
+    const isNew = startMs - Math.max(0, row.age_ms) > this.#blockedAtMs;
     const expiresAtMs = nowMs + (row.expires_in_ms ?? Infinity);
     const spec = { task, input, tags: row.tags ?? undefined };
     return {
@@ -202,7 +205,7 @@ export class BatchLine {
       turn: row.turn ?? undefined,
       patientUntilMs: row.size_max === null ? undefined : (sinceMs + expiresAtMs) / 2,
       dueAtMs: Math.min(
-        sinceMs + (row.size_max === null && sinceMs > this.#blockedAtMs ? waitMs : 0),
+        sinceMs + (row.size_max === null && isNew ? waitMs : 0),
         (sinceMs + expiresAtMs) / 2,
         this.#items.get(row.id)?.dueAtMs ?? Infinity,
       ),
