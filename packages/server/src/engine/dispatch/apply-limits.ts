@@ -1,5 +1,8 @@
 /** Applies limits to jobs that were submitted before: when the limits change, and when the jobs return to their lines. */
+import { setTimeout as sleep } from "node:timers/promises";
+
 import { AppError } from "../../base/errors.ts";
+import type { Scope } from "../../base/scope.ts";
 import type { Among } from "../../db/among.ts";
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import { isolate } from "../../db/isolate.ts";
@@ -7,9 +10,10 @@ import type { Transaction } from "../../db/transaction.ts";
 import { setAsideNote } from "../store/set-aside.ts";
 import { jobIdBefore } from "../../base/job-id.ts";
 import type { Database, Db } from "../../db/db.ts";
-import { withConflictRetry } from "../../db/retry.ts";
+import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { withFormerKeys, type Permits, type PermitsOfJob } from "../domain/job-limit.ts";
 import { LIVE_STATES } from "../domain/job.ts";
+import type { TaskDefinition } from "../domain/views/task-view.ts";
 import { jobLockMany, jobPromote } from "../store/jobs/job-change.ts";
 import { outboxIsUsable } from "../store/jobs/receipt.ts";
 import * as store from "../store/limits/limit-change.ts";
@@ -19,6 +23,7 @@ import type { LimitRedriven } from "../transactions/change-jobs.ts";
 import { NO_EFFECTS, type Effects } from "../transactions/effects.ts";
 import { countChanged, withinBytes } from "../transactions/permits.ts";
 import { findPlaces, takePlaces } from "../transactions/place-shared.ts";
+import type { Defining } from "./job-limits.ts";
 import type { Lanes } from "./lanes.ts";
 
 /** Jobs that one transaction looks at. */
@@ -42,6 +47,24 @@ export async function applyLimitsOnce(
 ): Promise<void> {
   const lock = (tx: Db) => store.limitChangeLock(tx, KNOWN_MS);
   while (await applyBatch(db, lanes, announce, lock));
+}
+
+/**
+ * Writes the limits that tasks declare, and applies them to the oldest jobs. A larger backlog stays held until the loop has done the rest.
+ *
+ * @throws AppError invalid_argument, resource_exhausted, unavailable
+ */
+export async function defineLimits(
+  { db, lanes, announce }: { readonly db: Database; readonly lanes: Lanes; readonly announce: Announce },
+  scope: Omit<Scope, "namespace">,
+  tasks: readonly TaskDefinition[],
+  defining: Defining = {},
+): Promise<void> {
+  const effects = await withRetry(db, () => lanes.limits.define(scope, tasks, { ...defining, announce }));
+  announce(effects);
+  if (effects.isHoldChanged !== true) return;
+  await sleep(store.HELD_MS_MIN);
+  await withRetry(db, () => applyLimitsOf(scope.namespaceId, db, lanes, announce));
 }
 
 /** Looks at the oldest jobs of a namespace whose limits have just changed. The next pass looks at the others, unless order depends on all. */
@@ -136,22 +159,21 @@ async function applyBatch(
   announce: Announce,
   lock: (tx: Db) => Promise<store.LimitChange | undefined>,
 ): Promise<boolean> {
-  const laneIds = await withConflictRetry(db, () =>
+  const effects = await withConflictRetry(db, () =>
     db.transaction(async (tx) => {
       const change = await lock(tx);
       return change === undefined ? undefined : applyNext(tx, lanes, change);
     }),
   );
-  if (laneIds !== undefined && laneIds.length > 0) announce({ requeuedLaneIds: laneIds });
-  return laneIds !== undefined;
+  if (effects !== undefined) announce(effects);
+  return effects !== undefined;
 }
 
-/** @returns lanes with jobs that can start now */
 async function applyNext(
   tx: Transaction,
   lanes: Lanes,
   change: store.LimitChange,
-): Promise<readonly number[]> {
+): Promise<Effects> {
   const { namespace_id: namespaceId, after } = change;
   await store.limitSearchLock(tx, namespaceId, "search");
   // Another server may have changed them.
@@ -180,7 +202,7 @@ async function applyNext(
       // A lane for which there is no room yet is worth waiting for: its jobs must not start without their limits.
       (error) => isDatabaseTrouble(error) || error instanceof AppError,
     );
-    return laneIds.flat();
+    return { requeuedLaneIds: laneIds.flat() };
   }
   if (change.is_again) await store.limitChangeDelete(tx, namespaceId);
   else {
@@ -189,7 +211,7 @@ async function applyNext(
     );
     await store.limitChangeAdvance(tx, { ...change, after: from, is_again: true });
   }
-  return [];
+  return { isHoldChanged: change.held_tasks.length > 0 };
 }
 
 interface ChangedJob {

@@ -17,7 +17,6 @@ import type { JobLimit } from "../domain/views/limit-view.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
 import {
   definitionOf,
-  limitDelete,
   limitList,
   limitRename,
   limitPausedList,
@@ -28,8 +27,9 @@ import {
   hasServerWithoutOrder,
   upgradeUnfinished,
 } from "../store/old-server.ts";
+import { limitChangeHold } from "../store/limits/limit-change.ts";
 import { incidentNote } from "../store/risk.ts";
-import { changeLimits } from "../transactions/change-limits.ts";
+import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../transactions/effects.ts";
 import { wakeWaitingJobs } from "../transactions/wake-keys.ts";
 import { renamedOrders } from "../domain/orders/renamed-order.ts";
@@ -44,6 +44,10 @@ export interface Defining {
   readonly kept?: ReadonlySet<string>;
   /** The definitions are of code that could have declared an order, so omitting one ends it. */
   readonly isComplete?: boolean;
+  /** An election asks for this change, not a command. Limits that end then keep their state for a return. */
+  readonly isElected?: boolean;
+  /** Called directly after the commit. Waking the jobs that wait for the limits can take seconds. */
+  readonly announce?: (effects: Effects) => void;
 }
 
 export class JobLimits {
@@ -89,7 +93,8 @@ export class JobLimits {
   }
 
   /**
-   * Makes the limits that definitions of tasks bring what they are now.
+   * Makes the limits that definitions of tasks bring what they are now. If the jobs of a task need other permits, its lanes are held
+   * until `applyLimitsOf` or the loop has changed them all.
    *
    * @returns what to announce
    * @throws AppError invalid_argument, resource_exhausted
@@ -97,7 +102,7 @@ export class JobLimits {
   async define(
     { namespaceId, caller }: Omit<Scope, "namespace">,
     tasks: readonly TaskDefinition[],
-    { kept = new Set(), isComplete = false }: Defining = {},
+    { kept = new Set(), isComplete = false, isElected = false, announce }: Defining = {},
   ): Promise<Effects> {
     const given = tasks.flatMap(limitsOfTask).filter(({ name }) => !kept.has(name));
     const names = new Set(tasks.map(({ name }) => name));
@@ -129,21 +134,31 @@ export class JobLimits {
     requireOwnOrders(caller, stored, given);
     requireRoom(stored, names, wanted);
     await requireOrderKept(this.#db, wanted);
-    const ids = await this.inTurn(namespaceId, () =>
-      changeLimits(this.#db, namespaceId, async (tx) => {
-        const displaced: (number | undefined)[] = [];
-        for (const pair of renamedOrders(replaced, wanted)) {
-          displaced.push(
-            await limitDelete(tx, namespaceId, pair.to),
-            await limitRename(tx, namespaceId, pair),
-          );
-        }
-        const changed = await taskLimitPut(tx, namespaceId, [...names], wanted, [...kept]);
-        return new Set([...displaced.filter((id) => id !== undefined), ...changed]);
-      }),
+    const write = async (tx: Db, end: EndLimit) => {
+      const ended = new Map<number | undefined, string | undefined>();
+      for (const pair of renamedOrders(replaced, wanted)) {
+        ended.set(await end(pair.to), undefined);
+        await limitRename(tx, namespaceId, pair);
+      }
+      const before = await limitList(tx, namespaceId);
+      for (const { name, ofTask = "" } of before)
+        if (names.has(ofTask) && !kept.has(name) && !wanted.some((one) => one.name === name))
+          ended.set(await end(name), ofTask);
+      const written = await taskLimitPut(tx, namespaceId, wanted);
+      const held = wanted.filter((limit) => needsOtherPermits(limit, before)).map(({ task }) => task);
+      const isHeld = await limitChangeHold(tx, namespaceId, held);
+      // Jobs of a held task stop waiting for a deleted limit when they get their new permits.
+      const freed = [...ended].flatMap(([id, task = ""]) => (held.includes(task) ? [] : (id ?? [])));
+      return { isHeld, ids: [...freed, ...written] };
+    };
+    const { isHeld, ids } = await this.inTurn(namespaceId, () =>
+      changeLimits(this.#db, namespaceId, write, isElected),
     );
-    const effects: Effects[] = [];
-    for (const id of ids) effects.push(await this.changed(id, JOB_LIMIT_MAX));
+    await this.load();
+    // A restored pause may be over already.
+    const effects: Effects[] = [{ isLimitChanged: true, isHoldChanged: isHeld, dueInMs: 0 }];
+    announce?.(mergeEffects(effects));
+    for (const id of ids) effects.push(await wakeWaitingJobs(this.#db, id, JOB_LIMIT_MAX));
     return mergeEffects(effects);
   }
 
@@ -188,6 +203,13 @@ export class JobLimits {
     await this.load();
     const woken = await wakeWaitingJobs(this.#db, limitId, most);
     return mergeEffects([{ isLimitChanged: true }, woken]);
+  }
+
+  /** Whether the limits that these tasks declare are in force, as far as this server knows. */
+  hasDeclared(namespaceId: number, tasks: readonly TaskDefinition[]): boolean {
+    const declared = tasks.flatMap(limitsOfTask);
+    const names = new Set(declared.map(({ name }) => name));
+    return signOf(declared) === signOf(this.all(namespaceId).filter(({ name }) => names.has(name)));
   }
 
   /** Whether keys share a line, in any namespace. */
@@ -248,6 +270,17 @@ export class JobLimits {
         !(ignoresDeclared && limit.ofTask === task),
     );
   }
+}
+
+/** A lease reads the count and the rate from the limit itself. All else decides which permits a job has. */
+function needsOtherPermits(limit: JobLimit, before: readonly JobLimit[]): boolean {
+  const isCounted = ({ count, rate }: JobLimit): boolean => (count ?? rate) !== undefined;
+  const former = before.find(({ name }) => name === limit.name);
+  return (
+    former === undefined ||
+    definitionOf(former) !== definitionOf(limit) ||
+    isCounted(former) !== isCounted(limit)
+  );
 }
 
 function covers(limit: JobLimit, queue: string, task: string): boolean {

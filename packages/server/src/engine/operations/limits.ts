@@ -14,9 +14,9 @@ import { checkJobLimit, withImpliedCount, type StoredLimit } from "../domain/job
 import { isSharedOrder, keepingShare } from "../domain/orders/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit, JobLimitView } from "../domain/views/limit-view.ts";
-import { limitDelete, limitList, limitPut, limitUse } from "../store/limits/job-limit.ts";
+import { limitList, limitPut, limitUse } from "../store/limits/job-limit.ts";
 import { resourceLock } from "../store/namespace.ts";
-import { changeLimits } from "../transactions/change-limits.ts";
+import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
 import { skipDeadJob } from "../transactions/turns.ts";
 import type { EngineContext } from "./context.ts";
 import { checkJobId, OF_JOB, requireJob } from "./job-policy.ts";
@@ -154,12 +154,12 @@ async function remove(
   { db, lanes, namespaceId, announce }: EngineContext,
   name: string,
 ): Promise<boolean> {
-  const write = async (tx: Db): Promise<number | undefined> => {
+  const write = async (tx: Db, end: EndLimit): Promise<number | undefined> => {
     if ((await limitList(tx, namespaceId)).some((one) => one.name === name && isSharedOrder(one))) {
       const message = `Cannot delete ${JSON.stringify(name)}: it ends with the last limit that shares it.`;
       throw new AppError("invalid_argument", message, { field: "name" });
     }
-    return limitDelete(tx, namespaceId, name);
+    return end(name);
   };
   const id = await withRetry(db, () =>
     lanes.limits.inTurn(namespaceId, () => changeLimits(db, namespaceId, write)),

@@ -8,6 +8,7 @@ import { refuse } from "../../base/pages.ts";
 import type { Database } from "../../db/db.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
+import { defineLimits } from "../dispatch/apply-limits.ts";
 import { isAtMostOnce } from "../domain/outcomes/at-most-once.ts";
 import { checkDefinition } from "../domain/check-spec.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
@@ -46,7 +47,7 @@ export const TASKS = {
       given: TaskDefinition,
       options?: { readonly keepsLimits?: boolean; readonly isNewOnly?: boolean },
     ): Promise<TaskDefinition> => {
-      const { db, lanes, namespaceId, caller, announce, manifests } = context;
+      const { db, lanes, namespaceId, announce, manifests } = context;
       const { name } = given;
       const known = await withRetry(db, () => checkTask(db, namespaceId, given));
       if (isAtMostOnce(given)) await lanes.requireAtMostOnce();
@@ -56,10 +57,7 @@ export const TASKS = {
         batch: known?.batch,
       };
       const isNewOnly = options?.isNewOnly === true;
-      if (!isNewOnly)
-        announce(
-          await withRetry(db, () => lanes.limits.define({ namespaceId, caller }, [definition])),
-        );
+      if (!isNewOnly) await defineLimits(context, context, [definition]);
       await withRetry(db, () => laneStore.taskPut(db, namespaceId, [definition], isNewOnly));
       await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
       announce({ changedTasks: [{ namespaceId, names: [name] }] });

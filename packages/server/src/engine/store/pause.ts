@@ -4,13 +4,19 @@ import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 import type { Pausable, PausableKind, Pause } from "../domain/pause.ts";
 
-/** The condition that a pause keeps the jobs of a row called `lane` from starting. */
-export const isLaneHeld: Statement = sql`exists (
+/**
+ * The condition that the jobs of a row called `lane` must not start: they are paused, or not all of them have their changed limits yet.
+ * The trigger `limit_change_release` repeats the condition on pauses.
+ */
+export const isLaneHeld: Statement = sql`(exists (
              select from baton.pause
               where pause.namespace_id = lane.namespace_id
                 and (pause.kind = 'namespace'
                      or (pause.kind = 'queue' and pause.name = lane.queue)
-                     or (pause.kind = 'task' and pause.name = lane.task)))`;
+                     or (pause.kind = 'task' and pause.name = lane.task)))
+          or exists (
+             select from baton.limit_change
+              where limit_change.namespace_id = lane.namespace_id and lane.task = any(held_tasks)))`;
 
 /** The condition that a row called `worker` is of a paused one. */
 export const isWorkerPaused: Statement = sql`exists (

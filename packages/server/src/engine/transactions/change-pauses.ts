@@ -4,6 +4,7 @@ import { PAUSES_MAX } from "../../base/limits.ts";
 import { clockMs } from "../../db/clock.ts";
 import type { Database, Db } from "../../db/db.ts";
 import type { Pausable, Pause } from "../domain/pause.ts";
+import { inactivePauseDelete } from "../store/limits/inactive-limit.ts";
 import { namespaceLock } from "../store/namespace.ts";
 import * as store from "../store/pause.ts";
 import { mergeEffects, type Effects } from "./effects.ts";
@@ -41,8 +42,9 @@ export function endPause(
 ): Promise<{ readonly wasPaused: boolean; readonly effects: Effects }> {
   return database.transaction(async (tx) => {
     await namespaceLock(tx, namespaceId);
+    const wasSaved = paused.kind === "key" && (await inactivePauseDelete(tx, namespaceId, paused.name));
     const ended = await store.pauseDelete(tx, namespaceId, paused);
-    return { wasPaused: ended.length > 0, effects: await afterEnd(tx, namespaceId, ended) };
+    return { wasPaused: wasSaved || ended.length > 0, effects: await afterEnd(tx, namespaceId, ended) };
   });
 }
 

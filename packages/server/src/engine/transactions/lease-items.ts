@@ -15,7 +15,7 @@ import { lockedLease, type LeaseRow } from "../store/jobs/job-lease.ts";
 import type { ReadyJob } from "../store/limits/waiting.ts";
 import { NO_EFFECTS, type Effects } from "./effects.ts";
 import { writeDecision } from "./lease-limited.ts";
-import { lockKeys } from "./permits.ts";
+import { awaitsNewLimits, lockKeys } from "./permits.ts";
 
 export interface LeasedItems {
   /** For each batch its jobs that have started, in order. */
@@ -51,8 +51,11 @@ export function leaseItems(
   return withConflictRetry(database, () =>
     database.transaction(async (tx) => {
       const { ready, missedIds } = await lock(tx, lane.id, batches, workerIds);
+      const keys = await lockKeys(tx, lane.isLimited ? ready : []);
+      if (await awaitsNewLimits(tx, ready, keys))
+        return { batches: batches.map(() => []), goneIds: [], missedIds: [...missedIds, ...ready.map(({ id }) => id)], effects: NO_EFFECTS };
       const [rows, effects] = lane.isLimited
-        ? await startLimited(tx, ready, declared)
+        ? await startLimited(tx, ready, keys, declared)
         : [await start(tx, ready, new Map()), NO_EFFECTS];
       const byId = new Map(rows.map((row) => [row.id, row]));
       return {
@@ -91,8 +94,8 @@ async function lock(
   return { ready, missedIds };
 }
 
-async function startLimited(tx: Transaction, ready: readonly LockedItem[], declared: TaskBatch) {
-  const locked = [...(await lockKeys(tx, ready))];
+async function startLimited(tx: Transaction, ready: readonly LockedItem[], found: Keys, declared: TaskBatch) {
+  const locked = [...found];
   const keys = new Map(locked.map(([name, key]) => [name, forBatches(key, declared)]));
   const ordered = locked
     .filter(([, { firstId, countsBatches }]) => firstId !== undefined && countsBatches)

@@ -14,6 +14,7 @@ import {
 import { batchPermitLeave } from "../store/batches/batch-permit.ts";
 import type { NewJob } from "../store/jobs/job-insert.ts";
 import { jobTake } from "../store/jobs/job-lease.ts";
+import { laneHeld } from "../store/lane.ts";
 import { limitGet, type ClockedLimit } from "../store/limits/job-limit.ts";
 import { keptPlaceAdd, keptPlaceDelete } from "../store/limits/kept-place.ts";
 import * as store from "../store/limits/permit.ts";
@@ -253,6 +254,25 @@ export async function lockKeys(
       : (await Promise.all([store.limitKeyCreate(tx, unknown), store.limitKeyGet(tx, unknown)]))[1];
   const byId = new Map(limits.map((limit) => [limit.id, limit]));
   return new Map([...rows, ...made].map((row) => [row.key, toKey(row, byId.get(row.limit_id))]));
+}
+
+/**
+ * Whether one of these locked jobs names a deleted limit, and its lane has been held since the job was locked. The limit may have been
+ * replaced by one that the job does not have yet.
+ *
+ * @param keys from {@link lockKeys}
+ */
+export async function awaitsNewLimits(
+  tx: Db,
+  jobs: readonly (Taking & { readonly lane_id: number })[],
+  keys: ReadonlyMap<string, PermitKey>,
+): Promise<boolean> {
+  const outdated = jobs.filter(({ permits }) =>
+    Object.keys(permits ?? {}).some((key) => keys.get(key)?.clockMs === undefined),
+  );
+  if (outdated.length === 0) return false;
+  const held = new Set((await laneHeld(tx)).map(({ id }) => id));
+  return outdated.some((job) => held.has(job.lane_id));
 }
 
 function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {

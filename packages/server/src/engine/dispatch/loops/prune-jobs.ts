@@ -9,6 +9,7 @@ import { debouncePrune } from "../../store/jobs/debounce.ts";
 import { idempotencyPrune } from "../../store/jobs/job-enqueue.ts";
 import { jobMinutePrune } from "../../store/jobs/job-minute.ts";
 import { receiptPrune } from "../../store/jobs/receipt.ts";
+import { inactivePrune } from "../../store/limits/inactive-limit.ts";
 import { memberPrune } from "../../store/limits/limit-member.ts";
 import { sharePrune } from "../../store/limits/share.ts";
 import { turnPrune } from "../../store/limits/turn.ts";
@@ -46,6 +47,7 @@ export const pruneJobs: Prune = (db, retention) => {
     job_minute: () => untilDone((limit) => jobMinutePrune(db, days, limit)),
     limit_member: () => untilDone((limit) => memberPrune(db, limit)),
     job_turn: () => untilDone((limit) => turnPrune(db, limit)),
+    inactive_limit_state: () => untilDone((limit) => inactivePrune(db, limit)),
     limit_share: () => untilDone((limit) => sharePrune(db, limit)),
     limit_key: () => forgetUnusedKeys(db),
     bulk_change: () => untilDone((limit) => bulkChangePrune(db, days, limit)),

@@ -8,11 +8,12 @@ import { workflowOfTarget, type SentDeclaration } from "../../domain/manifests/m
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import { nameCounts, taskDeleteUnused, taskPut } from "../../store/lane.ts";
 import type { Effects } from "../../transactions/effects.ts";
-import { applyLimitsOf } from "../apply-limits.ts";
+import { defineLimits } from "../apply-limits.ts";
 import { limitsOfTask, type Defining } from "../job-limits.ts";
 import type { Lanes } from "../lanes.ts";
 import type { ManifestPart, Written } from "./part.ts";
 import { show } from "../../../base/names.ts";
+import { inactiveDelete } from "../../store/limits/inactive-limit.ts";
 import { limitList, limitPausedList } from "../../store/limits/job-limit.ts";
 
 export interface TaskParts {
@@ -59,7 +60,7 @@ export function taskPart(parts: TaskParts): ManifestPart<TaskDefinition> {
           Object.keys(before?.hashes ?? {}).length === 0
         )
           continue;
-        if (!(await deleteTask(parts, scope, target))) unfinished.push(target);
+        if (!(await deleteTask(parts, scope, target, true))) unfinished.push(target);
       }
       return { problems, unfinished };
     },
@@ -131,37 +132,43 @@ export async function createMissingTasks(
   );
 }
 
-/** With its limits. @returns false if it has a worker or an unfinished job */
+/**
+ * With its limits.
+ *
+ * @param isElected it is pruned, so its limits keep their state for a return
+ * @returns false if it has a worker or an unfinished job
+ */
 export async function deleteTask(
-  { db, lanes, announce }: TaskParts,
+  parts: TaskParts,
   scope: Scope,
   name: string,
+  isElected = false,
 ): Promise<boolean> {
+  const { db, lanes, announce } = parts;
   const { namespaceId, caller } = scope;
   if (
     caller.tasks?.has(name) === false ||
     !(await withRetry(db, () => taskDeleteUnused(db, namespaceId, name)))
   )
     return false;
-  announce(await withRetry(db, () => lanes.limits.define(scope, [{ name }], { isComplete: true })));
+  await defineLimits(parts, scope, [{ name }], { isComplete: true, isElected });
+  if (!isElected) await withRetry(db, () => inactiveDelete(db, namespaceId, { task: name }));
   await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
   announce({ changedTasks: [{ namespaceId, names: [name] }] });
   return true;
 }
 
 async function defineTasks(
-  { db, lanes, announce }: TaskParts,
+  parts: TaskParts,
   scope: Scope,
   tasks: readonly TaskDefinition[],
   defining?: Defining,
 ): Promise<void> {
+  const { db, lanes, announce } = parts;
   if (tasks.length === 0) return;
   const { namespaceId } = scope;
   const names = tasks.map(({ name }) => name);
-  announce(await withRetry(db, () => lanes.limits.define(scope, tasks, defining)));
-  // Or a worker would get the backlog in any order.
-  if (tasks.some(({ limits }) => limits?.some((one) => one.ordered)))
-    await withRetry(db, () => applyLimitsOf(namespaceId, db, lanes, announce, true));
+  await defineLimits(parts, scope, tasks, { ...defining, isElected: true });
   await withRetry(db, () => taskPut(db, namespaceId, tasks));
   await withRetry(db, () => lanes.refreshTasks(namespaceId, names));
   announce({ changedTasks: [{ namespaceId, names }] });

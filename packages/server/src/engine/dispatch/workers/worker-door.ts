@@ -55,6 +55,7 @@ import { WorkerDeadline } from "./worker-deadline.ts";
 import { WorkerSecrets } from "./worker-secrets.ts";
 import { WorkerSession, type WorkerSink } from "./worker-session.ts";
 import type { Workers } from "./workers.ts";
+import { awaitManifest } from "./await-manifest.ts";
 import { WorkerInputs } from "./worker-inputs.ts";
 import { WorkerTemplates } from "./worker-templates.ts";
 
@@ -232,6 +233,7 @@ export class WorkerDoor {
       accessEnded: caller.ended,
       nowMs: now(),
     });
+    awaitManifest(this.#options, session, hello);
     const isPinned = hello.isPolling === true || hello.isPinned === true;
     if (!isPinned && !queues.every((queue) => queue === SYSTEM_QUEUE)) {
       this.#movable.add(session);

@@ -188,6 +188,8 @@ export class WorkerSession {
   isDraining = false;
   /** By an operator: it gets no new jobs. */
   isPaused = false;
+  /** It was welcomed before its manifest was applied, and gets no jobs until then. */
+  awaitsManifest = false;
   /** Reconciled with the table and allowed to get jobs. */
   isReady = false;
   isClosed = false;
@@ -314,6 +316,7 @@ export class WorkerSession {
       this.isReady &&
       !this.isDraining &&
       !this.isPaused &&
+      !this.awaitsManifest &&
       this.deadline?.isKnown !== false &&
       !this.isLost &&
       !this.isClosed &&

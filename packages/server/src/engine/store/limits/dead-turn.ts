@@ -57,13 +57,18 @@ export async function deadTurnPass(
 ): Promise<readonly string[]> {
   const isHeld = sql`holder_id = any(${uuidArray(runIds)}::uuid[]) and is_dead`;
   const rows = await tx.query<{ readonly key: string }>(sql`
-    with gone as (
+    with handled(run_id, step) as (
+      select * from unnest(${handled.map(({ runId }) => runId)}::uuid[], ${handled.map(({ step }) => step ?? null)}::integer[])
+    ),
+    gone as (
       delete from baton.job_turn
-       where ${isHeld}
-         and exists (select from unnest(${handled.map(({ runId }) => runId)}::uuid[], ${handled.map(({ step }) => step ?? null)}::integer[])
-                                   as handled(run_id, step)
-                      where run_id = holder_id and coalesce(step = holder_step, true))
+       where ${isHeld} and exists (select from handled where run_id = holder_id and coalesce(step = holder_step, true))
       returning job_id
+    ),
+    saved as (
+      delete from baton.inactive_limit_state
+       where holder_id = any(${uuidArray(runIds)}::uuid[])
+         and exists (select from handled where run_id = holder_id and coalesce(step = (state->>'holder_step')::integer, true))
     ),
     passed as (
       update baton.job_turn set passed_by = holder_id

@@ -2,7 +2,7 @@
 import { COUNT_MAX } from "../../../base/limits.ts";
 import { integerArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
-import { sql, type Statement } from "../../../db/sql.ts";
+import { sql } from "../../../db/sql.ts";
 import type { StoredLimit } from "../../domain/job-limit.ts";
 import { RUNNING_QUOTA } from "../../domain/running-quota.ts";
 import type { JobLimit, JobLimitView, JobRate } from "../../domain/views/limit-view.ts";
@@ -47,14 +47,6 @@ export function definitionOf(limit: JobLimit): string {
     counts: counts === "items" ? undefined : counts,
     sharedAs: limit.sharedAs,
   });
-}
-
-/** Ends the pauses of keys of the limits in `gone`. */
-function resumeKeys(namespaceId: number): Statement {
-  return sql`
-      delete from baton.pause
-       where namespace_id = ${namespaceId} and kind = 'key'
-         and split_part(name, '=', 1) in (select name from gone)`;
 }
 
 /** The names of the limits that have a paused key. */
@@ -109,20 +101,11 @@ export async function limitPut(
   return rows.map(toLimit)[0];
 }
 
-/**
- * Makes the limits that definitions of tasks bring what they are now.
- *
- * @param tasks whose definitions were written
- * @param limits of them all, with distinct names
- * @param kept names of others that stay
- * @returns the ids of those that changed or went
- */
+/** Creates or replaces limits that tasks declare. @param limits with distinct names @returns the ids of those that changed */
 export async function taskLimitPut(
   db: Db,
   namespaceId: number,
-  tasks: readonly string[],
   limits: readonly (JobLimit & { readonly task: string })[],
-  kept: readonly string[] = [],
 ): Promise<readonly number[]> {
   const rows = await db.query<{ id: number }>(sql`
     with wanted as (
@@ -133,15 +116,6 @@ export async function taskLimitPut(
         ${limits.map(definitionOf)}::json[],
         ${limits.map(({ task }) => task)}::text[]
       ) as wanted(name, count, rate, definition, task)
-    ),
-    gone as (
-      delete from baton.job_limit
-       where namespace_id = ${namespaceId}
-         and of_task = any(${tasks}::text[])
-         and name not in (select name from wanted) and name <> all(${kept}::text[])
-      returning id, name
-    ),
-    resumed as (${resumeKeys(namespaceId)}
     ),
     written as (
       insert into baton.job_limit (namespace_id, name, count, rate, definition, of_task)
@@ -154,7 +128,7 @@ export async function taskLimitPut(
     ),
     changed as (${noteLimitChange(namespaceId, sql`exists (select from written)`)}
     )
-    select id from gone union all select id from written`);
+    select id from written`);
   return rows.map(({ id }) => id);
 }
 
@@ -183,7 +157,10 @@ export async function limitDelete(
     with gone as (
       delete from baton.job_limit where namespace_id = ${namespaceId} and name = ${name} returning id, name
     ),
-    resumed as (${resumeKeys(namespaceId)}
+    resumed as (
+      delete from baton.pause
+       where namespace_id = ${namespaceId} and kind = 'key'
+         and split_part(name, '=', 1) in (select name from gone)
     )
     select id from gone`);
   return rows[0]?.id;

@@ -24,9 +24,37 @@ export interface LimitChange {
   readonly is_again: boolean;
   /** Milliseconds since 1970. */
   readonly at_ms: number;
+  /** Their lanes are held until `is_again` is set. */
+  readonly held_tasks: readonly string[];
 }
 
-const columns = sql`namespace_id, after, is_again, date_part('epoch', at) * 1000 as at_ms`;
+/**
+ * A submit that began before a change has the former limits. Jobs are held at least this long, so that its jobs are found too. Those of a
+ * slower submit are found by the second look.
+ */
+export const HELD_MS_MIN = 200;
+
+/** Marks tasks as held by the change that this transaction has noted. @returns false if none of them has ever had a job */
+export async function limitChangeHold(
+  tx: Db,
+  namespaceId: number,
+  tasks: readonly string[],
+): Promise<boolean> {
+  const rows = await tx.query(sql`
+    with used as (select task from baton.lane where namespace_id = ${namespaceId} and task = any(${tasks}::text[]))
+    update baton.limit_change
+       set held_tasks = array(select unnest(held_tasks) union select task from used), at = baton.clock()
+     where namespace_id = ${namespaceId} and not is_again and exists (select from used)
+    returning 1`);
+  return rows.length > 0;
+}
+
+/** Waits for the batch of jobs that is being changed, and keeps the next one from beginning. */
+export async function limitChangeAwait(tx: Db, namespaceId: number): Promise<void> {
+  await tx.query(sql`select from baton.limit_change where namespace_id = ${namespaceId} for update`);
+}
+
+const columns = sql`namespace_id, after, is_again, held_tasks, date_part('epoch', at) * 1000 as at_ms`;
 
 /** Locks the change of a namespace, unless all its jobs were looked at. Waits for who has locked it. */
 export async function limitChangeLockOf(
@@ -38,14 +66,15 @@ export async function limitChangeLockOf(
   return row;
 }
 
-/** Locks the oldest change that is due. @param againMs the second look begins so long after the change */
+/** Locks the oldest change that is due, those that hold jobs first. @param againMs the second look begins so long after the change */
 export async function limitChangeLock(tx: Db, againMs: number): Promise<LimitChange | undefined> {
   const [row] = await tx.query<LimitChange>(
     sql`
     select ${columns}
       from baton.limit_change
-     where not is_again or at <= baton.clock() - ${againMs}::integer * interval '1 ms'
-     order by at
+     where (not is_again or at <= baton.clock() - ${againMs}::integer * interval '1 ms')
+       and (held_tasks = '{}' or baton.clock() not between at and at + ${HELD_MS_MIN}::integer * interval '1 ms')
+     order by held_tasks = '{}', at
      limit 1
        for update skip locked`,
     "limit_change_lock",
@@ -66,7 +95,7 @@ export async function limitSearchLock(
 /** Notes how far a locked change has come. */
 export async function limitChangeAdvance(
   tx: Db,
-  { namespace_id: namespaceId, after, is_again: isAgain }: Omit<LimitChange, "at_ms">,
+  { namespace_id: namespaceId, after, is_again: isAgain }: Pick<LimitChange, "namespace_id" | "after" | "is_again">,
 ): Promise<void> {
   await tx.query(sql`
     update baton.limit_change set after = ${after}, is_again = ${isAgain} where namespace_id = ${namespaceId}`);

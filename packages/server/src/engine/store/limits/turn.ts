@@ -165,6 +165,8 @@ export async function turnSkip(
   jobId: string,
 ): Promise<readonly string[]> {
   const rows = await tx.query<{ readonly key: string }>(sql`
+    with saved as (delete from baton.inactive_limit_state
+                    where job_id = ${jobId} and namespace_id = ${namespaceId} and exists (select from baton.job_dead where id = ${jobId}))
     delete from baton.job_turn
      where job_id = ${jobId} and is_dead
        and split_part(key, ':', 1)::integer in (select id from baton.job_limit where namespace_id = ${namespaceId})

@@ -1,0 +1,36 @@
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { AppError } from "../../../base/errors.ts";
+import type { WorkerHello } from "../../domain/worker-hello.ts";
+import type { RegisterParts } from "../manifests/register-worker.ts";
+import type { WorkerSession } from "./worker-session.ts";
+
+const RETRY_MS = 500;
+
+/**
+ * A worker that arrives with jobs is welcomed before its manifest is applied, because their lease is running. If it declares limits that
+ * are not in force, it gets no further jobs until the election is over.
+ */
+export function awaitManifest(
+  { lanes, manifests, onError }: RegisterParts,
+  session: WorkerSession,
+  { held, tasks }: WorkerHello,
+): void {
+  if (held.length === 0 || lanes.limits.hasDeclared(session.namespaceId, tasks)) return;
+  const settle = async (): Promise<void> => {
+    while (!session.isClosed) {
+      try {
+        await manifests.settle(session.namespaceId);
+        return;
+      } catch (error) {
+        if (!(error instanceof AppError && error.code === "unavailable")) return onError(error);
+        await sleep(RETRY_MS, undefined, { ref: false });
+      }
+    }
+  };
+  session.awaitsManifest = true;
+  void settle().finally(() => {
+    session.awaitsManifest = false;
+    session.group?.recount();
+  });
+}
