@@ -99,7 +99,17 @@ export function toWireRule(given: ScheduleRule): WireRule {
 }
 
 function intervalOf(every: ScheduleRule["every"]): Exclude<ScheduleRule["every"], string> {
-  if (typeof every !== "string") return every && readDurations(every, ["intervalMs"]);
+  if (typeof every !== "string") {
+    const interval = every && readDurations(every, ["intervalMs"]);
+    // The encoder would fail on it, and a worker would take that for an outage and reconnect for ever.
+    if (interval && interval.intervalMs === undefined)
+      throw new BatonError(
+        "invalid_argument",
+        `every must be a duration such as "15m", or have an intervalMs, got ${shown(every)}`,
+        { option: "every" },
+      );
+    return interval;
+  }
   const text: { readonly every: string; readonly everyMs?: number } = { every };
   return { intervalMs: readDurations(text, ["everyMs"]).everyMs ?? 0 };
 }
