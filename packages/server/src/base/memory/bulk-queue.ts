@@ -102,5 +102,6 @@ export class BulkQueue {
 
 /** The refusal of a bulk that cannot wait any longer, or for which the queue has no room. */
 export function tooManyBulks(code: Bulk["code"]): AppError {
-  return new AppError(code, "Too many bulk calls are waiting on this server. Try again.");
+  const message = "Too many bulk calls are waiting on this server. Try again.";
+  return new AppError(code, message, { isOverloaded: true });
 }
