@@ -106,6 +106,24 @@ begin
   return new;
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.limit_change_release()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  -- Lanes and pauses are written under this lock.
+  perform from baton.namespace where id = new.namespace_id for no key update;
+  update baton.lane
+     set is_held = false
+   where namespace_id = new.namespace_id and task = any(new.held_tasks) and is_held
+     and not exists (select from baton.pause
+                      where pause.namespace_id = lane.namespace_id
+                        and (pause.kind, pause.name) in (('namespace', pause.name), ('queue', lane.queue), ('task', lane.task)));
+  new.held_tasks := '{}';
+  return new;
+end
+$function$;
+
 CREATE OR REPLACE FUNCTION baton.mark_restored()
  RETURNS void
  LANGUAGE sql
@@ -949,6 +967,22 @@ create table baton.idempotency (
 );
 CREATE INDEX idempotency_expiring ON baton.idempotency USING btree (expires_at);
 
+create table baton.inactive_limit_state (
+  namespace_id integer not null,
+  limit_name text not null,
+  task text not null,
+  kind text not null,
+  value text collate "C" not null,
+  job_id uuid,
+  holder_id uuid,
+  state json not null,
+  left_at timestamp with time zone default baton.clock() not null
+);
+alter table baton.inactive_limit_state replica identity full;
+CREATE INDEX inactive_limit_state_of_holder ON baton.inactive_limit_state USING btree (holder_id) WHERE (holder_id IS NOT NULL);
+CREATE INDEX inactive_limit_state_of_job ON baton.inactive_limit_state USING btree (job_id) WHERE (job_id IS NOT NULL);
+CREATE INDEX inactive_limit_state_of_limit ON baton.inactive_limit_state USING btree (namespace_id, limit_name);
+
 create table baton.incident (
   at timestamp with time zone default baton.clock() not null,
   namespace_id integer not null,
@@ -1221,6 +1255,7 @@ create table baton.limit_change (
   at timestamp with time zone default baton.clock() not null,
   after uuid default '00000000-0000-0000-0000-000000000000'::uuid not null,
   is_again boolean default false not null,
+  held_tasks text[] default '{}'::text[] not null,
   constraint limit_change_pkey PRIMARY KEY (namespace_id)
 );
 
@@ -1794,6 +1829,8 @@ create table baton.schedule (
   target_bytes integer generated always as (octet_length((target)::text)) stored,
   bound_version integer,
   declared_template text,
+  inactive_revision integer,
+  inactivity json,
   constraint schedule_pkey PRIMARY KEY (id),
   constraint schedule_name UNIQUE (namespace_id, name),
   constraint only_paused_schedules_have_a_pause CHECK (paused_at IS NOT NULL OR paused_by IS NULL AND pause_reason IS NULL AND paused_until IS NULL),
@@ -1819,9 +1856,20 @@ create table baton.schedule_due (
   fired_at timestamp with time zone,
   succeeded_at timestamp with time zone,
   activity json,
+  rule_change json,
   constraint schedule_due_pkey PRIMARY KEY (schedule_id)
 ) with (fillfactor=80);
 CREATE INDEX schedule_due_next ON baton.schedule_due USING btree (due_at) WHERE (due_at IS NOT NULL);
+
+create table baton.schedule_gap (
+  schedule_id uuid not null,
+  from_ms bigint not null,
+  to_ms bigint not null,
+  tick_count bigint not null,
+  listed_at timestamp with time zone default baton.clock() not null,
+  replacement text,
+  constraint schedule_gap_pkey PRIMARY KEY (schedule_id, from_ms)
+);
 
 create table baton.schedule_past_rule (
   schedule_id uuid not null,
@@ -1829,6 +1877,14 @@ create table baton.schedule_past_rule (
   rule json not null,
   constraint schedule_past_rule_pkey PRIMARY KEY (schedule_id, until)
 );
+
+create table baton.schedule_redrive (
+  job_id uuid not null,
+  schedule_id uuid not null,
+  nominal_ms bigint not null,
+  constraint schedule_redrive_pkey PRIMARY KEY (job_id)
+);
+CREATE INDEX schedule_redrive_order ON baton.schedule_redrive USING btree (schedule_id, job_id);
 
 create table baton.search_cursor (
   is_only boolean default true not null,
@@ -2266,6 +2322,7 @@ alter table baton.calendar add constraint calendar_namespace_id_fkey FOREIGN KEY
 alter table baton.channel add constraint channel_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.credential add constraint credential_opened_by_fkey FOREIGN KEY (opened_by) REFERENCES baton.credential(id) ON DELETE CASCADE;
 alter table baton.door_record add constraint door_record_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
+alter table baton.inactive_limit_state add constraint inactive_limit_state_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.job_limit add constraint job_limit_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.known_error add constraint known_error_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.lane add constraint lane_namespace_id_queue_fkey FOREIGN KEY (namespace_id, queue) REFERENCES baton.queue(namespace_id, name);
@@ -2280,7 +2337,9 @@ alter table baton.run_rule add constraint run_rule_namespace_id_fkey FOREIGN KEY
 alter table baton.schedule add constraint schedule_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.schedule_backfill add constraint schedule_backfill_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
 alter table baton.schedule_due add constraint schedule_due_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
+alter table baton.schedule_gap add constraint schedule_gap_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
 alter table baton.schedule_past_rule add constraint schedule_past_rule_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
+alter table baton.schedule_redrive add constraint schedule_redrive_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
 alter table baton.secret add constraint secret_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.share_place add constraint share_place_lane_id_fkey FOREIGN KEY (lane_id) REFERENCES baton.lane(id) ON DELETE CASCADE;
 alter table baton.shared_lane add constraint shared_lane_lane_id_fkey FOREIGN KEY (lane_id) REFERENCES baton.lane(id) ON DELETE CASCADE;
@@ -2298,6 +2357,8 @@ CREATE TRIGGER pass_turn BEFORE UPDATE ON baton.app_delivery FOR EACH ROW WHEN (
 CREATE TRIGGER audit_is_append_only BEFORE DELETE OR UPDATE ON baton.audit FOR EACH ROW EXECUTE FUNCTION baton.audit_refuse_change();
 
 CREATE TRIGGER lane_id_set BEFORE INSERT ON baton.lane FOR EACH ROW WHEN ((new.namespace_id >= 2000)) EXECUTE FUNCTION baton.lane_id_set();
+
+CREATE TRIGGER limit_change_release BEFORE UPDATE ON baton.limit_change FOR EACH ROW WHEN ((new.is_again AND (new.held_tasks <> '{}'::text[]))) EXECUTE FUNCTION baton.limit_change_release();
 
 CREATE TRIGGER require_home BEFORE INSERT ON baton.namespace FOR EACH ROW EXECUTE FUNCTION baton.namespace_require_home();
 

@@ -14,6 +14,7 @@ import {
 import { isFloodedWithBulks } from "../base/memory/memory-budget.ts";
 import { failIfReset, requireUnrestored, type Core, type Dispatch } from "./core.ts";
 import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "./dispatch/apply-limits.ts";
+import { readmittingTicks } from "./transactions/readmit-ticks.ts";
 import { Ageing } from "./dispatch/loops/ageing.ts";
 import { BacklogSampler } from "./dispatch/loops/backlog-sampler.ts";
 import { changeBulkOnce, type FailedSteps } from "./dispatch/loops/bulk-changer.ts";
@@ -73,7 +74,7 @@ export function enginePasses(
 ): Readonly<Record<string, DuePass>> {
   const { db, owners } = core;
   const passOf = (work: DueWork): DuePass => new DueBatches({ ...core, announce }, work).passOnce;
-  const bulkParts = { owners, limitRedriven: limitRedrivenBy(lanes) };
+  const bulkParts = { owners, limitRedriven: readmittingTicks(owners, limitRedrivenBy(lanes)) };
   const failedSteps: FailedSteps = new Map();
   return {
     promote_jobs: passOf(promotion(db, (most, among) => promoteFairly(db, lanes, most, among))),

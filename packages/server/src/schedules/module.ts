@@ -1,6 +1,6 @@
 /** Schedules and calendars. Schedules own the jobs of their ticks. */
 import { DueService } from "../base/due-service.ts";
-import { dropPartitions, historyDays } from "../engine/dispatch/loops/pruner.ts";
+import { dropPartitions, historyDays, untilDone } from "../engine/dispatch/loops/pruner.ts";
 import { logFailure } from "../engine/log-failure.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
@@ -15,6 +15,7 @@ import { SCHEDULE_RISKS } from "./operations/schedule-risks.ts";
 import type { ScheduleParts } from "./transactions/advance-schedules.ts";
 import { scheduleOwner } from "./transactions/schedule-owner.ts";
 import { schedulePart } from "./operations/schedule-part.ts";
+import { scheduleInactivePrune } from "./store/inactive-schedule.ts";
 
 export const SCHEDULE_OPERATIONS = { ...SCHEDULE_READS, ...SCHEDULE_CHANGES };
 
@@ -73,8 +74,11 @@ export function scheduleModule(
     },
     risks: SCHEDULE_RISKS,
     owners: { schedule: scheduleOwner(schedules) },
-    // Longer than the jobs that they started, so that a backfill of a month can be compared with it.
-    prune: (from, retention) => dropPartitions(from, historyDays(retention), "tick"),
+    prune: (from, retention) => ({
+      // Longer than the jobs that they started, so that a backfill of a month can be compared with it.
+      ...dropPartitions(from, historyDays(retention), "tick"),
+      schedule: () => untilDone((limit) => scheduleInactivePrune(from, limit)),
+    }),
     wake,
     stop: () => gateLoop.stop().then(() => tickGate.stop()),
   };

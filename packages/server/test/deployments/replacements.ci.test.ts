@@ -56,6 +56,22 @@ describe("replaced subscriptions and schedules", () => {
       assert.equal(await triggers(client), `${name} on ${event} filtered`);
     });
 
+  it("keep a pause through a removal and its rollback, and are listed meanwhile", async (t) => {
+    const { client, deploy } = aNamespace(baton, t);
+    const first = await deploy({ ...scheduled("dun"), version: "1" });
+    const { id } = await client.schedules.pause("dun", { reason: "It sends wrong reminders." });
+    const second = await deploy({ ...shop(aTask("a")), version: "2" });
+    await first.drain();
+    const { inactive } = await client.deployments.list();
+    assert.deepEqual([inactive.map(({ name }) => name), await client.holds.list()], [["dun"], []]);
+
+    await deploy({ ...scheduled("dun"), version: "1" });
+    await second.drain();
+
+    const returned = await client.schedules.get("dun");
+    assert.deepEqual([returned.id, returned.pause?.reason], [id, "It sends wrong reminders."]);
+  });
+
   for (const [what, change, expected] of [
     [
       "edit",

@@ -409,6 +409,18 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
       };
     }),
   ),
+  schedule_ticks_missed: [
+    trouble(["schedules backfill"], async ({ client, deploy, query }) => {
+      const start = (one: ReturnType<typeof aTask>) =>
+        deploy({ tasks: [one], source: "shop", prune: true });
+      const scheduled = () => aTask("a").schedule({ every: "100d" });
+      for (const one of [scheduled(), aTask("a")]) await (await start(one)).drain();
+      await query(`update baton.schedule_due set handled_at = handled_at - interval '250 days'
+                    where schedule_id in (select id from baton.schedule where namespace_id = OWN)`);
+      await start(scheduled());
+      return { schedule: (await client.schedules.get("a")).name };
+    }),
+  ],
   approval_awaited: [
     trouble([], async ({ client }) => {
       await client.workflows.put({ name: "w", steps: { ask: { approval: {} } } });

@@ -7,6 +7,7 @@ import type { Mapping } from "../../engine/domain/manifests/templates.ts";
 import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../../engine/domain/workers/code-versions.ts";
 import { isOpen } from "../../engine/store/hold.ts";
 import type { FunctionVersionView, ManifestView } from "../domain/deployments/deployment-view.ts";
+import { isActiveSchedule } from "../../engine/store/pause.ts";
 
 const WORKERS_MAX = 20;
 const VERSIONS_MAX = 1_000;
@@ -132,7 +133,7 @@ export async function taskFeeder(
   const [row] = await db.query<Feeder>(sql`
     select 'subscription' as kind, id::text as name from baton.app_subscription where namespace_id = ${namespaceId} and definition ->> 'task' = ${task}
      union all
-    select 'schedule', name from baton.schedule where namespace_id = ${namespaceId} and target -> 'job' ->> 'task' = ${task}
+    select 'schedule', name from baton.schedule where namespace_id = ${namespaceId} and target -> 'job' ->> 'task' = ${task} and ${isActiveSchedule}
      union all
     select 'webhook', name from baton.webhook where namespace_id = ${namespaceId} and definition ->> 'task' = ${task}
      limit 1`);

@@ -21,6 +21,7 @@ import {
 } from "./workers/code-versions.ts";
 import { missingTimeText, type TimeNeed, type WorkerTimes } from "./workers/time-fit.ts";
 import { VALUES_LABEL, labelsText, type Labels, TEMPLATES_LABEL } from "./wants.ts";
+import { TICK_AWAITED } from "./job.ts";
 import { MISMATCH_CODE, RISKS } from "./risks.ts";
 
 export const HOLD_KINDS = [
@@ -208,6 +209,7 @@ function timeHold({ attempt, runAt, createdAt, error }: HeldJob): Hold {
       since: createdAt,
     };
   }
+  if (error?.code === TICK_AWAITED.code) return { kind: "turn_awaited", message: error.message };
   if (error?.code === MISMATCH_CODE)
     return { kind: "retry_delayed", message: `${error.message} The next try is ${at}.` };
   const why =

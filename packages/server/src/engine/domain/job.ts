@@ -99,3 +99,12 @@ export interface NewLogLine extends Readonly<Record<"jobId" | "level" | "message
 
 /** Before the name of a durable function, it is the task of the jobs that run it. */
 export const FUNCTION_TASK_PREFIX = "function:";
+
+/** The error of a redriven job, and the reason for the pause of a retried run, while its tick waits. */
+export const TICK_AWAITED = {
+  code: "tick_awaited",
+  message: "It waits for the running tick of its schedule, whose ticks must not overlap.",
+} as const;
+
+/** The schedule wakes such a job or run. It looks by itself only in case the schedule was deleted. */
+export const TICK_AWAITED_POLL_MS = 30_000;

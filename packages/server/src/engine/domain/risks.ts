@@ -284,6 +284,13 @@ const RULES = {
     remedy: "Fix the cause. The next tick that succeeds ends this.",
     needs: ["schedules:read"],
   },
+  schedule_ticks_missed: {
+    what: "Schedules have missed ticks while a deployment had made them inactive",
+    remedy:
+      "Run the ticks with a backfill, unless other code has done their work. Otherwise this entry ends after seven days.",
+    needs: ["schedules:read"],
+    isRoutine: true,
+  },
   task_name_shared: {
     what: "Workers define one task in different places",
     remedy:

@@ -13,6 +13,7 @@ import { jobOwner } from "../store/jobs/job-change.ts";
 import { jobHolders } from "../store/jobs/job-enqueue.ts";
 import { ownerOf } from "../store/jobs/owner.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../transactions/change-jobs.ts";
+import { readmittingTicks } from "../transactions/readmit-ticks.ts";
 import {
   entryIdOf,
   releaseRequests,
@@ -173,7 +174,13 @@ export const JOB_CHANGES = {
         );
       }
       const laneIds = await withConflictRetry(db, () =>
-        redriveJob(db, limitRedrivenBy(lanes), namespaceId, jobId, context.caller.tasks),
+        redriveJob(
+          db,
+          readmittingTicks(owners, limitRedrivenBy(lanes)),
+          namespaceId,
+          jobId,
+          context.caller.tasks,
+        ),
       );
       announce({ queuedLaneIds: laneIds, changedJobIds: [jobId] });
     },
@@ -183,13 +190,19 @@ export const JOB_CHANGES = {
     permission: "jobs:redrive",
     payloads: "none",
     run: async (
-      { db, lanes, watchers, namespaceId, announce }: EngineContext,
+      { db, owners, lanes, watchers, namespaceId, announce }: EngineContext,
       filter: JobFilter,
       limit: number | undefined,
     ) => {
       refuse(checkFilter(filter));
       const { laneIds, ...left } = await withConflictRetry(db, () =>
-        redriveJobs(db, limitRedrivenBy(lanes), namespaceId, filter, limit),
+        redriveJobs(
+          db,
+          readmittingTicks(owners, limitRedrivenBy(lanes)),
+          namespaceId,
+          filter,
+          limit,
+        ),
       );
       watchers.hintEvents();
       announce({ queuedLaneIds: [...new Set(laneIds)] });

@@ -40,6 +40,9 @@ const isLeft: Statement = sql`(then_stops and not exists (
             where worker.namespace_id = pause.namespace_id and worker.gone_at is null
               and pause.name in (worker.name, worker.instance::text)))`;
 
+/** Of a row of `schedule`. One that has left the code is stored as paused, and only the list of deployments shows it. */
+export const isActiveSchedule: Statement = sql`(schedule.inactive_revision is distinct from schedule.revision)`;
+
 /** Everything that is paused in a namespace, the latest first. */
 export async function pauseList(
   db: Db,
@@ -53,7 +56,7 @@ export async function pauseList(
     union all
     select 'schedule', name, paused_at, paused_by, pause_reason, paused_until, false
       from baton.schedule
-     where namespace_id = ${namespaceId} and paused_at is not null
+     where namespace_id = ${namespaceId} and paused_at is not null and ${isActiveSchedule}
     union all
     select 'run', id::text, paused_at, paused_by, pause_reason, null, false
       from baton.run

@@ -100,7 +100,11 @@ export async function cancelJobsIn(
 }
 
 /** Gives jobs that this transaction has redriven the present limits. @returns them with the lanes that they have then */
-export type LimitRedriven = (tx: Db, namespaceId: number, jobs: MovedJobs) => Promise<MovedJobs>;
+export type LimitRedriven = (
+  tx: Transaction,
+  namespaceId: number,
+  jobs: MovedJobs,
+) => Promise<MovedJobs>;
 
 /**
  * Puts a dead job back to its queue.

@@ -46,6 +46,16 @@ export interface OwnedWork {
     | undefined;
   /** Cancels the runs that `insertJobs` started in place of jobs, after the commit. */
   readonly cancelRuns?: ((tx: Transaction, runIds: readonly string[]) => Promise<void>) | undefined;
+  /** Resumes a run that {@link JobOwner.readmit} has told to wait, after the commit. */
+  readonly wakeRun?: ((tx: Transaction, runId: string) => Promise<void>) | undefined;
+}
+
+/** A job or run that had ended, and that an operator tries again. */
+export interface RedrivenWork {
+  readonly id: string;
+  readonly ownerId: string;
+  /** It has kept a turn in an order, so other work may be waiting behind it. */
+  readonly hasTurn: boolean;
 }
 
 /** The end of a job that has an owner. */
@@ -90,6 +100,8 @@ export interface JobOwner {
    * for a reason of its own: then nothing is written, and the end of the jobs is tried again and again.
    */
   fail(tx: Transaction, ended: readonly EndedJob[], failure: JobError): Promise<Effects>;
+  /** Locks the owners of work that lives again. @returns the ids of the work that must wait until its owner wakes it */
+  readonly readmit?: (tx: Transaction, work: readonly RedrivenWork[]) => Promise<readonly string[]>;
   /** Repeats the work of a dead job, in a transaction of its own. Absent: the job goes back to its queue. */
   readonly redrive?: (
     db: Database,

@@ -14,6 +14,13 @@ import type { SchedulePolicy } from "./rule.ts";
 export interface RunningTick {
   readonly jobId: string;
   readonly nominalMs: number;
+  /** It had ended, and an operator tries it again. */
+  readonly isRedriven?: boolean;
+}
+
+export interface EndedTick {
+  readonly jobId: string;
+  readonly state: FinalState;
 }
 
 /** What is kept between two decisions. */
@@ -114,22 +121,21 @@ export function advanceSchedule(schedule: AdvancingSchedule): Advance {
 }
 
 /**
- * Reacts to the end of jobs. Those of backfills, and those that were tried again by hand, are none of the running ticks
- * and change nothing.
+ * Reacts to the end of jobs. Those of backfills are none of the running ticks, and change nothing.
  *
  * @returns without `dueMs`: when the next tick is due does not change
  */
 export function settleTicks(
   schedule: AdvancingSchedule,
-  ended: readonly { readonly jobId: string; readonly state: FinalState }[],
+  ended: readonly EndedTick[],
 ): Omit<Advance, "dueMs"> {
   let { succeededMs, failureCount, running } = schedule.state;
   for (const { jobId, state } of ended) {
     const tick = running.find((candidate) => candidate.jobId === jobId);
     if (tick === undefined) continue;
     running = running.filter((candidate) => candidate !== tick);
-    if (state === "succeeded") succeededMs = Math.max(succeededMs ?? 0, tick.nominalMs);
-    if (state !== "cancelled") failureCount = state === "dead" ? failureCount + 1 : 0;
+    failureCount = failuresAfter({ ...schedule.state, succeededMs, failureCount }, tick, state);
+    if (state === "succeeded" && tick.nominalMs > (succeededMs ?? 0)) succeededMs = tick.nominalMs;
   }
   const { pauseAfterFailures = Infinity } = schedule.policy;
   const hasFailed =
@@ -146,6 +152,18 @@ export function settleTicks(
     cancelledIds: [],
     pauseReason: hasFailed ? `${failureCount} ticks failed in a row` : undefined,
   };
+}
+
+/** A redriven tick has been counted before. Its success takes one failure back, or all if it is the latest tick. */
+function failuresAfter(
+  { failureCount, firedMs = 0, succeededMs = 0 }: ScheduleState,
+  { isRedriven = false, nominalMs }: RunningTick,
+  end: FinalState,
+): number {
+  if (end === "cancelled") return failureCount;
+  if (end === "dead") return isRedriven ? failureCount : failureCount + 1;
+  if (!isRedriven || nominalMs >= firedMs) return 0;
+  return nominalMs > succeededMs ? Math.max(0, failureCount - 1) : failureCount;
 }
 
 /** A tick that a user starts now, whatever the policies say. Later ticks see it as a running one. */

@@ -10,7 +10,7 @@ export interface PastRule {
 }
 
 export interface PastTick extends Tick {
-  /** Of the same rule. */
+  /** The tick before it, which can be the last one of an earlier rule. */
   readonly intervalStartMs: number | undefined;
 }
 
@@ -29,7 +29,7 @@ export class RulesInForce {
     const ticks: PastTick[] = [];
     for (const { compiled, startMs, endMs } of this.#parts(fromMs, toMs)) {
       for (const tick of compiled.between(startMs, endMs, limit - ticks.length)) {
-        const intervalStartMs = compiled.previous(tick.nominalMs)?.nominalMs;
+        const intervalStartMs = ticks.at(-1)?.nominalMs ?? this.#previousMs(tick.nominalMs);
         ticks.push({ ...tick, intervalStartMs });
       }
     }
@@ -44,6 +44,14 @@ export class RulesInForce {
       count: counts.reduce((sum, { count }) => sum + count, 0),
       isExact: counts.every(({ isExact }) => isExact),
     };
+  }
+
+  #previousMs(beforeMs: number): number | undefined {
+    for (const { compiled, startMs, endMs } of this.#parts(-Infinity, beforeMs).toReversed()) {
+      const foundMs = compiled.previous(endMs)?.nominalMs;
+      if (foundMs !== undefined && foundMs >= startMs) return foundMs;
+    }
+    return undefined;
   }
 
   #parts(fromMs: number, toMs: number) {

@@ -17,7 +17,7 @@ export interface TickContext {
     readonly previousTime: string | null;
     /** Nominal time of the latest tick whose job or run succeeded. */
     readonly lastSuccessTime: string | null;
-    /** From the rule's tick before this one, whether it ran or not, to this one. */
+    /** From the schedule's tick before this one, whether it ran or not, to this one. */
     readonly intervalStart: string | null;
     readonly intervalEnd: string;
   };

@@ -187,8 +187,8 @@ export const SCHEDULE_CHANGES = {
     ...DEFINES,
     object: itsName,
     run: async (context: ScheduleContext, value: unknown, precondition: Precondition = {}) => {
-      const { calendar } = await apply(context, withRetry, ({ db, namespaceId }) =>
-        putCalendar(db, namespaceId, value, precondition),
+      const { calendar } = await apply(context, withRetry, (scope) =>
+        putCalendar(scope, value, precondition),
       );
       return calendar;
     },

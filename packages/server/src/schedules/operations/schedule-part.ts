@@ -1,5 +1,4 @@
 /** The schedules of manifests. */
-import { ignoring } from "../../base/errors.ts";
 import { checkName, show } from "../../base/names.ts";
 import { refuse } from "../../base/pages.ts";
 import type { Scope } from "../../base/scope.ts";
@@ -10,6 +9,7 @@ import {
   type ManifestPart,
 } from "../../engine/dispatch/manifests/part.ts";
 import {
+  keyOf,
   targetOf,
   type Manifest,
   type Owned,
@@ -17,7 +17,8 @@ import {
 } from "../../engine/domain/manifests/manifest.ts";
 import type { ScheduleRequest } from "../domain/schedule-spec.ts";
 import { scheduleListOwned } from "../store/owned-schedule.ts";
-import { deleteSchedule, pauseSchedule, resumeSchedule } from "../transactions/change-schedules.ts";
+import { scheduleListInactive } from "../store/inactive-schedule.ts";
+import { deactivateSchedule, reactivateSchedule } from "../transactions/inactive-schedules.ts";
 import { checkAll, type ScheduleScope } from "../transactions/check-requests.ts";
 import { needsOf } from "./schedule-changes.ts";
 import type { ScheduleContext } from "./schedule-views.ts";
@@ -26,14 +27,7 @@ import { fillInput } from "../../base/expression/trigger.ts";
 import { STRICT } from "../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { declareSchedule } from "../transactions/declare-schedules.ts";
-import type { ChangedSchedule } from "../transactions/write-schedule.ts";
-
-/** The reason also tells this pause from an operator's. */
-const ROLLED_BACK = {
-  by: "baton",
-  reason: "The running code does not declare it.",
-  until: undefined,
-};
+import type { Effects } from "../../engine/transactions/effects.ts";
 
 export function schedulePart(
   parts: Omit<ScheduleContext, keyof Scope>,
@@ -46,49 +40,37 @@ export function schedulePart(
       kind: "schedule",
       target: targetOf({ task }),
     }));
-  /**
-   * Older code comes into force whenever the only new worker restarts. Deleting would then lose an operator's edit or pause, so such a
-   * schedule is paused until its code returns.
-   */
-  const prune = async (
+  const write = async (change: () => Promise<Effects>): Promise<void> =>
+    announce(await withRetry(db, change));
+  /** Those that an operator has edited are not among the wanted ones, and return as they are. */
+  const reactivateEdited = async (
     scope: Scope,
     manifest: Manifest,
     changes: readonly Change<ScheduleRequest>[],
   ): Promise<void> => {
-    const own = scopeOf(scope);
-    const declared = new Set(
-      manifest.declarations.filter(({ kind }) => kind === "schedule").map(({ name }) => name),
+    for (const { lasting, hashes } of changes)
+      for (const { name } of lasting.filter((one) => keyOf(one) in hashes))
+        await write(() => reactivateSchedule(scopeOf(scope), name, manifest.version));
+  };
+  const deactivateOmitted = async (
+    scope: Scope,
+    manifest: Manifest,
+    changes: readonly Change<ScheduleRequest>[],
+  ): Promise<void> => {
+    const staying = new Set(
+      [...manifest.declarations, ...changes.flatMap(({ wanted, kept }) => [...wanted, ...kept])]
+        .filter(({ kind }) => kind === "schedule")
+        .map(({ name }) => name),
     );
-    const kept = new Set(changes.flatMap((one) => one.kept).map(({ name }) => name));
-    const edited = new Set(changes.flatMap((one) => one.lasting).map(({ name }) => name));
-    const targets = new Set(changes.map(({ target }) => target));
-    const write = (change: () => Promise<ChangedSchedule | void>): Promise<void> =>
-      withRetry(db, change).then(
-        (changed) => announce(changed?.effects ?? {}),
-        ignoring("schedule_not_found"),
-      );
-    for (const { name, task, source, pauseReason, stoppedAt } of await scheduleListOwned(
-      db,
-      scope.namespaceId,
-    )) {
-      const target = targetOf({ task });
-      if (!mayReplace(manifest, source)) continue;
-      const isRolledBack = pauseReason === ROLLED_BACK.reason;
-      if (isRolledBack && declared.has(name) && (kept.has(name) || targets.has(target)))
-        await write(() => resumeSchedule(own, name));
-      if (
-        !manifest.prunes.includes("schedule") ||
-        !targets.has(target) ||
-        declared.has(name) ||
-        kept.has(name)
-      )
-        continue;
-      if (
-        edited.has(name) ||
-        (!isRolledBack && stoppedAt !== null && stoppedAt > manifest.createdAt)
-      ) {
-        if (stoppedAt === null) await write(() => pauseSchedule(own, name, ROLLED_BACK));
-      } else await write(() => deleteSchedule(own, name));
+    const [replacement] = changes.flatMap(({ wanted, before }) =>
+      wanted.filter((one) => before?.hashes[keyOf(one)] === undefined).map(({ name }) => name),
+    );
+    const byTarget = new Map(changes.map((one) => [one.target, one]));
+    for (const { name, task, source } of await scheduleListOwned(db, scope.namespaceId)) {
+      const change = byTarget.get(targetOf({ task }));
+      if (change === undefined || staying.has(name) || !mayReplace(manifest, source)) continue;
+      const mayBeRestart = change.isRollback && replacement === undefined;
+      await write(() => deactivateSchedule(scopeOf(scope), name, { mayBeRestart, replacement }));
     }
   };
   return {
@@ -100,6 +82,12 @@ export function schedulePart(
       await withRetry(db, () => checkAll(db, scopeOf(scope), [request]));
     },
     owned,
+    inactive: async (namespaceId) =>
+      (await scheduleListInactive(db, namespaceId)).map(({ task, ...one }) => ({
+        ...one,
+        kind: "schedule",
+        target: targetOf({ task }),
+      })),
     fill: async (_db, template, from, isForJob) =>
       fillInput(
         template,
@@ -125,7 +113,8 @@ export function schedulePart(
         const message = `The schedule ${show(name)} belongs to another source, and stays as it is.`;
         if (result === "foreign") problems.push({ kind, name, target, message });
       }
-      await prune(scope, manifest, changes);
+      await reactivateEdited(scope, manifest, changes);
+      if (manifest.prunes.includes("schedule")) await deactivateOmitted(scope, manifest, changes);
       return { problems };
     },
   };

@@ -9,6 +9,7 @@ import { withRetry } from "../../db/retry.ts";
 import { checkRule } from "../domain/check-rule.ts";
 import { compileRule } from "../domain/compile-rule.ts";
 import { SKIP_REASONS } from "../domain/decide-ticks.ts";
+import { INACTIVE_REASON } from "../domain/inactivity.ts";
 import { describeRule } from "../domain/describe-rule.ts";
 import { planChange } from "../domain/plan-change.ts";
 import type { Calendar, ScheduleRule } from "../domain/rule.ts";
@@ -185,7 +186,7 @@ export const SCHEDULE_READS = {
       const wanted = {
         deletedName,
         schedules: names,
-        reasonsLeftOut: SKIP_REASONS,
+        reasonsLeftOut: [...SKIP_REASONS, INACTIVE_REASON],
         limitEach: STARTS_OF_ONE_MAX,
         limit: STARTS_MAX,
       };

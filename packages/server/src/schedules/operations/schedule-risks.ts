@@ -1,8 +1,11 @@
 /** The sources of risks about schedules. */
+import { BACKFILL_UNCONFIRMED_TICKS_MAX } from "../../base/limits.ts";
+import { show } from "../../base/names.ts";
 import { incidentSource } from "../../engine/dispatch/risks/incident-source.ts";
 import type { RiskSource } from "../../engine/dispatch/risks/risk-reader.ts";
 import { removal } from "../../engine/domain/manifests/notes.ts";
 import { schedulesFailing } from "../store/failing-schedule.ts";
+import { gapsListed } from "../store/inactive-schedule.ts";
 
 export const SCHEDULE_RISKS: readonly RiskSource[] = [
   incidentSource({
@@ -19,6 +22,32 @@ export const SCHEDULE_RISKS: readonly RiskSource[] = [
         ...row,
         name: row.schedule,
         message: `Its last ${failureCount === 1 ? "tick has" : `${failureCount} ticks have`} failed.`,
+      })),
+  },
+  {
+    kinds: ["schedule_ticks_missed"],
+    find: async (db, query) =>
+      (await gapsListed(db, query)).map(({ fromMs, toMs, tickCount, replacement, ...row }) => ({
+        kind: "schedule_ticks_missed",
+        ...row,
+        name: row.schedule,
+        detail:
+          `It has missed ${tickCount === 1 ? "a tick" : `${tickCount} ticks`}.` +
+          (replacement === null
+            ? ""
+            : ` The schedule ${show(replacement)} was active in its place, and may have done the same work.`),
+        repairs: [
+          {
+            summary: "Run the missed ticks",
+            name: "schedules backfill",
+            operands: [row.schedule],
+            flags: {
+              from: new Date(fromMs).toISOString(),
+              to: new Date(toMs).toISOString(),
+              ...(tickCount >= BACKFILL_UNCONFIRMED_TICKS_MAX && { yes: true }),
+            },
+          },
+        ],
       })),
   },
 ];

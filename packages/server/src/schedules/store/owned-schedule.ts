@@ -1,10 +1,11 @@
 /** Reads the schedules that manifests report or prune. */
 import { sql, type Db } from "../../db/sql.ts";
+import { isActiveSchedule } from "../../engine/store/pause.ts";
 
 /** Of a namespace, for reports and pruning. */
 const OWNED_MAX = 50_000;
 
-/** Those that a program has registered. */
+/** The active ones that a program has registered. */
 export function scheduleListOwned(
   db: Db,
   namespaceId: number,
@@ -14,16 +15,12 @@ export function scheduleListOwned(
     readonly source: string;
     readonly task: string;
     readonly isPaused: boolean;
-    readonly pauseReason: string | null;
-    /** Of a pause without an end. */
-    readonly stoppedAt: Date | null;
   }[]
 > {
   return db.query(sql`
-    select name, source, target -> 'job' ->> 'task' as task, paused_at is not null as "isPaused",
-           pause_reason as "pauseReason", case when paused_until is null then paused_at end as "stoppedAt"
+    select name, source, target -> 'job' ->> 'task' as task, paused_at is not null as "isPaused"
       from baton.schedule
-     where namespace_id = ${namespaceId} and source is not null
+     where namespace_id = ${namespaceId} and source is not null and ${isActiveSchedule}
      order by name
      limit ${OWNED_MAX}`);
 }

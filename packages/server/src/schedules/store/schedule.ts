@@ -7,7 +7,10 @@ import { dueIn, isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { bigintArray, integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
+import { isActiveSchedule } from "../../engine/store/pause.ts";
 import type { ScheduleState } from "../domain/advance-schedule.ts";
+import type { Inactivity } from "../domain/inactivity.ts";
+import type { RuleChange } from "../domain/periods.ts";
 import type { Calendar, SchedulePolicy, ScheduleRule } from "../domain/rule.ts";
 import type { ScheduleSpec, ScheduleTarget } from "../domain/schedule-spec.ts";
 
@@ -36,6 +39,9 @@ export interface DueSchedule {
   readonly fired_ms: number | null;
   readonly succeeded_ms: number | null;
   readonly activity: Activity | null;
+  readonly rule_change: RuleChange | null;
+  /** Whether redriven ticks wait. The ticker does not read it. */
+  readonly has_redrives?: boolean;
   readonly now_ms: number;
 }
 
@@ -51,6 +57,8 @@ export interface ScheduleRow extends DueSchedule {
   readonly updated_at: Date;
   readonly paused_by: string | null;
   readonly pause_reason: string | null;
+  /** Null: it is active. */
+  readonly inactivity: Inactivity | null;
 }
 
 // By floating-point numbers: PostgreSQL's exact ones take 1 µs for each value. All instants here are whole milliseconds, which
@@ -62,7 +70,7 @@ const instants = (values: readonly (number | undefined)[]): Statement =>
 /** The clock has microseconds: what is due at a millisecond is not due before. */
 const nowMs = sql`floor(date_part('epoch', baton.clock()) * 1000 + 0.0005)::bigint`;
 
-const stateColumns = sql`due.schedule_id, due.revision as due_revision, due.failure_count, due.activity,
+const stateColumns = sql`due.schedule_id, due.revision as due_revision, due.failure_count, due.activity, due.rule_change,
            ${ms(sql`due.handled_at`)} as handled_ms, ${ms(sql`due.due_at`)} as due_ms,
            ${ms(sql`due.fired_at`)} as fired_ms, ${ms(sql`due.succeeded_at`)} as succeeded_ms`;
 const dueColumns = sql`schedule.id, schedule.namespace_id, schedule.revision, schedule.rule::text as rule_text, schedule.policy, schedule.target,
@@ -71,7 +79,9 @@ const dueColumns = sql`schedule.id, schedule.namespace_id, schedule.revision, sc
          ${ms(sql`schedule.paused_at`)} as paused_ms, ${ms(sql`schedule.paused_until`)} as paused_until_ms,
          ${nowMs} as now_ms`;
 const allColumns = sql`${dueColumns}, schedule.rule, schedule.name, schedule.description, schedule.source, schedule.source_version,
-         schedule.source_hash, schedule.created_at, schedule.updated_at, schedule.paused_by, schedule.pause_reason`;
+         schedule.source_hash, schedule.created_at, schedule.updated_at, schedule.paused_by, schedule.pause_reason,
+         case when not ${isActiveSchedule} then schedule.inactivity end as inactivity,
+         exists (select from baton.schedule_redrive as redrive where redrive.schedule_id = schedule.id) as has_redrives`;
 
 const ofSchedule = sql`(select name from baton.schedule where schedule.id = schedule_id) as name,
            (select namespace_id from baton.schedule where schedule.id = schedule_id) as namespace_id`;
@@ -145,11 +155,12 @@ export function scheduleFind(
   db: Db,
   namespaceId: number,
   names: readonly string[],
+  among: "active" | "all" = "active",
 ): Promise<readonly { readonly id: string; readonly name: string }[]> {
   return db.query(sql`
     select id, name
       from baton.schedule
-     where namespace_id = ${namespaceId} and name = any(${names}::text[])`);
+     where namespace_id = ${namespaceId} and name = any(${names}::text[]) and (${among === "all"} or ${isActiveSchedule})`);
 }
 
 export interface ScheduleFilter {
@@ -169,7 +180,7 @@ export function scheduleList(
     select id, name
       from baton.schedule
      where namespace_id = ${namespaceId}
-       and name > ${page.afterName}
+       and name > ${page.afterName} and ${isActiveSchedule}
        ${namePrefix === undefined ? sql`` : sql`and starts_with(name, ${namePrefix})`}
        ${source === undefined ? sql`` : sql`and source = ${source}`}
        ${isPaused === undefined ? sql`` : sql`and (paused_at is not null) = ${isPaused}`}
@@ -306,6 +317,16 @@ export async function scheduleAdvance(
        and due.schedule_id = any(${ids}::uuid[])`,
     "schedule_advance",
   );
+}
+
+/** Of a locked schedule. */
+export async function scheduleRuleChange(
+  tx: Db,
+  id: string,
+  change: RuleChange | undefined,
+): Promise<void> {
+  await tx.query(sql`
+    update baton.schedule_due set rule_change = ${change === undefined ? null : JSON.stringify(change)} where schedule_id = ${id}`);
 }
 
 /** Deletes a locked schedule. Jobs of its ticks go on, and its ledger stays for its time. */
@@ -460,9 +481,16 @@ export function scheduleOfCalendar(
   db: Db,
   namespaceId: number,
   name: string,
-): Promise<readonly { readonly id: string; readonly name: string }[]> {
+): Promise<
+  readonly {
+    readonly id: string;
+    readonly name: string;
+    readonly isActive: boolean;
+    readonly hasPeriods: boolean;
+  }[]
+> {
   return db.query(sql`
-    select id, name
+    select id, name, ${isActiveSchedule} as "isActive", target::text like '%intervalStart%' as "hasPeriods"
       from baton.schedule
      where namespace_id = ${namespaceId}
        and (rule::jsonb->'calendars'->'leaveOut' ? ${name} or rule::jsonb->'calendars'->'keep' ? ${name})
@@ -504,5 +532,5 @@ export function scheduleOthersOfSource(
   return db.query(sql`
     select name, coalesce(source_version, '') as version
       from baton.schedule
-     where namespace_id = ${namespaceId} and source = ${source} and name <> all(${names}::text[])`);
+     where namespace_id = ${namespaceId} and source = ${source} and name <> all(${names}::text[]) and ${isActiveSchedule}`);
 }

@@ -30,6 +30,7 @@ import {
 } from "../domain/advance-schedule.ts";
 import type { CompiledRule } from "../domain/compile-rule.ts";
 import { orRuleFailure, type CustomKinds } from "../domain/custom-ticks.ts";
+import { periodStartOf, type Periods } from "../domain/periods.ts";
 import type { Calendar } from "../domain/rule.ts";
 import { SharedRules } from "../domain/shared-rules.ts";
 import { tickContext } from "../domain/tick-context.ts";
@@ -68,6 +69,8 @@ export interface ScheduleChange extends LockedSchedule {
   readonly advance: Advance;
   /** Its pause is over. */
   readonly isResumed?: boolean;
+  /** A redriven tick has stopped waiting, and is due. */
+  readonly hasReleased?: boolean;
 }
 
 export interface FiredSchedules {
@@ -201,6 +204,10 @@ export function advancing({ row, compiled }: LockedSchedule): AdvancingSchedule 
   };
 }
 
+export function periodsOf({ row, compiled }: LockedSchedule): Periods {
+  return { compiled, change: row.rule_change ?? undefined };
+}
+
 /** Wakes the ticker, which finds out when the next schedule is due. */
 export const DUE_NOW: Effects = { dueInMs: 0 };
 
@@ -237,13 +244,15 @@ export async function writeSchedules(
       : [{ id: row.id, by: "baton", reason: advance.pauseReason, untilMs: undefined }],
   );
   const resumedIds = written.flatMap(({ row, isResumed }) => (isResumed === true ? [row.id] : []));
-  const [inserted] = await Promise.all([
+  const [started] = await Promise.all([
     starts.length === 0 ? NO_EFFECTS : startTicks(tx, parts, starts),
     store.scheduleAdvance(tx, written.map(advancedRow)),
     ticks.length === 0 ? undefined : tickInsert(tx, parts.serverName, ticks),
     resumedIds.length === 0 ? undefined : store.scheduleResume(tx, resumedIds),
     pauses.length === 0 ? undefined : store.schedulePause(tx, pauses),
   ]);
+  const hasReleased = changes.some((change) => change.hasReleased === true);
+  const inserted = hasReleased ? mergeEffects([started, DUE_NOW]) : started;
   // Last: the end of a job that did not run yet starts the tick that waits for it, from the state as written.
   const replacedIds = written.flatMap(({ advance }) => advance.cancelledIds);
   if (replacedIds.length === 0) return inserted;
@@ -297,14 +306,13 @@ interface Written extends ScheduleChange {
 
 /** Makes the jobs of started ticks. One whose input cannot be made counts as failed, and the next one may start. */
 function withJobs(parts: ScheduleParts, change: ScheduleChange, skip?: Skip): Written {
-  const { row, compiled } = change;
-  const { advance } = change;
+  const { row, advance } = change;
   const starts: Start[] = [];
   const entries: LedgerEntry[] = [...advance.entries];
   let { state, pauseReason } = advance;
   const waiting = [...advance.started];
   for (let tick = waiting.shift(); tick !== undefined; tick = waiting.shift()) {
-    const made = makeJob(parts, row, tick, () => compiled.previous(tick.nominalMs)?.nominalMs);
+    const made = makeJob(parts, row, tick, () => periodStartOf(periodsOf(change), tick.nominalMs));
     const problem = skip?.reason ?? (made.kind === "problem" ? made.problem : undefined);
     if (made.kind === "job" && problem === undefined) {
       starts.push({ tick, job: made.job });

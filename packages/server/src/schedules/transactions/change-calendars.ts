@@ -7,19 +7,20 @@ import { namespaceLock, resourceLock } from "../../engine/store/namespace.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import { Calendar } from "../domain/rule.ts";
 import * as store from "../store/schedule.ts";
-import { DUE_NOW } from "./advance-schedules.ts";
-import { badSchedule } from "./check-requests.ts";
+import { DUE_NOW, withRules } from "./advance-schedules.ts";
+import { badSchedule, type ScheduleScope } from "./check-requests.ts";
+import { recordRuleChange } from "./write-schedule.ts";
 
 /** Creates or replaces a calendar; schedules follow it from now on. @throws AppError invalid_argument */
 export function putCalendar(
-  database: Database,
-  namespaceId: number,
+  scope: ScheduleScope,
   value: unknown,
   precondition: Precondition = {},
 ): Promise<{ readonly calendar: Calendar; readonly effects: Effects }> {
   const { value: calendar, problems } = readShape(Calendar, value, { path: "calendar" });
   if (calendar === undefined) throw badSchedule(problems);
-  return database.transaction(async (tx) => {
+  const { db, namespaceId } = scope;
+  return db.transaction(async (tx) => {
     await resourceLock(tx, namespaceId, "calendar", calendar.name);
     const [stored] = await store.calendarList(tx, namespaceId, [calendar.name]);
     requirePrecondition(
@@ -27,17 +28,23 @@ export function putCalendar(
       `Calendar ${JSON.stringify(calendar.name)}`,
       stored && contentTag(stored),
     );
-    await store.calendarPut(tx, namespaceId, calendar);
     const users = await store.scheduleOfCalendar(tx, namespaceId, calendar.name);
-    await store.scheduleRecheck(
-      tx,
-      users.map(({ id }) => id),
-    );
+    const ids = users.map(({ id }) => id);
+    const periodIds = users.flatMap(({ id, hasPeriods }) => (hasPeriods ? id : []));
+    await store.scheduleLock(tx, ids);
+    const before = await withRules(tx, scope, await store.scheduleRead(tx, periodIds));
+    await store.calendarPut(tx, namespaceId, calendar);
+    await store.scheduleRecheck(tx, ids);
+    const after = new Map((await store.scheduleRead(tx, periodIds)).map((row) => [row.id, row]));
+    for (const locked of before) {
+      const { handled_ms: afterMs } = after.get(locked.row.id) ?? locked.row;
+      await recordRuleChange(tx, locked, store.stateOf(locked.row), afterMs);
+    }
     return { calendar, effects: DUE_NOW };
   });
 }
 
-/** @throws AppError calendar_not_found, calendar_in_use */
+/** Inactive schedules that name the calendar go with it, because their rules could not be read. @throws AppError calendar_not_found, calendar_in_use */
 export function deleteCalendar(
   database: Database,
   namespaceId: number,
@@ -45,7 +52,8 @@ export function deleteCalendar(
 ): Promise<void> {
   return database.transaction(async (tx) => {
     await namespaceLock(tx, namespaceId);
-    const users = await store.scheduleOfCalendar(tx, namespaceId, name);
+    const all = await store.scheduleOfCalendar(tx, namespaceId, name);
+    const users = all.filter(({ isActive }) => isActive);
     if (users.length > 0) {
       const names = users.slice(0, 3).map((user) => user.name);
       const more = users.length > 3 ? ` and ${users.length - 3} more` : "";
@@ -56,6 +64,9 @@ export function deleteCalendar(
         { calendar: name, schedules: names },
       );
     }
+    const inactiveIds = all.map(({ id }) => id);
+    await store.scheduleLock(tx, inactiveIds);
+    await store.scheduleDelete(tx, inactiveIds);
     const deleted = await store.calendarDelete(tx, namespaceId, name);
     if (deleted.length === 0) throw calendarNotFound(name);
   });

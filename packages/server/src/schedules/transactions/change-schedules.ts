@@ -13,12 +13,15 @@ import * as store from "../store/schedule.ts";
 import { advanceLocked, advancing, DUE_NOW, still, writeSchedules } from "./advance-schedules.ts";
 import { rulesInForce } from "./backfill.ts";
 import { checkIn, type ScheduleScope } from "./check-requests.ts";
+import { closeGaps } from "./inactive-schedules.ts";
 import {
   fireLate,
   insert,
   keepCalendars,
+  lockAny,
   replace,
   requireLocked,
+  scheduleNotFound,
   type ChangedSchedule,
 } from "./write-schedule.ts";
 
@@ -86,11 +89,12 @@ function workOf({ rule, target: { job } }: Pick<ScheduleSpec, "rule" | "target">
   return [JSON.parse(JSON.stringify(rule)), job.task, job.priority ?? 0, readJson(job.input)];
 }
 
-/** Deletes a schedule. Jobs of its ticks go on. @throws AppError schedule_not_found */
+/** Deletes a schedule, also an inactive one. Jobs of its ticks go on. @throws AppError schedule_not_found */
 export function deleteSchedule(scope: ScheduleScope, name: string): Promise<void> {
   return scope.db.transaction(async (tx) => {
-    const { row } = await requireLocked(tx, scope, name);
-    await store.scheduleDelete(tx, [row.id]);
+    const locked = await lockAny(tx, scope, name);
+    if (locked === undefined) throw scheduleNotFound(name);
+    await store.scheduleDelete(tx, [locked.row.id]);
   });
 }
 
@@ -172,7 +176,8 @@ export function backfillSchedule(
     const [fromMs, toMs] = [from.getTime(), to.getTime()];
     if (fromMs >= toMs) throw badRange("to", `after from (${from.toISOString()})`, to);
     if (toMs > row.now_ms) throw badRange("to", "in the past", to);
-    const { count, isExact } = (await rulesInForce(tx, scope, row)).count(fromMs, toMs);
+    const rules = await rulesInForce(tx, scope, row);
+    const { count, isExact } = rules.count(fromMs, toMs);
     const most = isConfirmed ? BACKFILL_TICKS_MAX : BACKFILL_UNCONFIRMED_TICKS_MAX;
     if (count > most || (!isExact && !isConfirmed)) {
       throw new AppError(
@@ -186,6 +191,7 @@ export function backfillSchedule(
     }
     const id = newJobId(row.now_ms);
     if (count > 0) await store.backfillInsert(tx, { id, scheduleId: row.id, fromMs, toMs });
+    await closeGaps(tx, row.id, rules, { fromMs, toMs });
     return { id: row.id, tickCount: count, isCountExact: isExact, effects: DUE_NOW };
   });
 }

@@ -11,9 +11,11 @@ import { checkAll, checkIn, type ScheduleScope } from "./check-requests.ts";
 import { hashText } from "../../base/hash-text.ts";
 import { UNNAMED } from "../../engine/domain/manifests/manifest.ts";
 import { scheduleTemplateSet } from "../store/declared-input.ts";
+import { isUndeclared, reactivate } from "./inactive-schedules.ts";
 import {
   insert,
   keepCalendars,
+  lockAny,
   replace,
   requireLocked,
   type SpecToWrite,
@@ -173,9 +175,20 @@ async function applyOne(
   decide: typeof byVersion = byVersion,
 ): Promise<{ readonly result: ApplyResult; readonly effects: Effects }> {
   const { spec, source } = written;
-  const made = await insert(tx, scope, written);
+  const found = await lockAny(tx, scope, spec.name);
+  if (
+    found &&
+    isUndeclared(found.row) &&
+    !["foreign", "newer"].includes(decide(found.row, source))
+  ) {
+    const resumed = await reactivate(tx, scope, found, source.version);
+    const { effects } = await applyOne(tx, scope, written, decide);
+    return { result: "created", effects: mergeEffects([resumed, effects]) };
+  }
+  const active = found?.row.inactivity === null ? found : undefined;
+  const made = active ? undefined : await insert(tx, scope, written);
   if (made !== undefined) return { result: "created", effects: made.effects };
-  const locked = await requireLocked(tx, scope, spec.name);
+  const locked = active ?? (await requireLocked(tx, scope, spec.name));
   const { row } = locked;
   const result = decide(row, source);
   const isKnown = result === "unchanged" && row.source_version === source.version;

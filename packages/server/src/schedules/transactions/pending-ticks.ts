@@ -5,7 +5,7 @@
 import type { Database } from "../../db/db.ts";
 import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import type { OwnedJob } from "../../engine/transactions/job-owner.ts";
-import { settleTicks, skippedTick } from "../domain/advance-schedule.ts";
+import { skippedTick } from "../domain/advance-schedule.ts";
 import { pendingTickDelete, type PendingTick } from "../store/pending-tick.ts";
 import { tickInsert, type NewTick } from "../store/tick.ts";
 import {
@@ -17,6 +17,7 @@ import {
   type ScheduleParts,
   type Skip,
 } from "./advance-schedules.ts";
+import { settleLocked } from "./redriven-ticks.ts";
 
 const REPLACED: Skip = { reason: "replaced", isFailure: false };
 
@@ -56,10 +57,9 @@ export function endPendingTick(
       ...schedule.state,
       firedMs: firedMs === nominalMs ? pending.previous_at?.getTime() : firedMs,
     };
-    const settled = settleTicks({ ...schedule, state }, [
+    const change = await settleLocked(tx, parts, locked, { ...schedule, state }, [
       { jobId, state: end.isFailure ? "dead" : "cancelled" },
     ]);
-    const advance = { ...settled, dueMs: row.due_ms ?? undefined };
-    return writeSchedules(tx, parts, [{ ...locked, advance }]);
+    return writeSchedules(tx, parts, [change]);
   });
 }

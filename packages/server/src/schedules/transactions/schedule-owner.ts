@@ -2,16 +2,23 @@
 import type { Transaction } from "../../db/transaction.ts";
 import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import type { EndedJob, JobOwner } from "../../engine/transactions/job-owner.ts";
-import { settleTicks } from "../domain/advance-schedule.ts";
 import * as store from "../store/schedule.ts";
 import { scheduleLock } from "../store/schedule.ts";
-import { advancing, withRules, writeSchedules, type ScheduleParts } from "./advance-schedules.ts";
+import {
+  advancing,
+  withRules,
+  writeSchedules,
+  type ScheduleChange,
+  type ScheduleParts,
+} from "./advance-schedules.ts";
+import { readmitTicks, settleLocked } from "./redriven-ticks.ts";
 
 export function scheduleOwner(parts: ScheduleParts): JobOwner {
   return {
     lock: scheduleLock,
     react: (tx, ended) => settle(tx, parts, ended, undefined),
     fail: (tx, ended, failure) => settle(tx, parts, ended, failure.message),
+    readmit: (tx, work) => readmitTicks(tx, parts, work),
   };
 }
 
@@ -24,16 +31,17 @@ async function settle(
 ): Promise<Effects> {
   const bySchedule = Map.groupBy(ended, ({ owner }) => owner.id);
   const rows = await store.scheduleRead(tx, [...bySchedule.keys()]);
-  // Jobs of backfills, and those that were tried again by hand, concern no other tick.
+  // Jobs of backfills concern no other tick.
   const endedIds = new Set(ended.map(({ jobId }) => jobId));
   const concerned = rows.filter((row) =>
     row.activity?.running?.some(({ jobId }) => endedIds.has(jobId)),
   );
   if (concerned.length === 0) return NO_EFFECTS;
-  const changes = (await withRules(tx, parts, concerned)).map((locked) => {
-    const settled = settleTicks(advancing(locked), bySchedule.get(locked.row.id) ?? []);
-    return { ...locked, advance: { ...settled, dueMs: locked.row.due_ms ?? undefined } };
-  });
+  const changes: ScheduleChange[] = [];
+  for (const locked of await withRules(tx, parts, concerned)) {
+    const own = bySchedule.get(locked.row.id) ?? [];
+    changes.push(await settleLocked(tx, parts, locked, advancing(locked), own));
+  }
   return writeSchedules(
     tx,
     parts,

@@ -6,9 +6,10 @@ import { newJobId } from "../../base/job-id.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { namespaceLock } from "../../engine/store/namespace.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
-import { advanceSchedule } from "../domain/advance-schedule.ts";
+import { advanceSchedule, type ScheduleState } from "../domain/advance-schedule.ts";
 import { compileRule } from "../domain/compile-rule.ts";
 import { orRuleFailure } from "../domain/custom-ticks.ts";
+import { ruleChangeOf, type RuleChange } from "../domain/periods.ts";
 import type { ScheduleRequest } from "../domain/schedule-spec.ts";
 import * as store from "../store/schedule.ts";
 import {
@@ -16,6 +17,7 @@ import {
   advancing,
   DUE_NOW,
   lockSchedules,
+  periodsOf,
   still,
   writeSchedules,
   type LockedSchedule,
@@ -23,7 +25,7 @@ import {
 } from "./advance-schedules.ts";
 import { checkIn, type CheckedSpec, type ScheduleScope } from "./check-requests.ts";
 
-type Locked = LockedSchedule<store.ScheduleRow>;
+export type Locked = LockedSchedule<store.ScheduleRow>;
 
 export interface ChangedSchedule {
   readonly id: string;
@@ -34,7 +36,7 @@ export interface SpecToWrite extends CheckedSpec {
   readonly source?: store.ScheduleSource;
 }
 
-/** @returns undefined when there is a schedule of this name */
+/** An inactive schedule gives way. @returns undefined when there is an active schedule of this name */
 export async function insert(
   tx: Transaction,
   scope: ScheduleScope,
@@ -44,8 +46,13 @@ export async function insert(
   const id = newJobId(Date.now());
   const compiled = compileRule(spec.rule, calendars, id, kinds);
   const { spreadOffsetMs: spreadMs } = compiled;
-  const isNew = await store.scheduleInsert(tx, { id, namespaceId, spec, spreadMs, source });
-  if (!isNew) return undefined;
+  const schedule = { id, namespaceId, spec, spreadMs, source };
+  if (!(await store.scheduleInsert(tx, schedule))) {
+    const { row: namesake } = (await lockAny(tx, scope, spec.name)) ?? {};
+    if (namesake?.inactivity === null) return undefined;
+    if (namesake !== undefined) await store.scheduleDelete(tx, [namesake.id]);
+    if (!(await store.scheduleInsert(tx, schedule))) return undefined;
+  }
   const [row] = await store.scheduleRead(tx, [id]);
   if (row === undefined) throw new Error(`schedule ${id} vanished after it was made`);
   const effects = await writeSchedules(tx, scope, [advanceLocked({ row, compiled })]);
@@ -76,6 +83,9 @@ export async function replace(
     const advanced = orRuleFailure(() => advanceSchedule(old));
     const left = advanced instanceof AppError ? still(old.state) : advanced;
     const handledMs = Math.max(left.state.handledMs, nowMs - spreadMs);
+    // The period of the first new tick takes in the ticks that the edit skips. Those of a pause are the operator's to backfill.
+    const decided = row.paused_ms === null ? old.state : left.state;
+    row.rule_change = (await recordRuleChange(tx, locked, decided, handledMs)) ?? null;
     const begun = advanceLocked({ row: { ...row, handled_ms: handledMs }, compiled });
     const reason = row.paused_ms === null ? "edited" : "paused";
     const missed = left.entries.map((entry) =>
@@ -86,6 +96,19 @@ export async function replace(
   }
   const effects = await writeSchedules(tx, scope, [change]);
   return { id, effects: mergeEffects([late.effects, effects, DUE_NOW]) };
+}
+
+/** @param before the locked schedule with the rule and the calendars that end. See `ruleChangeOf` */
+export async function recordRuleChange(
+  tx: Transaction,
+  before: Locked,
+  state: ScheduleState,
+  afterMs: number,
+): Promise<RuleChange | undefined> {
+  const found = orRuleFailure(() => ruleChangeOf(periodsOf(before), state, afterMs));
+  const change = found instanceof AppError ? undefined : found;
+  await store.scheduleRuleChange(tx, before.row.id, change);
+  return change;
 }
 
 /** Fires what is due already by the schedule as it is: a change must not swallow it. @returns the row as written */
@@ -104,16 +127,25 @@ export async function fireLate(
   return { row: written ?? row, effects };
 }
 
-/** The schedule of a name, locked and as it is now. */
+/** The active schedule of a name, locked and as it is now. */
 export async function requireLocked(
   tx: Transaction,
   scope: ScheduleScope,
   name: string,
 ): Promise<Locked> {
-  const [found] = await store.scheduleFind(tx, scope.namespaceId, [name]);
-  const [locked] = found === undefined ? [] : await lockSchedules(tx, scope, [found.id]);
-  if (locked === undefined) throw scheduleNotFound(name);
+  const locked = await lockAny(tx, scope, name);
+  if (locked?.row.inactivity !== null) throw scheduleNotFound(name);
   return locked;
+}
+
+/** The same for an active or an inactive one. */
+export async function lockAny(
+  tx: Transaction,
+  scope: ScheduleScope,
+  name: string,
+): Promise<Locked | undefined> {
+  const [found] = await store.scheduleFind(tx, scope.namespaceId, [name], "all");
+  return found && (await lockSchedules(tx, scope, [found.id]))[0];
 }
 
 export function scheduleNotFound(name: string): AppError {

@@ -5,6 +5,8 @@ import { sql } from "../../db/sql.ts";
 import { KEY_LOCK } from "../../engine/store/limits/permit.ts";
 import type { WaitingRun } from "../domain/admit-runs.ts";
 import type { RunLimit } from "./run.ts";
+import { TICK_AWAITED } from "../../engine/domain/job.ts";
+import { awaitsTick } from "../../engine/store/jobs/awaited-tick.ts";
 
 /** A run that has a limit key and does not wait. */
 export interface RunHolder {
@@ -167,4 +169,15 @@ export async function runLimitPass(tx: Db, ids: readonly string[]): Promise<void
     sql`update baton.run set is_waiting = false where id = any(${uuidArray(ids)}::uuid[])`,
     "run_limit_pass",
   );
+}
+
+/** Resumes a locked run that was paused for the running tick of its schedule, unless that still runs. @returns undefined for another pause */
+export async function runEndTickWait(tx: Db, id: string): Promise<"ended" | "lasts" | undefined> {
+  const [row] = await tx.query<{ readonly lasts: boolean }>(sql`
+    with waiting as (select id, ${awaitsTick(sql`run.id`)} as lasts from baton.run where id = ${id} and pause_reason = ${TICK_AWAITED.message}),
+    resumed as (
+      update baton.run set paused_at = null, paused_by = null, pause_reason = null where id = (select id from waiting where not lasts)
+    )
+    select lasts from waiting`);
+  return row && (row.lasts ? "lasts" : "ended");
 }

@@ -26,6 +26,7 @@ import { writeRuns } from "./write-runs.ts";
 import { closeMailbox } from "./messages/settle-messages.ts";
 import { resumeEvents } from "./messages/missed-events.ts";
 import { subscribeRuns } from "./messages/subscribe-runs.ts";
+import { passAwaitedTick } from "./repairs/awaited-tick.ts";
 
 /** Starts runs, and their first steps with them. @param known if this transaction has read them */
 export async function startRuns(
@@ -87,7 +88,7 @@ export async function advanceRuns(
   const byRun = new Map(rows.map((row) => [row.id, happeningsOf(row)]));
   const holderIds = await adoptDeadTurns(tx, byRun);
   for (const read of rows) {
-    const own = holderIds?.has(read.id)
+    let own = holderIds?.has(read.id)
       ? { ...read, state: { ...read.state, hasDeadTurns: true } }
       : read;
     const happenings = [...(byRun.get(own.id) ?? [])];
@@ -98,6 +99,11 @@ export async function advanceRuns(
     const missedCancel = isContinued
       ? await resumeEvents(tx, parts, { row: own, program })
       : undefined;
+    const mayPassTick =
+      own.is_paused &&
+      own.schedule_id !== null &&
+      happenings.some(({ kind }) => kind === "resumed");
+    if (mayPassTick) own = await passAwaitedTick(tx, own);
     const { isPaused, isStopped } = inherit(own, above, programs);
     if (isStopped || missedCancel !== undefined) {
       const afterCommands =

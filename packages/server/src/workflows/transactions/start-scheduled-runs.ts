@@ -7,7 +7,7 @@ import type { OwnedJob, OwnedWork } from "../../engine/transactions/job-owner.ts
 import { opaqueRefusal } from "../domain/opaque-input.ts";
 import { impliedSchemaOf } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";
-import { timerInsert } from "../store/timer.ts";
+import { resumeTimer, timerInsert } from "../store/timer.ts";
 import { workflowFind } from "../store/workflow.ts";
 import type { RunParts, RunStart } from "./run-parts.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
@@ -37,6 +37,7 @@ export function withScheduledRuns(parts: RunParts): OwnedWork {
         runs.flatMap(([id, run]) => (run instanceof AppError ? [[id, run.message]] : [])),
       );
     },
+    wakeRun: (tx, runId) => timerInsert(tx, [resumeTimer(runId, "resumed")]),
     cancelRuns: async (tx, runIds) => {
       await timerInsert(
         tx,

@@ -11,6 +11,7 @@ import { inNamespace, isOfNamespace } from "../namespace.ts";
 import { rarerConditions } from "./job-filter.ts";
 import { hasNoOwner, ownerColumns, type OwnerColumns } from "./owner.ts";
 import { hasCode } from "./suspect.ts";
+import { awaitsTick, TICK_POLL } from "./awaited-tick.ts";
 
 export interface LockedJob {
   readonly id: string;
@@ -220,7 +221,9 @@ export function attemptsFailed(
 export function jobRedrive(
   tx: Db,
   jobIds: readonly string[],
-): Promise<readonly { readonly id: string; readonly lane_id: number }[]> {
+): Promise<
+  readonly { readonly id: string; readonly lane_id: number; readonly schedule_id?: string | null }[]
+> {
   return tx.query(sql`
     with gone as (
       delete from baton.job_dead
@@ -236,11 +239,11 @@ export function jobRedrive(
              tags, options - 'isSuperseded' - 'batchSizeMax', error, run_id, step, branch, schedule_id, permits
         from gone
        order by id
-      returning id, lane_id, attempt
+      returning id, lane_id, attempt, schedule_id
     ),
     told as (${insertJobEvents(sql`moved`, "queued")}
     )
-    select id, lane_id from moved`);
+    select id, lane_id, schedule_id from moved`);
 }
 
 /** A debounced job polls for the end of the job before it, so that the statements that end jobs need not look for followers. */
@@ -255,8 +258,9 @@ export function jobPromote(
   return db.query(
     sql`
     with due as (
-      select id, run_at,
-             case when options ? 'afterIds'
+      select id, run_at, case when options ? 'afterIds' then ${FOLLOWER_POLL} else ${TICK_POLL} end as poll,
+             case when schedule_id is not null and ${awaitsTick(sql`job.id`)} then true
+                  when options ? 'afterIds'
                   then exists (select from baton.job as earlier
                                 where earlier.id = any(array(select jsonb_array_elements_text(job.options->'afterIds')::uuid)))
                   else false end as is_early
@@ -268,8 +272,9 @@ export function jobPromote(
     ),
     postponed as (
       update baton.job
-         set run_at = baton.clock() + ${FOLLOWER_POLL}, start_by = start_by + (baton.clock() + ${FOLLOWER_POLL} - run_at)
-       where id = any(array(select id from due where is_early))
+         set run_at = baton.clock() + poll, start_by = start_by + (baton.clock() + poll - job.run_at)
+        from due
+       where job.id = due.id and job.id = any(array(select id from due where is_early))
     ),
     placed as (
       select id, nextval('baton.job_queue_position_seq') as queue_position

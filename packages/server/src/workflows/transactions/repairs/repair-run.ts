@@ -38,6 +38,7 @@ import { childEnded } from "../child-runs.ts";
 import { batchBudget, decideRun } from "../decide-run.ts";
 import { deciderOf } from "../deciders/choose-decider.ts";
 import type { LockedRun } from "../deciders/decider.ts";
+import { readmitTick } from "./awaited-tick.ts";
 import { guardRepair, guardRestart } from "./guard-repair.ts";
 import { planRelatives } from "./plan-relatives.ts";
 import { requireRoom } from "../run-limits.ts";
@@ -88,7 +89,8 @@ async function repairIn(
   by?: Approver,
 ): Promise<Effects> {
   const { parts, namespaceId, runId } = run;
-  const { row, program, repair } = await admitRepair(tx, run, repairOf, by);
+  const { program, repair, ...admitted } = await admitRepair(tx, run, repairOf, by);
+  const row = admitted.startsAgain ? await readmitTick(tx, parts, admitted.row) : admitted.row;
   const { questions = [], repair: planned = repair } =
     repair.kind === "commanded" ? {} : await planRelatives(tx, row, repair);
   if (questions.length > 0) throw new RefusedChange(undecidedText(questions));
@@ -108,7 +110,7 @@ async function admitRepair(
   run: ChangedRun,
   repairOf: (locked: LockedRun) => Repair | Command,
   by: Approver | undefined,
-): Promise<LockedRun & { readonly repair: Repair | Command }> {
+): Promise<LockedRun & { readonly repair: Repair | Command; readonly startsAgain: boolean }> {
   const { parts, runId } = run;
   const isSuperseded = await runIsSuperseded(tx, runId);
   const { row, wasOver } = await lockRevived(tx, run);
@@ -143,7 +145,7 @@ async function admitRepair(
     if (wasOver) await requireOwnRoom(tx, parts, row);
     if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
   }
-  return { row, program, repair };
+  return { row, program, repair, startsAgain: wasOver && !hasLeftovers(row.state) };
 }
 
 interface DryRun {

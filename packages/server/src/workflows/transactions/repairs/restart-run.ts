@@ -22,6 +22,7 @@ import { resumeEventsOrRefuse } from "../messages/missed-events.ts";
 import { reclaimUniqueKey } from "../messages/unique-keys.ts";
 import { resubscribeRuns } from "../messages/subscribe-runs.ts";
 import { unlessRefused, type ChangedRun } from "../change-runs.ts";
+import { readmitTick } from "./awaited-tick.ts";
 import { lockRevived, reopenParent, requireIndependent, requireOwnRoom } from "./repair-run.ts";
 
 export interface Restart {
@@ -81,7 +82,8 @@ export function restartRun(
     }
     await resubscribeRuns(tx, parts, [runId]);
     await resumeEventsOrRefuse(tx, parts, { row, program });
-    const [restarted = row] = await store.runLock(tx, [runId]);
+    const [read = row] = await store.runLock(tx, [runId]);
+    const restarted = wasOver ? await readmitTick(tx, parts, read) : read;
     const moved = await withNewLimit(tx, parts, before, {
       ...restarted,
       input: input ?? before.input,

@@ -1,0 +1,23 @@
+/** Tells schedules that the jobs of their ticks are redriven, and delays those that must wait. */
+import { jobAwaitTick, jobsWithTurn } from "../store/jobs/awaited-tick.ts";
+import type { LimitRedriven } from "./change-jobs.ts";
+import type { JobOwners } from "./job-owner.ts";
+
+/** @param limit comes second, because a schedule is locked before the keys of limits */
+export function readmittingTicks(owners: JobOwners, limit: LimitRedriven): LimitRedriven {
+  return async (tx, namespaceId, jobs) => {
+    const ticks = jobs.flatMap(({ id, schedule_id: ownerId }) => (ownerId ? { id, ownerId } : []));
+    if (ticks.length > 0 && owners.schedule?.readmit !== undefined) {
+      const withTurn = await jobsWithTurn(
+        tx,
+        ticks.map(({ id }) => id),
+      );
+      const waitingIds = await owners.schedule.readmit(
+        tx,
+        ticks.map((tick) => ({ ...tick, hasTurn: withTurn.has(tick.id) })),
+      );
+      if (waitingIds.length > 0) await jobAwaitTick(tx, waitingIds);
+    }
+    return limit(tx, namespaceId, jobs);
+  };
+}

@@ -1,0 +1,34 @@
+/** A repaired run of a tick is paused while its schedule's `overlap` does not let it run. See schedules/transactions/redriven-ticks.ts. */
+import type { Transaction } from "../../../db/transaction.ts";
+import { TICK_AWAITED, TICK_AWAITED_POLL_MS } from "../../../engine/domain/job.ts";
+import { runEndTickWait } from "../../store/run-limit.ts";
+import { runPause, type RunRow } from "../../store/run.ts";
+import { resumeTimer, timerInsert } from "../../store/timer.ts";
+import type { RunParts } from "../run-parts.ts";
+
+/** @param row of a locked run that had ended, and lives again @returns the row as it is then */
+export async function readmitTick(
+  tx: Transaction,
+  { owners }: RunParts,
+  row: RunRow,
+): Promise<RunRow> {
+  const { id, schedule_id: ownerId, state } = row;
+  if (ownerId === null) return row;
+  const work = { id, ownerId, hasTurn: state.hasDeadTurns === true };
+  const waitingIds = (await owners.schedule?.readmit?.(tx, [work])) ?? [];
+  if (waitingIds.length === 0) return row;
+  await runPause(tx, id, { by: "baton", reason: TICK_AWAITED.message });
+  await lookAgainLater(tx, row);
+  return { ...row, is_paused: true };
+}
+
+/** @param row of a locked, paused run that a timer resumes @returns the row as it is then */
+export async function passAwaitedTick(tx: Transaction, row: RunRow): Promise<RunRow> {
+  const wait = await runEndTickWait(tx, row.id);
+  if (wait === "lasts") await lookAgainLater(tx, row);
+  return wait === "ended" ? { ...row, is_paused: false } : row;
+}
+
+function lookAgainLater(tx: Transaction, { id, now_ms: nowMs }: RunRow): Promise<void> {
+  return timerInsert(tx, [resumeTimer(id, "resumed", nowMs + TICK_AWAITED_POLL_MS)]);
+}

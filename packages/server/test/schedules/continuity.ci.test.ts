@@ -1,0 +1,207 @@
+/** A schedule's periods and pauses last through changes of its rule, and through times in which its code is gone. */
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+
+import fc from "fast-check";
+
+import { sql } from "../../src/db/sql.ts";
+import { gapsListed, scheduleInactivePrune } from "../../src/schedules/store/inactive-schedule.ts";
+import { declareSchedule } from "../../src/schedules/transactions/declare-schedules.ts";
+import { deactivateSchedule } from "../../src/schedules/transactions/inactive-schedules.ts";
+import { aDatabase } from "../database.ts";
+import { aSchedule, aScheduler } from "./a-scheduler.ts";
+
+const START_MS = Date.parse("2026-03-02T08:30:00Z");
+const MINUTE_MS = 60_000;
+const input = JSON.stringify(["${tick.intervalStart}", "${tick.intervalEnd}"]);
+const invoices = (rule: object) =>
+  aSchedule({
+    rule,
+    policy: { overlap: "buffer_all", catchUp: "all" },
+    job: { task: "noop", input },
+  });
+
+async function aBiller(t: TestContext) {
+  const db = await aDatabase(t);
+  const scheduler = await aScheduler(db, t, new Date(START_MS).toISOString());
+  const worker = await scheduler.join();
+  const scope = { ...scheduler.parts, db, namespaceId: 1 };
+  let [nowMs, endedCount] = [START_MS, 0];
+  const finishAll = async () => {
+    for (; endedCount < worker.jobs.length; endedCount += 1) await scheduler.end(worker);
+  };
+  return {
+    ...scheduler,
+    db,
+    finishAll,
+    wait: (minutes: number) => scheduler.at(new Date((nowMs += minutes * MINUTE_MS)).toISOString()),
+    declare: (rule: object = { cron: "0 * * * *" }) =>
+      declareSchedule(scope, { name: "shop", version: "1" }, invoices(rule), {
+        isOwn: () => true,
+        isForced: false,
+      }),
+    remove: (mayBeRestart = false) => deactivateSchedule(scope, "report", { mayBeRestart }),
+    /** Of all jobs, by their ends. */
+    periods: async () => {
+      const rows = await db.query<{ input: string }>(
+        sql`select input::text from baton.job union all select input::text from baton.job_finished`,
+      );
+      const periods = rows.map((row) => JSON.parse(row.input) as [string, string]);
+      return periods.sort(([, one], [, other]) => one.localeCompare(other));
+    },
+  };
+}
+
+const timesOf = (periods: string[][]) =>
+  periods.map((period) => period.map((time) => time.slice(11, 16)).join("-"));
+
+describe("the periods of a schedule", () => {
+  const rules = [
+    { cron: "0 * * * *" },
+    { cron: "30 * * * *" },
+    { cron: "*/20 * * * *" },
+    { cron: "7 */3 * * *" },
+    { cron: "0 * * * *", calendars: { keep: ["open"] } },
+  ];
+  const steps = fc.array(
+    fc.oneof(
+      { weight: 3, arbitrary: fc.record({ minutes: fc.constantFrom(1, 10, 30, 60, 200) }) },
+      fc.record({ rule: fc.constantFrom(...rules) }),
+      fc.record({ parity: fc.constantFrom(0, 1) }),
+      fc.constant({ finishes: true }),
+    ),
+    { minLength: 40, maxLength: 40 },
+  );
+  const calendarOf = (parity: number) => ({
+    name: "open",
+    hours: Array.from({ length: 12 }, (_, n) => 2 * n + parity),
+  });
+
+  for (const [index, plan] of fc.sample(steps, { seed: 5, numRuns: 5 }).entries())
+    it(`have no gap and no overlap through edits, outages and slow jobs: plan ${index}`, async (t) => {
+      const { operations, wait, finishAll, periods } = await aBiller(t);
+      await operations.calendarPut(calendarOf(0));
+      await operations.schedulePut(invoices(rules[index] ?? {}));
+
+      for (const step of plan) {
+        if ("minutes" in step) await wait(step.minutes);
+        else if ("rule" in step) await operations.schedulePut(invoices(step.rule));
+        else if ("parity" in step) await operations.calendarPut(calendarOf(step.parity));
+        else await finishAll();
+      }
+      await finishAll();
+
+      const all = await periods();
+      assert.ok(all.length > 5, `only ${all.length} periods`);
+      assert.deepEqual(
+        all.slice(1).map(([from]) => from),
+        all.slice(0, -1).map(([, to]) => to),
+      );
+    });
+
+  it("are the same in a backfill across a change of the rule", async (t) => {
+    const { operations, wait, periods } = await aBiller(t);
+    await operations.schedulePut(invoices({ cron: "0 * * * *" }));
+    await operations.schedulePause("report", { reason: undefined, until: undefined });
+    await wait(40);
+    await operations.schedulePut(invoices({ cron: "30 * * * *" }));
+    await wait(90);
+
+    const [from, to] = [new Date(START_MS), new Date(START_MS + 130 * MINUTE_MS)];
+    await operations.scheduleBackfill("report", { from, to, isConfirmed: false });
+    await wait(0);
+
+    assert.deepEqual(timesOf(await periods()), ["08:00-09:00", "09:00-09:30", "09:30-10:30"]);
+  });
+});
+
+describe("a schedule that leaves the code", () => {
+  it("catches up after a restart", async (t) => {
+    const { db, declare, remove, wait, ledger } = await aBiller(t);
+    await declare();
+    await wait(28);
+    await remove(true);
+    await wait(5);
+    assert.deepEqual(await gapsListed(db, {}), []);
+
+    await declare();
+
+    assert.deepEqual(await ledger("report"), ["09:00 fired"]);
+    assert.deepEqual(await gapsListed(db, {}), []);
+  });
+
+  for (const mayBeRestart of [false, true])
+    it(`lists the ticks of a long absence until backfills have run them (rollback: ${mayBeRestart})`, async (t) => {
+      const { db, operations, declare, remove, wait, finishAll, periods } = await aBiller(t);
+      const listed = async () => (await gapsListed(db, {})).map(({ tickCount }) => tickCount);
+      const backfill = (fromMs: number, toMs: number) =>
+        operations.scheduleBackfill("report", {
+          ...{ from: new Date(fromMs), to: new Date(toMs) },
+          isConfirmed: false,
+        });
+      await declare();
+      await wait(30);
+      await finishAll();
+      await remove(mayBeRestart);
+      await wait(190);
+      await declare({ cron: "30 * * * *" });
+      await wait(20);
+      assert.deepEqual(await listed(), [3]);
+
+      await backfill(START_MS + 150 * MINUTE_MS, START_MS + 151 * MINUTE_MS);
+      assert.deepEqual(await listed(), [1, 1]);
+      for (const { fromMs, toMs } of await gapsListed(db, {})) await backfill(fromMs, toMs);
+      await wait(0);
+
+      assert.deepEqual(await listed(), []);
+      assert.equal(
+        timesOf(await periods()).join(" "),
+        "08:00-09:00 09:00-10:00 10:00-11:00 11:00-12:00 12:00-12:30",
+      );
+    });
+
+  for (const [what, minutes, expected] of [
+    ["has no end", undefined, []],
+    ["ends after its return", 200, ["09:00-11:00 (3) skipped: paused", "12:00 fired"]],
+    ["ends before it", 40, ["09:00 skipped: paused", "10:00 skipped: inactive", "11:00 fired"]],
+  ] as const)
+    it(`keeps a pause that ${what}`, async (t) => {
+      const { operations, declare, remove, wait, ledger } = await aBiller(t);
+      const until = minutes && new Date(START_MS + minutes * MINUTE_MS);
+      await declare();
+      await operations.schedulePause("report", { reason: "wrong", until });
+      await remove();
+      await wait(100);
+      assert.deepEqual((await operations.scheduleList({})).items, []);
+
+      await declare();
+      await wait(50);
+      if (minutes !== 40) await wait(60);
+
+      assert.deepEqual(await ledger("report"), expected);
+    });
+
+  it("gives its name to a schedule that an operator makes, and its calendar can be deleted", async (t) => {
+    const { operations, declare, remove } = await aBiller(t);
+    await operations.calendarPut({ name: "open", hours: [9] });
+    await declare({ cron: "0 * * * *", calendars: { keep: ["open"] } });
+    await remove();
+    await operations.calendarDelete("open");
+    await declare();
+    await remove();
+
+    const { isNew, pause, source } = await operations.schedulePut(aSchedule());
+
+    assert.deepEqual([isNew, pause, source], [true, undefined, undefined]);
+  });
+
+  it("is forgotten after 30 days", async (t) => {
+    const { db, declare, remove, wait } = await aBiller(t);
+    await declare();
+    await remove();
+    await wait(29 * 24 * 60);
+    assert.equal(await scheduleInactivePrune(db, 10), 0);
+    await wait(2 * 24 * 60);
+    assert.equal(await scheduleInactivePrune(db, 10), 1);
+  });
+});
