@@ -68,7 +68,7 @@ export const SUITES: readonly Suite[] = [
     name: "deployments",
     tests: ["test/deployments/*.slow.test.ts"],
     inputs: [
-      `${SERVER}/{engine/*/manifests/**,*/operations/*-part.ts,app-events/**}`,
+      `${SERVER}/{engine/*/manifests/**,*/operations/*-part.ts,app-events/**,schedules/**}`,
       `${SDK}/worker/declare/manifest.ts`,
       "python/src/batonq/worker/{registration,settings}.py",
       "test/deployments/*.py",

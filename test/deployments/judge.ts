@@ -1,144 +1,184 @@
-/** Plays generated rollouts, rollbacks and restarts under load. Its reference is a namespace that has only ever had one version. */
+/**
+ * Plays a generated plan of rollouts, rollbacks and restarts under load, in a namespace that already has work and state. The laws judge
+ * what the handlers have done. The reference for the declarations is a namespace that has only ever had one version.
+ */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
+import type { TestContext } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
 import { createClient, type Client } from "@baton/sdk";
-import fc from "fast-check";
 
+import { runCli } from "../../packages/server/test/cli.ts";
 import { until } from "../until.ts";
-import type { Code } from "./shop.ts";
+import { Business, WAIT_MS } from "./business.ts";
+import { everyOne, Fleet, type Start } from "./fleet.ts";
+import { missing, violations } from "./laws.ts";
+import { CLOSING, codeOf, type Plan, type Step } from "./plans.ts";
 
-const WAIT_MS = 60_000;
-const EVENT_INTERVAL_MS = 40;
-const ORDER = { key: "${input.account}", ordered: true };
+const quiet = () => undefined;
+export const QUIET = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 
-export interface Place {
-  readonly address: string;
-  readonly namespace: string;
+export interface Setup {
+  readonly addresses: readonly string[];
+  readonly start: Start;
+  /** Runs beside each step. */
+  readonly disturb?: (step: number) => Promise<void>;
 }
 
-/** @param age of the version, from 0 @returns drains the worker */
-export type Start = (
-  place: Place,
-  code: Code,
-  book: (line: string) => void,
-  age: number,
-) => Promise<() => Promise<unknown>>;
+interface Scene {
+  readonly plan: Plan;
+  readonly client: Client;
+  readonly fleet: Fleet;
+  readonly business: Business;
+  /** Runs `baton` with these words, and requires it to succeed. */
+  readonly baton: (...words: string[]) => Promise<void>;
+}
 
-const declarations = fc.record({
-  unit: fc.constantFrom("euros", "cents"),
-  limits: fc.constantFrom(
-    [],
-    [ORDER],
-    [{ count: 3 }],
-    [{ name: "account", ...ORDER }, { count: 5 }],
-  ),
-  mailsOn: fc.subarray(["paid", "shipped"]),
-  cron: fc.constantFrom("0 3 29 2 *", "0 4 29 2 *"),
-  isScheduleOfMail: fc.boolean(),
-  cancelsOn: fc.subarray(["cancelled", "refunded"]),
-  hasSchemas: fc.boolean(),
-  signalKey: fc.constantFrom("id", "order"),
-});
-const age = fc.integer({ min: 0, max: 2 });
-const plan = fc.record({
-  versions: fc.tuple(declarations, declarations, declarations),
-  source: fc.constantFrom("worker", "shop"),
-  hasVersions: fc.boolean(),
-  /** In each, workers start and stop at the same time. */
-  steps: fc.array(
-    fc.record({
-      starts: fc.array(age, { minLength: 1, maxLength: 2 }),
-      stops: fc.subarray([0, 1, 2]),
-    }),
-    { minLength: 3, maxLength: 5 },
-  ),
-  last: age,
-});
+export async function judge(t: TestContext, setup: Setup, plan: Plan): Promise<void> {
+  const [scene, reference] = [aScene(t, setup, plan), aScene(t, setup, plan)];
+  const { client, fleet, business } = scene;
+  await play(scene, { kind: "rollout", starts: [0], stops: [] });
+  await business.makeHistory();
+  if (plan.isCold) await fleet.drain(() => true);
+  await business.makeBacklog();
+  // The pause of a key has no effect while its limit is out of the code.
+  if ([1, 2].every((age) => codeOf(plan, age).limits.sync.length > 0))
+    await business.tryPausedKey();
 
-export const plans = (seed: number, numRuns: number) => fc.sample(plan, { seed, numRuns });
-
-export async function judge(
-  addresses: readonly string[],
-  start: Start,
-  { versions, source, hasVersions, steps, last }: ReturnType<typeof plans>[number],
-  disturb: (step: number) => Promise<void> = () => Promise.resolve(),
-) {
-  const [namespace, fresh] = [randomUUID(), randomUUID()];
-  const clientOf = (name: string) => createClient({ address: addresses.join(), namespace: name });
-  const [client, reference] = [clientOf(namespace), clientOf(fresh)];
-  const ledger: string[] = [];
-  const running = new Set<{ age: number; drain: () => Promise<unknown> }>();
-  let startCount = 0;
-  const deploy = async (own: number, where: string = namespace) => {
-    const code = {
-      ...(versions[own] ?? versions[0]),
-      source,
-      maxAttempts: 5 + own,
-      version: hasVersions ? `1.${9 + own}` : "",
-    };
-    const place = {
-      address: addresses[(startCount += 1) % addresses.length] ?? "",
-      namespace: where,
-    };
-    running.add({ age: own, drain: await start(place, code, (line) => ledger.push(line), own) });
-  };
-  const drain = (isMeant: (own: number) => boolean) =>
-    Promise.all(
-      [...running]
-        .filter((one) => isMeant(one.age) && running.delete(one))
-        .map((one) => one.drain()),
-    );
-  const expected: string[] = [];
   const loaded = new AbortController();
-  const load = async () => {
-    for (let id = 1; !loaded.signal.aborted; id += 1) {
-      await client.emit("placed", { id, account: id % 3, euros: id, cents: 100 * id });
-      expected.push(`pay ${id} ${100 * id}`, `bill ${id} ${100 * id}`);
-      await sleep(EVENT_INTERVAL_MS);
-      await client.emit("settled", { id, order: id });
+  const playAll = async () => {
+    for (const [index, step] of [plan.first, ...plan.steps].entries()) {
+      await everyOne([play(scene, step), setup.disturb?.(index) ?? Promise.resolve()]);
+      await business.untilNextOrder();
     }
+    await play(scene, { kind: "unset-current" });
+    await play(scene, replaceAllBy(plan.last));
   };
-  const play = async () => {
-    for (const [index, { starts, stops }] of steps.entries()) {
-      await Promise.all([
-        drain((own) => stops.includes(own)),
-        ...starts.map((own) => deploy(own)),
-        disturb(index),
-      ]);
-      const newest = Math.max(...[...running].map((one) => one.age));
-      if (hasVersions)
-        await becomes(
-          async () => (await client.tasks.get("pay")).maxAttempts,
-          () => 5 + newest,
-        );
-    }
-    if (![...running].some((one) => one.age === last)) await deploy(last);
-    await drain((own) => own !== last);
-  };
-  try {
-    await deploy(0);
-    await Promise.all([load(), play().finally(() => loaded.abort())]);
-    await deploy(last, fresh);
-    await becomes(
-      () => inForce(client),
-      () => inForce(reference),
-    );
-    await until("all effects", WAIT_MS, () => ledger.length >= expected.length || undefined).catch(
-      () => undefined,
-    );
-    await drain(() => true);
-    assert.deepEqual(ledger.toSorted(), expected.toSorted());
-    for await (const { subscriberCount } of client.appEvents.list({ name: "settled" }))
-      assert.equal(subscriberCount, 1, "each run gets its signal once");
-    assert.deepEqual(await inForce(client), await inForce(reference));
-  } finally {
-    await drain(() => true);
+  await everyOne([business.load(loaded.signal), playAll().finally(() => loaded.abort())]);
+
+  await reference.fleet.start([plan.last]);
+  const { lacks } = codeOf(plan, plan.last);
+  await becomes(
+    () => inForce(client, lacks),
+    () => inForce(reference.client, lacks),
+  );
+  await reference.fleet.drain(() => true);
+  await play(scene, replaceAllBy(CLOSING));
+  await replayMissed(scene);
+  await business.resume();
+  await until("all effects", WAIT_MS, () => missing(business, fleet).length === 0 || undefined)
+    // The violations say what is missing.
+    .catch(() => undefined);
+  await fleet.drain(() => true);
+
+  const broken = violations(business, fleet);
+  assert.equal(broken.length, 0, [...broken, JSON.stringify(plan)].join("\n"));
+  for await (const { subscriberCount } of client.appEvents.list({ name: "settled" }))
+    assert.equal(subscriberCount, 1, "each run gets its signal once");
+}
+
+/** Commands that run in this process must not overlap. */
+let lastCommand: Promise<unknown> = Promise.resolve();
+
+function aScene(t: TestContext, setup: Setup, plan: Plan): Scene {
+  const { addresses, start } = setup;
+  const namespace = randomUUID();
+  const client = createClient({ address: addresses.join(), namespace, logger: QUIET });
+  const fleet = new Fleet(plan, start, addresses, namespace);
+  t.after(async () => {
+    await fleet.drain(() => true);
+    // Or they would tick beside all later plans.
+    for await (const { name } of client.schedules.list()) await client.schedules.delete(name);
     client.close();
-    reference.close();
+  });
+  const env = { BATON_ADDRESS: addresses[0], BATON_NAMESPACE: namespace };
+  const baton = async (...words: string[]) => {
+    const command = lastCommand.then(() => runCli(t, words, { env }));
+    lastCommand = command.catch(() => undefined);
+    const { exitCode, stderr } = await command;
+    assert.equal(exitCode, 0, `baton ${words.join(" ")}: ${stderr}`);
+  };
+  return { plan, client, fleet, business: new Business(client, fleet), baton };
+}
+
+function replaceAllBy(age: number): Step {
+  return { kind: "rollout", starts: [age], stops: [0, 1, 2] };
+}
+
+/** Resolves when the version that the manual names is in force. */
+async function play(scene: Scene, step: Step): Promise<void> {
+  const { plan, fleet, business, baton } = scene;
+  const isNamed = plan.application !== "unnamed";
+  switch (step.kind) {
+    case "rollout":
+      fleet.beginChange(step.starts);
+      await everyOne([
+        fleet.drain(({ age }) => step.stops.includes(age)),
+        fleet.start(step.starts),
+      ]);
+      break;
+    case "restart":
+      await restart(scene, step.place);
+      break;
+    case "set-current": {
+      if (!isNamed) return;
+      const age = fleet.known[step.place % fleet.known.length] ?? 0;
+      fleet.beginChange([age], true);
+      await baton(
+        "deployments",
+        "set-current",
+        "shop",
+        codeOf(plan, age).worker.version || `c${age}`,
+      );
+      fleet.chosen = age;
+      assert.equal(await ageInForce(scene), age, "a choice is in force when its command returns");
+      break;
+    }
+    case "unset-current":
+      if (fleet.chosen === undefined) return;
+      fleet.beginChange([]);
+      await baton("deployments", "unset-current", "shop");
+      fleet.chosen = undefined;
+      break;
   }
+  await becomes(
+    () => ageInForce(scene),
+    () => fleet.current,
+  );
+  fleet.endChange();
+  const { lacks, untriggered } = codeOf(plan, fleet.current);
+  business.hasHadLedger ||= ![...lacks, ...untriggered].includes("ledger");
+}
+
+async function restart(scene: Scene, place: number): Promise<void> {
+  const { fleet, business } = scene;
+  const { members, current } = fleet;
+  const member = members[place % members.length] ?? assert.fail("each step leaves a worker");
+  const mustStay = fleet.outlastsRestartOf(member);
+  if (!mustStay) fleet.beginChange([]);
+  await fleet.drain((one) => one === member);
+  await business.untilNextOrder();
+  const meanwhile = await ageInForce(scene);
+  assert.ok(
+    !mustStay || meanwhile === current,
+    `a restart has rolled back to version ${meanwhile}`,
+  );
+  await fleet.start([member.age]);
+}
+
+/** Runs the first command that Baton prints for each list of missed events or ticks. */
+async function replayMissed({ client, baton }: Scene): Promise<void> {
+  for (const { subjects } of (await client.risks()).filter(({ kind }) => kind.endsWith("_missed")))
+    for (const { repairs } of subjects) {
+      const [program, ...words] = repairs[0]?.command.split(" ") ?? [];
+      assert.equal(program, "baton");
+      await baton(...words);
+    }
+}
+
+async function ageInForce({ plan, client }: Scene): Promise<number> {
+  return ((await client.tasks.get("pay")).maxAttempts ?? 0) - codeOf(plan, 0).maxAttempts;
 }
 
 async function becomes(actual: () => unknown, expected: () => unknown) {
@@ -149,13 +189,20 @@ async function becomes(actual: () => unknown, expected: () => unknown) {
   ).catch(async () => assert.deepEqual(await actual(), await expected()));
 }
 
-async function inForce(client: Client) {
+/** @param pruned tasks that stay until a deployment after their last job */
+async function inForce(client: Client, pruned: readonly string[]) {
   const schedules = await Array.fromAsync(client.schedules.list());
   const all = [
-    ...(await client.tasks.list()),
+    ...(await client.tasks.list()).filter(({ name }) => !pruned.includes(name)),
     ...(await client.limits.list()),
     ...(await client.appEvents.subscriptions()).map(({ id: _id, ...rest }) => rest),
-    ...schedules.map(({ id: _id, ...rest }) => rest),
+    ...schedules.map(({ name, rule, policy, job, source }) => ({
+      name,
+      rule,
+      policy,
+      job,
+      source,
+    })),
     (await client.workflows.get("bill")).definition,
   ];
   return all.map((one) => JSON.stringify({ ...one, createdAt: 0, updatedAt: 0, keys: 0 })).sort();

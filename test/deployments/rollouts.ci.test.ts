@@ -5,19 +5,24 @@ import { createWorker } from "@baton/sdk";
 import { aServer } from "../../packages/server/test/cli.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { suiteCleanup } from "../../packages/server/test/suite.ts";
-import { judge, plans, type Start } from "./judge.ts";
+import type { Start } from "./fleet.ts";
+import { judge, QUIET } from "./judge.ts";
+import { plans } from "./plans.ts";
 import { shop } from "./shop.ts";
 
-const quiet = () => undefined;
-const logger = { debug: quiet, info: quiet, warn: quiet, error: quiet };
-
 const start: Start = async (place, code, book, age) => {
-  const worker = createWorker({ ...place, ...shop(code, book), logger, codeVersion: `c${age}` });
+  const worker = createWorker({
+    ...place,
+    ...shop(code, book),
+    logger: QUIET,
+    codeVersion: `c${age}`,
+  });
   await worker.start();
   return () => worker.drain();
 };
 
-describe("generated deployments on two servers", () => {
+// A plan spends most of its time waiting for ticks.
+describe("generated deployments on two servers", { concurrency: 4 }, () => {
   const cleanup = suiteCleanup();
   const addresses: string[] = [];
   before(async () => {
@@ -26,7 +31,7 @@ describe("generated deployments on two servers", () => {
     addresses.push(first.address, second.address);
   });
 
-  for (const [index, plan] of plans(SEED, sized({ usual: 6, full: 100 })).entries())
-    it(`end with the declarations of the last version, and pay each order once (${index})`, () =>
-      judge(addresses, start, plan));
+  for (const [index, plan] of plans(SEED, sized({ usual: 4, full: 100 })).entries())
+    it(`keep each event, period, limit and pause (${index})`, (t) =>
+      judge(t, { addresses, start }, plan));
 });

@@ -7,22 +7,28 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { describe, it, type TestContext } from "node:test";
 
+import type { ReleaseCommit } from "../../scripts/revisions.ts";
 import { aServer as aServerInProcess } from "../../packages/server/test/cli.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import { aServer } from "../server-process.ts";
 import { aStage } from "../stage.ts";
 import { releaseTree, TODAY } from "../upgrade/release-tree.ts";
-import { judge, plans, type Start } from "./judge.ts";
+import type { Start } from "./fleet.ts";
+import { judge } from "./judge.ts";
+import { ORDER, plans, type Plan } from "./plans.ts";
 
 const FOLDER = "test/deployments";
 
+/** The words that start a worker with the SDK of that tree. */
+type Command = (tree: string) => readonly string[];
+
 const startOf =
-  (commandOf: (age: number) => readonly string[]): Start =>
+  (commandOf: Command, treeOf: (age: number) => string = () => TODAY): Start =>
   async ({ address, namespace }, code, book, age) => {
-    const [program = "", ...words] = commandOf(age);
+    const [program = "", ...words] = commandOf(treeOf(age));
     const env = {
-      PYTHONPATH: path.join(TODAY, "python/src"),
+      PYTHONPATH: path.join(treeOf(age), "python/src"),
       BATON_ADDRESS: address,
       BATON_NAMESPACE: namespace,
       BATON_CODE_VERSION: `c${age}`,
@@ -34,7 +40,7 @@ const startOf =
     );
     const ready = Promise.withResolvers<void>();
     createInterface(child.stdout).on("line", (line) =>
-      line === "ready" ? ready.resolve() : book(line),
+      line === "ready" ? ready.resolve() : book(JSON.parse(line)),
     );
     await Promise.race([ready.promise, closed]);
     return () => {
@@ -42,51 +48,75 @@ const startOf =
       return closed;
     };
   };
-const node = (tree: string) => [
+const node: Command = (tree) => [
   process.execPath,
   "--conditions=source",
   path.join(tree, FOLDER, "shop-program.ts"),
 ];
+const python: Command = () => [pythonEnvironment(), path.join(TODAY, FOLDER, "shop.py")];
+
+/** Each setup has plans of its own. */
+const plansOf = (setup: number) => plans(100 * SEED + setup, sized({ usual: 2, full: 6 }));
 
 /** The second server is killed during a step of each plan. */
-async function play(t: TestContext, start: Start, own = plans(SEED, sized({ usual: 2, full: 6 }))) {
+async function play(t: TestContext, start: Start, own: readonly Plan[]) {
   const stage = aStage(t);
   // A lease that ends while its server restarts repeats a job, whatever is deployed.
   const environment = { BATON_CLUSTER_WORKER_LEASE_MS: "30000" };
   const first = await aServerInProcess(stage, environment);
   const second = await aServer(stage, first.databaseUrl, { environment });
-  for (const plan of own)
-    await judge([first.address, second.address], start, plan, async (step) => {
-      if (step !== 1) return;
-      await second.kill();
-      await second.start();
-    });
+  const disturb = async (step: number) => {
+    if (step !== 1) return;
+    await second.kill();
+    await second.start();
+  };
+  const setup = { addresses: [first.address, second.address], start, disturb };
+  for (const [index, plan] of own.entries())
+    await t.test(`plan ${index}`, (subtest) => judge(subtest, setup, plan));
 }
 
-describe("generated deployments end with the last version's declarations, and pay each order once", () => {
-  it("in Python", { skip: lacksPython() }, (t) => {
-    const python = pythonEnvironment();
-    return play(
-      t,
-      startOf(() => [python, path.join(TODAY, FOLDER, "shop.py")]),
-    );
-  });
+/** The versions of these ages have the SDK of that release. */
+async function playBeside(
+  t: TestContext,
+  command: Command,
+  release: { readonly commit: ReleaseCommit; readonly ages: readonly number[] },
+  own: readonly Plan[],
+) {
+  const tree = await releaseTree(release.commit);
+  for (const file of ["shop.ts", "shop-program.ts"])
+    await cp(path.join(TODAY, FOLDER, file), path.join(tree, FOLDER, file));
+  // No release has that option.
+  for (const { versions } of own)
+    for (const age of release.ages)
+      Object.assign(versions[age] ?? {}, { restartGraceMs: undefined });
+  await play(
+    t,
+    startOf(command, (age) => (release.ages.includes(age) ? tree : TODAY)),
+    own,
+  );
+}
 
-  it("when the oldest version has the SDK of the last release", async (t) => {
-    const tree = await releaseTree("5405dd86");
-    for (const file of ["shop.ts", "shop-program.ts"])
-      await cp(path.join(TODAY, FOLDER, file), path.join(tree, FOLDER, file));
-    // For that SDK, an order ends only where its code says so.
-    const own = plans(SEED + 1, sized({ usual: 2, full: 6 })).map((plan, index) => ({
-      ...plan,
-      last: index % 2,
-    }));
-    for (const { versions } of own)
-      Object.assign(versions[0], { limits: [{ key: "${input.account}", ordered: true }] });
-    await play(
-      t,
-      startOf((age) => node(age === 0 ? tree : TODAY)),
-      own,
-    );
+describe("generated deployments keep each event, period, limit and pause", () => {
+  const withPython = { skip: lacksPython() };
+  const twoOldest = { commit: "60945079", ages: [0, 1] } as const;
+
+  it("in TypeScript", (t) => play(t, startOf(node), plansOf(0)));
+
+  it("in Python", withPython, (t) => play(t, startOf(python), plansOf(1)));
+
+  it("in TypeScript, beside workers of 60945079", (t) =>
+    playBeside(t, node, twoOldest, plansOf(2)));
+
+  it("in Python, beside workers of 60945079", withPython, (t) =>
+    playBeside(t, python, twoOldest, plansOf(3)),
+  );
+
+  it("in TypeScript, beside workers of 5405dd86", (t) => {
+    // That SDK sends no manifest, so it cannot prune tasks, and an order ends only where its code says so.
+    const own = plansOf(4).map((plan, index): Plan => {
+      plan.versions[0].limits.pay = [ORDER];
+      return { ...plan, application: "named", last: index % 2 };
+    });
+    return playBeside(t, node, { commit: "5405dd86", ages: [0] }, own);
   });
 });
