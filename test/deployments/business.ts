@@ -9,9 +9,11 @@ import { ACCOUNT_COUNT, keyOf, type Request, type Story } from "./laws.ts";
 
 /** Only ends a hang. */
 export const WAIT_MS = 60_000;
-const ORDER_INTERVAL_MS = 60;
-/** The load keeps this many jobs of each limited task unfinished. */
+const ORDER_INTERVAL_MS = 100;
+/** The load keeps up to this many jobs of each limited task unfinished. */
 const BACKLOG_COUNT = 12;
+/** With each order. It is more than a limit lets through, and keeps the load light where there is no limit. */
+const REFILL_COUNTS = { export: 4, text: 1 };
 /** The runs wake at different points of the rollout. */
 const SLEEPS_MS = [2_000, 3_000, 4_000];
 const PAUSED_KEY = "sync/account=frozen";
@@ -26,7 +28,8 @@ export class Business implements Story {
   readonly #fleet: Fleet;
   readonly #unsettled: number[] = [];
   #lastId = 0;
-  #settledCount = 0;
+  #begunCount = 0;
+  #placedCount = 0;
   #pausedRunId = "";
 
   constructor(client: Client, fleet: Fleet) {
@@ -54,8 +57,8 @@ export class Business implements Story {
   }
 
   async makeBacklog(): Promise<void> {
-    await this.#refill();
-    for (let left = 2 * ACCOUNT_COUNT; left > 0; left -= 1) await this.#settle(await this.#place());
+    for (const task of Object.keys(REFILL_COUNTS)) await this.#submit(task, BACKLOG_COUNT);
+    for (let left = ACCOUNT_COUNT + 1; left > 0; left -= 1) await this.#settle(await this.#place());
   }
 
   /** Submits a job of the paused key, and one of another key after it. @returns the id of the second */
@@ -74,10 +77,20 @@ export class Business implements Story {
     }
   }
 
-  /** Resolves when the load has placed at least one whole order since the call. */
+  /** Makes a change meet a full backlog of exports, however fast the workers are. */
+  async withHeldExports(change: () => Promise<void>): Promise<void> {
+    await this.#client.holds.pause("task", "export");
+    const firstId = this.#lastId + 1;
+    await this.#submit("export", BACKLOG_COUNT / 2);
+    await change();
+    for (let id = firstId; id < firstId + BACKLOG_COUNT / 2; id += 1) this.#expect("export", id);
+    await this.#client.holds.resume("task", "export");
+  }
+
+  /** Resolves when the load has placed an order that it began after the call. */
   async untilNextOrder(): Promise<void> {
-    const count = this.#settledCount + 2;
-    await until("an order", WAIT_MS, () => this.#settledCount >= count || undefined);
+    const id = this.#begunCount + 1;
+    await until("an order", WAIT_MS, () => this.#placedCount >= id || undefined);
   }
 
   /** Ends the pauses and the waits. @throws BatonError not_paused if a deployment has lost a pause */
@@ -94,23 +107,24 @@ export class Business implements Story {
   }
 
   async #place(): Promise<number> {
-    const id = [...this.requests.keys()].filter((key) => key.startsWith("pay ")).length + 1;
+    const id = (this.#begunCount += 1);
     const cents = 100 * id;
     for (const name of ["pay", "bill"]) this.#expect(name, id, { cents });
     this.#expect("ledger", id, { cents, isOptional: !this.hasHadLedger });
     await this.#client.emit("placed", { id, account: id % ACCOUNT_COUNT, euros: id, cents });
+    this.#placedCount = id;
     return id;
   }
 
   async #settle(id: number): Promise<void> {
     await this.#client.emit("settled", { id, order: id });
-    this.#settledCount += 1;
   }
 
   async #refill(): Promise<void> {
-    for (const task of ["export", "text"]) {
+    for (const [task, most] of Object.entries(REFILL_COUNTS)) {
       const submitted = [...this.requests.keys()].filter((key) => key.startsWith(`${task} `));
-      await this.#submit(task, BACKLOG_COUNT - submitted.length + this.#countOf(task));
+      const room = BACKLOG_COUNT - submitted.length + this.#countOf(task);
+      await this.#submit(task, Math.min(room, most));
     }
   }
 

@@ -49,7 +49,9 @@ export async function judge(t: TestContext, setup: Setup, plan: Plan): Promise<v
   const loaded = new AbortController();
   const playAll = async () => {
     for (const [index, step] of [plan.first, ...plan.steps].entries()) {
-      await everyOne([play(scene, step), setup.disturb?.(index) ?? Promise.resolve()]);
+      const change = () =>
+        everyOne([play(scene, step), setup.disturb?.(index) ?? Promise.resolve()]);
+      await (index % 2 === 0 ? business.withHeldExports(change) : change());
       await business.untilNextOrder();
     }
     await play(scene, { kind: "unset-current" });

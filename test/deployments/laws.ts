@@ -57,7 +57,8 @@ export function missing({ requests, resumedAtMs }: Story, fleet: Fleet): readonl
 
 function* surplus({ requests }: Story, { effects }: Fleet) {
   for (const [key, own] of Map.groupBy(effects, keyOf)) {
-    if (own.length > 1) yield `${key} happened ${own.length} times`;
+    const places = own.map(({ atMs, worker }) => `at ${atMs} in version ${worker.age}`);
+    if (own.length > 1) yield `${key} happened ${places.join(" and ")}`;
     const { cents, sleepMs = 0, atMs = 0 } = requests.get(key) ?? {};
     for (const effect of own) {
       if (effect.cents !== cents) yield `${key} has ${effect.cents} cents instead of ${cents}`;

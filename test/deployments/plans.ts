@@ -19,7 +19,7 @@ const declarations = fc.record({
   limits: fc.record({
     pay: oneOf([], [ORDER], [{ count: 3 }], [{ name: "account", ...ORDER }, { count: 5 }]),
     export: oneOf([], [{ count: 1 }], [{ count: 3 }], [{ name: "partner", count: 2 }]),
-    text: oneOf([], [{ rate: DAILY }], [{ name: "daily", rate: DAILY }]),
+    text: oneOf([], ...["limit", "daily", "provider"].map((name) => [{ name, rate: DAILY }])),
     sync: oneOf([], [perAccount(1)], [perAccount(2)]),
   }),
   mailsOn: fc.subarray(["paid", "shipped"]),
@@ -55,7 +55,6 @@ const step = fc.oneof(
 const plan = fc.record({
   versions: fc.tuple(declarations, declarations, declarations),
   application: fc.constantFrom("unnamed", "named", "pruning", "pruning"),
-  hasVersions: fc.boolean(),
   /** The first worker stops before the backlog arrives. */
   isCold: fc.boolean(),
   first: rollout.map((one) => ({ ...one, starts: one.starts.map((own) => own || 2) })),
@@ -63,8 +62,11 @@ const plan = fc.record({
   last: age,
 });
 
+/** Every second one has versions, so even a short list has both kinds. */
 export const plans = (seed: number, numRuns: number) =>
-  fc.sample(plan, { seed, numRuns, unbiased: true });
+  fc
+    .sample(plan, { seed, numRuns, unbiased: true })
+    .map((one, index) => ({ ...one, hasVersions: index % 2 === 0 }));
 
 export type Plan = ReturnType<typeof plans>[number];
 export type Step = Plan["steps"][number];

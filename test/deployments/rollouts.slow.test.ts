@@ -61,7 +61,7 @@ const plansOf = (setup: number) => plans(100 * SEED + setup, sized({ usual: 2, f
 /** The second server is killed during a step of each plan. */
 async function play(t: TestContext, start: Start, own: readonly Plan[]) {
   const stage = aStage(t);
-  // A lease that ends while its server restarts repeats a job, whatever is deployed.
+  // A lease that ends while its worker moves repeats a job, whatever is deployed.
   const environment = { BATON_CLUSTER_WORKER_LEASE_MS: "30000" };
   const first = await aServerInProcess(stage, environment);
   const second = await aServer(stage, first.databaseUrl, { environment });
@@ -70,7 +70,8 @@ async function play(t: TestContext, start: Start, own: readonly Plan[]) {
     await second.kill();
     await second.start();
   };
-  const setup = { addresses: [first.address, second.address], start, disturb };
+  // Each worker picks a server, and can move to the other one. On a slow machine, a restart could outlast its lease.
+  const setup = { addresses: [`${first.address},${second.address}`], start, disturb };
   for (const [index, plan] of own.entries())
     await t.test(`plan ${index}`, (subtest) => judge(subtest, setup, plan));
 }
@@ -115,7 +116,9 @@ describe("generated deployments keep each event, period, limit and pause", () =>
     // That SDK sends no manifest, so it cannot prune tasks, and an order ends only where its code says so.
     const own = plansOf(4).map((plan, index): Plan => {
       plan.versions[0].limits.pay = [ORDER];
-      return { ...plan, application: "named", last: index % 2 };
+      // Nor does it name its code version, so only a version can choose it.
+      const steps = plan.steps.filter(({ kind }) => plan.hasVersions || kind !== "set-current");
+      return { ...plan, steps, application: "named", last: index % 2 };
     });
     return playBeside(t, node, { commit: "5405dd86", ages: [0] }, own);
   });

@@ -9,7 +9,7 @@ from typing import Literal
 
 from batonq import Worker, durable, task
 
-EXPORT_SECONDS = 0.1
+WORK_SECONDS = 0.1
 
 code = json.loads(sys.argv[1])
 fields = {"id": "id", "account": "account", "amount": code["unit"]}
@@ -47,6 +47,7 @@ def charge(name, id, amount):
 
 @task(on=on, max_attempts=code["maxAttempts"], limits=limits_of("pay"))
 def pay(id, account, amount, unit: Unit):
+    time.sleep(id % 2 * WORK_SECONDS)
     charge("pay", id, amount)
 
 
@@ -58,7 +59,7 @@ def ledger(id, account, amount, unit):
 @task(limits=limits_of("export"))
 def export(id):
     from_ms = now_ms()
-    time.sleep(EXPORT_SECONDS)
+    time.sleep(WORK_SECONDS)
     effect("export", id, fromMs=from_ms)
 
 

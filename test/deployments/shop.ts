@@ -4,8 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { durable, task } from "@baton/sdk";
 import { z } from "zod";
 
-/** Long enough for two exports to overlap if a limit lets them. */
-const EXPORT_MS = 100;
+/** Long enough for two jobs to overlap if a limit lets them. */
+const WORK_MS = 100;
 
 export interface Limit {
   readonly name?: string;
@@ -85,7 +85,11 @@ export function shop(code: Code, book: (effect: Effect) => void) {
     input: schema,
     maxAttempts,
     limits: limits.pay,
-    run: (input: { id: number; amount: number }) => charge("pay", input),
+    async run(input: { id: number; amount: number }) {
+      // So that the next payment of its account would pass it, if nothing kept their order.
+      if (input.id % 2 === 1) await sleep(WORK_MS);
+      charge("pay", input);
+    },
   });
   const ledger = task({
     name: "ledger",
@@ -97,7 +101,7 @@ export function shop(code: Code, book: (effect: Effect) => void) {
     limits: limits.export,
     async run({ id }: { id: number }) {
       const fromMs = Date.now();
-      await sleep(EXPORT_MS);
+      await sleep(WORK_MS);
       effect("export", id, { fromMs });
     },
   });
