@@ -6,6 +6,8 @@ import { same } from "./jobs.ts";
 import type { HarmlessPrograms } from "./program.ts";
 import { aToken } from "./token.ts";
 
+const RARELY = { cron: "0 3 29 2 *" };
+
 /** A key of an identity provider, with a token that it has signed. */
 function aSigningKey(kid: string) {
   const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
@@ -151,6 +153,64 @@ export const SCHEMA_0177: HarmlessPrograms = {
       };
       await site.work({ apiKey: undefined, token: used.token, tasks: [same(site, { run })] });
       return site.endOfJob(site.client.enqueue("same"));
+    },
+  },
+  "a rollback applies when the newer worker has drained": {
+    rows: ["Older code comes into force"],
+    outcome: [2, 1],
+    async run(site) {
+      const start = (version: number) =>
+        site.work({
+          ...{ source: "shop", version: String(version) },
+          tasks: [same(site, { maxAttempts: version })],
+        });
+      const inForce = async () => (await site.client.tasks.get("same")).maxAttempts;
+      await start(1);
+      const newer = await start(2);
+      const before = await inForce();
+      await newer.drain();
+      return [before, await inForce()];
+    },
+  },
+  "a schedule leaves the code, and an operator makes another of its name": {
+    rows: ["A worker with `prune` deletes the schedules"],
+    outcome: { names: [], code: "schedule_not_found", pause: undefined, source: undefined },
+    async run(site) {
+      const { schedules } = site.client;
+      for (const one of [same(site).schedule({ name: "s", ...RARELY }), same(site)])
+        await site.deploy({ source: "shop", prune: true, tasks: [one] });
+      const names = (await Array.fromAsync(schedules.list())).map(({ name }) => name);
+      const code = await schedules.get("s").catch((error: { code: string }) => error.code);
+      const { pause, source } = await schedules.put({ name: "s", task: "same", ...RARELY });
+      return { names, code, pause, source };
+    },
+  },
+  "a rule is corrected before its first tick, whose period then follows the new rule": {
+    rows: ["`${tick.intervalStart}` follows"],
+    outcome: "-02-29T05:00:00.000Z",
+    async run(site) {
+      await site.work({ tasks: [same(site)] });
+      const input = "${tick.intervalStart}";
+      for (const cron of [RARELY.cron, "0 5 29 2 *"])
+        await site.client.schedules.put({ name: "s", task: "same", cron, input });
+      return String(await site.endOfJob(site.client.schedules.run("s"))).slice("2024".length);
+    },
+  },
+  "the dead tick of a paused schedule is redriven while no other runs": {
+    rows: ["A redriven tick"],
+    outcome: ["dead (Error)", "billed"],
+    async run(site) {
+      const { client } = site;
+      let isBroken = true;
+      const run = () => (isBroken ? Promise.reject(new Error("declined")) : "billed");
+      await site.work({ tasks: [same(site, { maxAttempts: 1, run })] });
+      await client.schedules.put({ name: "s", task: "same", ...RARELY });
+      const job = await client.schedules.run("s");
+      const first = await site.endOfJob(job);
+      await client.schedules.pause("s");
+      isBroken = false;
+      await client.redrive(job.id);
+      return [first, await site.endOfJob(job)];
     },
   },
 };
