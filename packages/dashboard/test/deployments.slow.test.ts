@@ -90,6 +90,36 @@ describe("deployments in the dashboard", { skip: whyNoBrowser() }, () => {
     assert.equal((await client.limits.list())[0]?.count, 2);
   });
 
+  it("sets a version as current, shows what has left the code, and follows the newest again", async (test) => {
+    const { client, address, apiKey } = site;
+    const remind = (maxAttempts: number) => task({ name: "remind", maxAttempts, run: () => null });
+    const tasks = [remind(1).schedule({ cron: "0 3 29 2 *" }), remind(2)];
+    for (const [index, one] of tasks.entries()) {
+      const code = { source: "crm", version: `${index + 1}`, prune: true, tasks: [one] };
+      const worker = createWorker({ address, apiKey, ...code });
+      cleanup.after(() => worker.stop());
+      await worker.start();
+    }
+    const attempts = async () => (await client.tasks.get("remind")).maxAttempts;
+
+    const page = await site.visit(test, "deployments");
+    const dialog = page.getByRole("dialog");
+    const note = page.getByText("Version 1 of crm is set as current");
+    await page.getByRole("article", { name: "crm 1" }).getByText("Set as current").click();
+    await dialog.getByRole("button", { name: "Set as current" }).click();
+    await note.waitFor();
+    assert.equal(await attempts(), 1);
+    await checkScreen(page, "current-version");
+
+    await page.getByRole("button", { name: "Follow the newest version" }).click();
+    await dialog.getByRole("button", { name: "Follow" }).click();
+    await note.waitFor({ state: "detached" });
+    assert.equal(await attempts(), 2);
+    await client.deployments.setCurrent("crm", "2");
+    await page.getByRole("heading", { name: /Inactive/ }).waitFor();
+    await checkScreen(page, "inactive");
+  });
+
   it("marks overrides where the things themselves are shown", async (test) => {
     const { client, api } = site;
     await deploy(3);
