@@ -12,6 +12,7 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "test/deploy/image.slow.test.ts": 900,
   "packages/server/test/combinations/combinations.ci.test.ts": 800,
   "test/torture/kill.ci.test.ts": 600,
+  "test/deployments/rollouts.slow.test.ts": 600,
   "test/python/pytest.ci.test.ts": 500,
   "packages/server/src/cli/commands/torture.slow.test.ts": 410,
   "scripts/gates.slow.test.ts": 400,

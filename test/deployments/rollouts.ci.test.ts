@@ -22,7 +22,7 @@ const start: Start = async (place, code, book, age) => {
 };
 
 // A plan spends most of its time waiting for ticks.
-describe("generated deployments on two servers", { concurrency: 4 }, () => {
+describe("generated deployments on two servers", { concurrency: 3 }, () => {
   const cleanup = suiteCleanup();
   const addresses: string[] = [];
   before(async () => {
@@ -31,7 +31,7 @@ describe("generated deployments on two servers", { concurrency: 4 }, () => {
     addresses.push(first.address, second.address);
   });
 
-  for (const [index, plan] of plans(SEED, sized({ usual: 4, full: 100 })).entries())
+  for (const [index, plan] of plans(SEED, sized({ usual: 3, full: 48 })).entries())
     it(`keep each event, period, limit and pause (${index})`, (t) =>
       judge(t, { addresses, start }, plan));
 });
