@@ -27,6 +27,7 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "test/python/wheels/wheels.slow.test.ts": 300,
   "test/install/light.slow.test.ts": 300,
   "test/torture/workflows.slow.test.ts": 300,
+  "test/deployments/rollouts.ci.test.ts": 300,
   "test/install/tarballs.ci.test.ts": 300,
   "packages/server/test/text/awkward-text.slow.test.ts": 260,
   "test/conformance/bank.slow.test.ts": 250,
