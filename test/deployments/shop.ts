@@ -116,7 +116,10 @@ export function shop(code: Code, book: (effect: Effect) => void) {
     catchUp: "all",
     input: { start: "${tick.intervalStart}", end: "${tick.intervalEnd}" },
   } as const;
-  const remind = plain("remind");
+  const remind = task({
+    name: "remind",
+    run: ({ id }: { id: number | string }) => effect("remind", Number(id)),
+  });
   const reminders = { every: "1s", input: { id: "${tick.nominalMs}" } } as const;
   const mail = task({ name: "mail", on: code.mailsOn, run: () => null });
   const report = task({ name: "report", run: () => null });
