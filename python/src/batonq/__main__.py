@@ -121,6 +121,7 @@ def _parser() -> argparse.ArgumentParser:
     check.add_argument("modules", nargs="+", help=_MODULES)
     _add_server_arguments(check)
     _add_application_arguments(check, "--p", "--pr", "--pru", "--prun")
+    check.add_argument("--queues", type=_items, metavar="A,B", help="those of its workers")
     check.add_argument("--url", help="of the server's REST API; default: BATON_URL")
     return parser
 

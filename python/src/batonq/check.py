@@ -77,7 +77,9 @@ def check_deployment(tasks: Iterable[object], **options: Unpack[WorkerOptions]) 
     """What a `Worker` with these arguments would change. Stores nothing. Raises `BatonError`."""
     settings = Settings(tasks, options)
     request = wire.CheckDeploymentRequest(
-        definitions=settings.hello.tasks, manifest=settings.hello.manifest
+        definitions=settings.hello.tasks,
+        manifest=settings.hello.manifest,
+        queues=options.get("queues") or (),
     )
 
     async def ask() -> bytes:

@@ -31,6 +31,8 @@ class Defaults(NamedTuple):
     """For a task or function that does not set `abort_on_lease_expiry`."""
     restart_grace_ms: int | None
     """For a worker without `restart_grace`. None: older code takes over once it has drained."""
+    protects_older_work: bool
+    """A check fails for code that would harm unfinished work. Old callers keep their schema."""
 
 
 V1 = Defaults(
@@ -44,6 +46,7 @@ V1 = Defaults(
     warns_of_patches=True,
     aborts_on_lease_expiry=True,
     restart_grace_ms=None,
+    protects_older_work=False,
 )
 V2 = Defaults(
     version=2,
@@ -56,6 +59,7 @@ V2 = Defaults(
     warns_of_patches=False,
     aborts_on_lease_expiry=False,
     restart_grace_ms=30_000,
+    protects_older_work=True,
 )
 
 

@@ -131,6 +131,33 @@ def test_check_shows_the_changes_of_tasks_and_fails_for_a_rename(baton, tmp_path
         assert status == 0 and 'removed: task "send"' in text
 
 
+@pytest.mark.parametrize(
+    ("package", "outcome"), [("batonq", (0, "notice")), ("batonq.v2", (1, "danger"))]
+)
+def test_check_reports_jobs_that_a_changed_queue_or_schema_would_harm(
+    baton, tmp_path, package, outcome
+):
+    def code(queue, fields):
+        return f"from {package} import task\n@task(queue={queue!r})\ndef send({fields}): 0"
+
+    def check(text, *flags):
+        (tmp_path / "shop.py").write_text(text)
+        command = [sys.executable, "-B", "-m", "batonq", "workflows", "check", "shop.py", *flags]
+        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120)
+        return done.returncode, done.stdout + done.stderr
+
+    exec(code("mail", "to: str"), shop := {"__name__": __name__})
+    with Worker([shop["send"]]):
+        shop["send"].using(client=Client(), delay="1h").enqueue("a")
+
+    status, text = check(code("email", "to: str, locale: str"))
+    assert status == outcome[0]
+    assert f"{outcome[1]}: The new workers would not take" in text
+    assert f"{outcome[1]}: The new input schema" in text
+    status, text = check(code("email", "to: str"), "--queues", "mail,email")
+    assert status == 0 and "strand" not in text
+
+
 def test_check_replays_with_the_input_of_its_own_template(baton):
     def version(template):
         @durable(on={"event": "placed", "input": {"step": template}})

@@ -22,6 +22,8 @@ export interface Defaults {
   readonly abortsOnLeaseExpiry: boolean;
   /** For a worker that sets no `restartGrace`. Undefined: older code takes over as soon as the worker has drained. */
   readonly restartGraceMs: number | undefined;
+  /** A check fails for code that would strand, kill or reorder unfinished work. During a rollout, old callers keep their input schema. */
+  readonly protectsOlderWork: boolean;
 }
 
 export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
@@ -34,6 +36,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     asksBeforeRetry: false,
     abortsOnLeaseExpiry: true,
     restartGraceMs: undefined,
+    protectsOlderWork: false,
   },
   v2: {
     version: 2,
@@ -45,6 +48,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     asksBeforeRetry: true,
     abortsOnLeaseExpiry: false,
     restartGraceMs: 30_000,
+    protectsOlderWork: true,
   },
 };
 

@@ -59,7 +59,8 @@ export function makeDeployments({ services: { deployments }, ask }: Calls): Depl
         onError: () => undefined,
       });
       const definitions = [...settings.tasks.values()].map(toWireTaskDefinition);
-      const check = await ask(deployments.check, { definitions, manifest });
+      const queues = [...(worker.queues ?? [])];
+      const check = await ask(deployments.check, { definitions, manifest, queues });
       return toView({ ...check, dangers: [...refused, ...check.dangers] });
     },
     reset: (kind, name) => ask(deployments.reset, { kind, name }),

@@ -162,6 +162,7 @@ export interface WorkerSettings {
   readonly codeVersion: string;
   readonly prune: boolean;
   readonly restartGraceMs: number | undefined;
+  readonly protectsOlderWork: boolean;
   readonly databaseSchema: string | undefined;
   readonly onError: (error: unknown, job: HandlerJobInfo | undefined) => void;
   readonly logger: WorkerLogger;
@@ -212,6 +213,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
   if (leaseMs !== undefined)
     checkInteger("leaseMs", leaseMs, WORKER_LEASE_MS_MIN, WORKER_LEASE_MS_MAX);
   const tasks = tasksByName(withFunctions(options));
+  const defaults = defaultsOf(options, ...tasks.values(), ...[...tasks.values()].map(codeOf));
   const {
     tasks: _tasks,
     workflows = [],
@@ -223,8 +225,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     source = "worker",
     version = "",
     prune = false,
-    restartGraceMs = defaultsOf(options, ...tasks.values(), ...[...tasks.values()].map(codeOf))
-      .restartGraceMs,
+    restartGraceMs = defaults.restartGraceMs,
     databaseSchema,
     codeVersion,
     leaseMs: _leaseMs,
@@ -289,6 +290,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     codeVersion: projectVersion(codeVersion, hasFunctions),
     prune,
     restartGraceMs,
+    protectsOlderWork: defaults.protectsOlderWork,
     databaseSchema,
     onError: onError ?? (() => undefined),
     logger: logger ?? stderrLogger,

@@ -244,6 +244,7 @@ class Settings:
             prunes=["task", "subscription", "schedule"] if plain.get("prune") else prunes,
             database_schema=self.database_schema,
             restart_grace_ms=plain.get("restartGraceMs", defaults.restart_grace_ms),
+            protects_older_work=defaults.protects_older_work or None,
         )
 
 

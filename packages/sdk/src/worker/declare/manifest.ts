@@ -45,6 +45,7 @@ export function manifestOf(settings: WorkerSettings): Manifest | Promise<Manifes
       codeVersion,
       databaseSchema,
       restartGraceMs,
+      protectsOlderWork: settings.protectsOlderWork || undefined,
       workflows,
       subscriptions,
       schedules,

@@ -5,7 +5,7 @@ import { Command } from "commander";
 import type { WorkflowDefinition } from "../../workflows/domain/definition.ts";
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { CliError } from "../failure.ts";
-import { parseInteger } from "../input/option-values.ts";
+import { parseInteger, parseList } from "../input/option-values.ts";
 import { missingParts } from "../input/workflow-parts.ts";
 import { countText } from "../output/count-text.ts";
 import { hintText } from "../output/hint-text.ts";
@@ -153,6 +153,7 @@ function checkCommand(): Command {
     .option("--source <name>", "name of the application, as for its workers")
     .option("--source-version <version>", "its version, as for its workers")
     .option("--prune", "its workers prune, and these are all their files")
+    .option("--queues <names>", "the queues of its workers, separated by commas", parseList)
     .option("--built-in", "its workers also run the built-in tasks and those of plugins")
     .option(
       "--fail-on-warnings",

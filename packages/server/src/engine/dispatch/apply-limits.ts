@@ -55,12 +55,18 @@ export async function applyLimitsOnce(
  * @throws AppError invalid_argument, resource_exhausted, unavailable
  */
 export async function defineLimits(
-  { db, lanes, announce }: { readonly db: Database; readonly lanes: Lanes; readonly announce: Announce },
+  {
+    db,
+    lanes,
+    announce,
+  }: { readonly db: Database; readonly lanes: Lanes; readonly announce: Announce },
   scope: Omit<Scope, "namespace">,
   tasks: readonly TaskDefinition[],
   defining: Defining = {},
 ): Promise<void> {
-  const effects = await withRetry(db, () => lanes.limits.define(scope, tasks, { ...defining, announce }));
+  const effects = await withRetry(db, () =>
+    lanes.limits.define(scope, tasks, { ...defining, announce }),
+  );
   announce(effects);
   if (effects.isHoldChanged !== true) return;
   await sleep(store.HELD_MS_MIN);

@@ -145,10 +145,14 @@ export class JobLimits {
         if (names.has(ofTask) && !kept.has(name) && !wanted.some((one) => one.name === name))
           ended.set(await end(name), ofTask);
       const written = await taskLimitPut(tx, namespaceId, wanted);
-      const held = wanted.filter((limit) => needsOtherPermits(limit, before)).map(({ task }) => task);
+      const held = wanted
+        .filter((limit) => needsOtherPermits(limit, before))
+        .map(({ task }) => task);
       const isHeld = await limitChangeHold(tx, namespaceId, held);
       // Jobs of a held task stop waiting for a deleted limit when they get their new permits.
-      const freed = [...ended].flatMap(([id, task = ""]) => (held.includes(task) ? [] : (id ?? [])));
+      const freed = [...ended].flatMap(([id, task = ""]) =>
+        held.includes(task) ? [] : (id ?? []),
+      );
       return { isHeld, ids: [...freed, ...written] };
     };
     const { isHeld, ids } = await this.inTurn(namespaceId, () =>

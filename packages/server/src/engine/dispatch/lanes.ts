@@ -7,9 +7,10 @@ import { refuse } from "../../base/pages.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
-import { ANYWHERE } from "../domain/wants.ts";
+import { ANYWHERE, OLDER_INPUTS_LABEL } from "../domain/wants.ts";
 import * as store from "../store/lane.ts";
 import { hasServerWithoutAtMostOnce, upgradeUnfinished } from "../store/old-server.ts";
+import { runningSchemas } from "../store/running-schema.ts";
 import {
   laneKey,
   laneRefusals,
@@ -19,6 +20,7 @@ import {
 } from "../transactions/make-lanes.ts";
 import { JobLimits } from "./job-limits.ts";
 import { Lane } from "./lane.ts";
+import type { RunningSchemas } from "./submit/input-check.ts";
 
 /** A call that waits for new lanes. */
 interface MakeCall {
@@ -212,6 +214,18 @@ export class Lanes {
     return new Map(
       unknown.filter((name) => !tasks.has(name)).map((name) => [name, unknownTask(name)]),
     );
+  }
+
+  /** Reads the input schemas of the running versions of a task. Without the database, it finds none. */
+  runningSchemas(namespaceId: number): RunningSchemas {
+    return async (task) => {
+      const all = await runningSchemas(this.#db, namespaceId, task).catch(() => []);
+      return all.flatMap(({ schema, workers }) => {
+        const running = workers.filter(({ isRunning }) => isRunning);
+        const allowsOthers = running.some(({ labels }) => OLDER_INPUTS_LABEL in labels);
+        return running.length === 0 ? [] : { schema, allowsOthers };
+      });
+    };
   }
 
   /** Reads these definitions anew. */

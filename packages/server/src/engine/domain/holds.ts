@@ -20,7 +20,7 @@ import {
   splitCodeVersions,
 } from "./workers/code-versions.ts";
 import { missingTimeText, type TimeNeed, type WorkerTimes } from "./workers/time-fit.ts";
-import { VALUES_LABEL, labelsText, type Labels, TEMPLATES_LABEL } from "./wants.ts";
+import { SCHEMAS_LABEL, VALUES_LABEL, labelsText, type Labels, TEMPLATES_LABEL } from "./wants.ts";
 import { MISMATCH_CODE, RISKS } from "./risks.ts";
 
 export const HOLD_KINDS = [
@@ -385,6 +385,10 @@ function workerHold(job: HeldJob, lane: LaneFacts, namespace: string): Hold | un
   if (lane.workerCount === 0 && lane.requires?.[TEMPLATES_LABEL] !== undefined) {
     const { what, remedy } = RISKS[MISMATCH_CODE];
     const message = job.error?.code === MISMATCH_CODE ? job.error.message : `${what}. ${remedy}`;
+    return { kind: "code_version_missing", message, since };
+  }
+  if (lane.workerCount === 0 && lane.requires?.[SCHEMAS_LABEL] !== undefined) {
+    const message = "The job waits for a worker of the version whose input schema accepts it.";
     return { kind: "code_version_missing", message, since };
   }
   const { codeVersions, labels: others } = splitCodeVersions(lane.requires);

@@ -22,6 +22,11 @@ export const ANYWHERE = "";
 export const VALUES_LABEL = "baton.values";
 /** Another hidden one: the hash of a worker's input templates. A job requires that it is none of those that have not fitted. */
 export const TEMPLATES_LABEL = "baton.templates";
+/** Another hidden one: the hash of a worker's input schemas. A job that another version has refused requires one that accepts it. */
+export const SCHEMAS_LABEL = "baton.schemas";
+/** Another hidden one: while this worker's input schema is in force, a call may also have an input that another running version accepts. */
+export const OLDER_INPUTS_LABEL = "baton.older-inputs";
+export const HIDDEN_LABELS = [VALUES_LABEL, TEMPLATES_LABEL, SCHEMAS_LABEL, OLDER_INPUTS_LABEL];
 const LEAST = ">=";
 
 /** The same text for the same wishes; a job's own replace those of its task. */

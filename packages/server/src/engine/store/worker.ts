@@ -6,7 +6,7 @@ import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 import type { WorkerHealth, WorkerState, WorkerView } from "../domain/views/worker-view.ts";
 import { splitCodeVersions } from "../domain/workers/code-versions.ts";
-import { VALUES_LABEL, TEMPLATES_LABEL } from "../domain/wants.ts";
+import { HIDDEN_LABELS } from "../domain/wants.ts";
 import type { WorkerHello } from "../domain/worker-hello.ts";
 import { handlerCount } from "./batches/membership.ts";
 import { runsWith } from "./jobs/lease-batch.ts";
@@ -415,7 +415,7 @@ export async function workerList(db: Db, namespaceId: number): Promise<readonly 
     seen_at: Date;
   }>(sql`
     select worker.instance, worker.name, server.name as server, worker.host, worker.pid, worker.sdk, worker.slots,
-           worker.tasks, worker.queues, worker.labels - ${VALUES_LABEL}::text - ${TEMPLATES_LABEL}::text as labels, worker.connected_at,
+           worker.tasks, worker.queues, worker.labels - ${HIDDEN_LABELS}::text[] as labels, worker.connected_at,
            case when worker.gone_at is not null then 'gone'
                 when worker.detached_at is not null then 'detached'
                 when worker.is_draining then 'draining'

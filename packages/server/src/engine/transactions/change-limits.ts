@@ -9,8 +9,17 @@ import {
   limitPut,
   limitRename,
 } from "../store/limits/job-limit.ts";
-import { inactiveDelete, inactiveNames, inactiveRestore, inactiveSave } from "../store/limits/inactive-limit.ts";
-import { limitChangeAwait, limitChangeLockOf, limitSearchLock } from "../store/limits/limit-change.ts";
+import {
+  inactiveDelete,
+  inactiveNames,
+  inactiveRestore,
+  inactiveSave,
+} from "../store/limits/inactive-limit.ts";
+import {
+  limitChangeAwait,
+  limitChangeLockOf,
+  limitSearchLock,
+} from "../store/limits/limit-change.ts";
 import { namespaceLock, resourceLock } from "../store/namespace.ts";
 import { laneHoldsRefresh } from "../store/pause.ts";
 import { incidentNote } from "../store/risk.ts";
@@ -71,7 +80,11 @@ export function changeLimits<Result>(
 }
 
 /** Saves the state that limits had `before` and no longer need, and restores the saved state that they need again. */
-async function carryState(tx: Db, namespaceId: number, before: readonly StoredLimit[]): Promise<void> {
+async function carryState(
+  tx: Db,
+  namespaceId: number,
+  before: readonly StoredLimit[],
+): Promise<void> {
   const saved = await inactiveNames(tx, namespaceId);
   for (const limit of await limitList(tx, namespaceId)) {
     const kinds = stateKindsOf(limit);

@@ -42,9 +42,13 @@ export function endPause(
 ): Promise<{ readonly wasPaused: boolean; readonly effects: Effects }> {
   return database.transaction(async (tx) => {
     await namespaceLock(tx, namespaceId);
-    const wasSaved = paused.kind === "key" && (await inactivePauseDelete(tx, namespaceId, paused.name));
+    const wasSaved =
+      paused.kind === "key" && (await inactivePauseDelete(tx, namespaceId, paused.name));
     const ended = await store.pauseDelete(tx, namespaceId, paused);
-    return { wasPaused: wasSaved || ended.length > 0, effects: await afterEnd(tx, namespaceId, ended) };
+    return {
+      wasPaused: wasSaved || ended.length > 0,
+      effects: await afterEnd(tx, namespaceId, ended),
+    };
   });
 }
 

@@ -53,7 +53,12 @@ export function leaseItems(
       const { ready, missedIds } = await lock(tx, lane.id, batches, workerIds);
       const keys = await lockKeys(tx, lane.isLimited ? ready : []);
       if (await awaitsNewLimits(tx, ready, keys))
-        return { batches: batches.map(() => []), goneIds: [], missedIds: [...missedIds, ...ready.map(({ id }) => id)], effects: NO_EFFECTS };
+        return {
+          batches: batches.map(() => []),
+          goneIds: [],
+          missedIds: [...missedIds, ...ready.map(({ id }) => id)],
+          effects: NO_EFFECTS,
+        };
       const [rows, effects] = lane.isLimited
         ? await startLimited(tx, ready, keys, declared)
         : [await start(tx, ready, new Map()), NO_EFFECTS];
@@ -94,7 +99,12 @@ async function lock(
   return { ready, missedIds };
 }
 
-async function startLimited(tx: Transaction, ready: readonly LockedItem[], found: Keys, declared: TaskBatch) {
+async function startLimited(
+  tx: Transaction,
+  ready: readonly LockedItem[],
+  found: Keys,
+  declared: TaskBatch,
+) {
   const locked = [...found];
   const keys = new Map(locked.map(([name, key]) => [name, forBatches(key, declared)]));
   const ordered = locked

@@ -9,7 +9,14 @@ import type { KeyChange } from "../store/limits/permit.ts";
 import { sharedLaneMove } from "../store/limits/share.ts";
 import { readyLock, readyWait, type ReadyJob } from "../store/limits/waiting.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
-import { awaitsNewLimits, changeKeys, lockKeys, noteOvertaken, noteTimes, withinBytes } from "./permits.ts";
+import {
+  awaitsNewLimits,
+  changeKeys,
+  lockKeys,
+  noteOvertaken,
+  noteTimes,
+  withinBytes,
+} from "./permits.ts";
 
 export interface LimitedLease {
   readonly rows: readonly LeaseRow[];
@@ -59,7 +66,8 @@ function lease(
       );
       if (ready.length === 0) return { rows: [], isEmptied: true, effects: NO_EFFECTS };
       const keys = await lockKeys(tx, ready);
-      if (await awaitsNewLimits(tx, ready, keys)) return { rows: [], isEmptied: false, effects: NO_EFFECTS };
+      if (await awaitsNewLimits(tx, ready, keys))
+        return { rows: [], isEmptied: false, effects: NO_EFFECTS };
       const decision = decidePermits(withinBytes(ready), workerIds.length, keys);
       const { started, blocked } = decision;
       const rows: LeaseRow[] = [];

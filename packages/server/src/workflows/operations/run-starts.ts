@@ -191,6 +191,7 @@ async function prepareRuns(
       input: request.input,
       isNew: "definition" in request,
     })),
+    context.lanes.runningSchemas(namespaceId),
   );
   const runs = found.flatMap((run, place) => {
     try {

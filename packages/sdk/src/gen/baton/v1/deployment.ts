@@ -141,7 +141,11 @@ export interface FieldChange {
 export interface CheckDeploymentRequest {
   /** As Hello.tasks. */
   definitions: TaskDefinition[];
-  manifest?: Manifest | undefined;
+  manifest?:
+    | Manifest
+    | undefined;
+  /** Those that the workers are told to take jobs from. Empty: "default" and the queues of the tasks. */
+  queues: string[];
 }
 
 export interface DeploymentCheck {
@@ -154,7 +158,7 @@ export interface DeploymentCheck {
 }
 
 export interface DeploymentDanger {
-  /** refused, order_ends, probable_rename, work_left, override_ends or other_application. */
+  /** refused, order_ends, probable_rename, work_left, queue_unserved, input_refused, override_ends or other_application. */
   kind: string;
   message: string;
 }
@@ -1321,7 +1325,7 @@ export const FieldChange: MessageFns<FieldChange> = {
 };
 
 function createBaseCheckDeploymentRequest(): CheckDeploymentRequest {
-  return { definitions: [], manifest: undefined };
+  return { definitions: [], manifest: undefined, queues: [] };
 }
 
 export const CheckDeploymentRequest: MessageFns<CheckDeploymentRequest> = {
@@ -1331,6 +1335,9 @@ export const CheckDeploymentRequest: MessageFns<CheckDeploymentRequest> = {
     }
     if (message.manifest !== undefined) {
       Manifest.encode(message.manifest, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.queues ?? []) {
+      writer.uint32(26).string(v!);
     }
     return writer;
   },
@@ -1364,6 +1371,14 @@ export const CheckDeploymentRequest: MessageFns<CheckDeploymentRequest> = {
             message.manifest = Manifest.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.queues.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1385,6 +1400,7 @@ export const CheckDeploymentRequest: MessageFns<CheckDeploymentRequest> = {
     message.manifest = (object.manifest !== undefined && object.manifest !== null)
       ? Manifest.fromPartial(object.manifest)
       : undefined;
+    message.queues = object.queues?.map((e) => e) || [];
     return message;
   },
 };

@@ -163,7 +163,14 @@ export interface Manifest {
    * How long it stays in force beside older code after its last worker has stopped taking jobs, up to a day.
    * Absent: 30 s, but only until that worker has left in order.
    */
-  restartGraceMs?: number | undefined;
+  restartGraceMs?:
+    | number
+    | undefined;
+  /**
+   * While this code is in force, a call may have an input that only another running version accepts. Its check has dangers instead of
+   * notices for unfinished work that a changed queue, input schema or ordered key would harm.
+   */
+  protectsOlderWork?: boolean | undefined;
 }
 
 export interface ManifestWorkflow {
@@ -1647,6 +1654,7 @@ function createBaseManifest(): Manifest {
     prunes: [],
     databaseSchema: undefined,
     restartGraceMs: undefined,
+    protectsOlderWork: undefined,
   };
 }
 
@@ -1678,6 +1686,9 @@ export const Manifest: MessageFns<Manifest> = {
     }
     if (message.restartGraceMs !== undefined) {
       writer.uint32(72).int32(message.restartGraceMs);
+    }
+    if (message.protectsOlderWork !== undefined) {
+      writer.uint32(80).bool(message.protectsOlderWork);
     }
     return writer;
   },
@@ -1767,6 +1778,14 @@ export const Manifest: MessageFns<Manifest> = {
             message.restartGraceMs = reader.int32();
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.protectsOlderWork = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1793,6 +1812,7 @@ export const Manifest: MessageFns<Manifest> = {
     message.prunes = object.prunes?.map((e) => e) || [];
     message.databaseSchema = object.databaseSchema ?? undefined;
     message.restartGraceMs = object.restartGraceMs ?? undefined;
+    message.protectsOlderWork = object.protectsOlderWork ?? undefined;
     return message;
   },
 };

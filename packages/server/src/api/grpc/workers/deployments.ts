@@ -17,11 +17,11 @@ export function deploymentMethods(
 ): readonly Method[] {
   return serve(context, DeploymentServiceDefinition, {
     list: (_request, operations) => operations.deploymentList(),
-    check: ({ definitions, manifest }, operations) => {
-      // The worker's own options are not known, so these fit any task.
+    check: ({ definitions, manifest, queues }, operations) => {
+      // The worker's other options are not known, so these fit any task.
       const hello = Hello.fromPartial({ workerId: randomUUID(), slots: WORKER_SLOTS_MAX });
       return operations.deploymentCheck({
-        ...helloFromMessage({ ...hello, tasks: definitions }),
+        ...helloFromMessage({ ...hello, tasks: definitions, queues: queues ?? [] }),
         manifest: manifest && manifestFromMessage(manifest, payloadBytesMax),
       });
     },

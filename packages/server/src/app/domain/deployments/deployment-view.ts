@@ -125,6 +125,8 @@ export interface Danger {
     | "order_ends"
     | "probable_rename"
     | "work_left"
+    | "queue_unserved"
+    | "input_refused"
     | "override_ends"
     | "other_application";
   readonly message: string;

@@ -1,6 +1,5 @@
 /** What would change once workers with a hello have replaced the others of their application. It stores nothing. */
 import { AppError } from "../../../base/errors.ts";
-import { COUNT_MAX } from "../../../base/limits.ts";
 import { show } from "../../../base/names.ts";
 import { refuse } from "../../../base/pages.ts";
 import { limitsOfTask, requireOrderKept } from "../../../engine/dispatch/job-limits.ts";
@@ -32,6 +31,8 @@ import { limitList } from "../../../engine/store/limits/job-limit.ts";
 import { declaredAround } from "../../../engine/store/manifests/declared.ts";
 import { manifestRanks } from "../../../engine/store/manifests/manifest.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
+import type { WorkflowContext } from "../../../workflows/operations/context.ts";
+import { counted } from "../../domain/deployments/counted.ts";
 import type { Danger, DeploymentCheckView } from "../../domain/deployments/deployment-view.ts";
 import { changeView, titleOf, type Difference } from "../../domain/deployments/difference.ts";
 import {
@@ -43,12 +44,15 @@ import {
   renames,
 } from "../../domain/deployments/forecast.ts";
 import { openJobCount, openRunCount, templateUses, turnCounts } from "../../store/deployment.ts";
+import { changedOrderKeys } from "./changed-order-keys.ts";
 import { openComparison } from "./compare.ts";
+import { refusedInputs } from "./refused-inputs.ts";
+import { unservedQueues } from "./unserved-queues.ts";
 
 const ITEMS_MAX = 1_000;
 
 export async function checkDeployment(
-  context: ScheduleContext,
+  context: ScheduleContext & WorkflowContext,
   hello: WorkerHello,
 ): Promise<DeploymentCheckView> {
   const { reads, namespaceId, manifests } = context;
@@ -76,6 +80,13 @@ export async function checkDeployment(
     (one) => (isForeign(own, one) && !forced.has(keyOf(one)) ? "foreign" : "changes"),
   );
   const renamed = renames(rollout, own, changes);
+  const harms = [
+    ...(await changedOrderKeys(context, hello, changes)),
+    ...(await unservedQueues(context, hello)),
+    ...(await refusedInputs(context, hello, checked)),
+  ];
+  // A correct rollout can have these, for example if it keeps an old worker. Its check has passed in release 0.4, and must still pass.
+  const isProtecting = hello.manifest?.protectsOlderWork === true;
   const dangers: readonly Danger[] = [
     ...refusals.map((one): Danger => ({
       kind: "refused",
@@ -90,11 +101,13 @@ export async function checkDeployment(
     ...renamed
       .filter(({ isProbable }) => isProbable)
       .map(({ message }): Danger => ({ kind: "probable_rename", message })),
+    ...(isProtecting ? harms : []),
     ...(await workLeft(context, elections, changes)),
     ...(await lackingTemplates(context, checked)),
     ...endingOverrides(elections, changes),
   ];
   const notices = [
+    ...(isProtecting ? [] : harms.map(({ message }) => message)),
     ...(changes.length > 0 ? olderNotices(rollout, own) : []),
     ...renamed.filter(({ isProbable }) => !isProbable).map(({ message }) => message),
   ];
@@ -211,8 +224,4 @@ async function lackingTemplates(
     dangers.push({ kind: "work_left", message });
   }
   return dangers;
-}
-
-function counted(count: number, noun: string): string {
-  return `${count >= COUNT_MAX ? "at least " : ""}${count} ${noun}${count === 1 ? "" : "s"}`;
 }

@@ -28,6 +28,7 @@ import {
 } from "../../../engine/store/manifests/override.ts";
 import { inForceList } from "../../../engine/store/manifests/state.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
+import type { WorkflowContext } from "../../../workflows/operations/context.ts";
 import { workflowFind } from "../../../workflows/store/workflow.ts";
 import { checkDeployment } from "./check-deployment.ts";
 import { listDeployments, overrideViews } from "./list-deployments.ts";
@@ -51,7 +52,7 @@ export const DEPLOYMENTS = {
     alsoNeeds: () => [...Object.values(NEEDS).map((needs) => needs.read), "runs:read"],
     object: "none",
     payloads: { changes: CHANGE_PAYLOADS },
-    run: (context: ScheduleContext, hello: WorkerHello) =>
+    run: (context: ScheduleContext & WorkflowContext, hello: WorkerHello) =>
       read(context.reads, () => checkDeployment(context, hello)),
   }),
   /** Of the kinds that the caller may read. */

@@ -30,6 +30,7 @@ interface CheckFlags extends ClientFlags {
   readonly sourceVersion?: string;
   readonly prune?: true;
   readonly builtIn?: true;
+  readonly queues?: readonly string[];
 }
 
 /** The key may not read all kinds, or the server is of an earlier release. */
@@ -95,7 +96,7 @@ async function checkDeclarations(
   client: Client,
   files: readonly string[],
   workflows: readonly Workflow[],
-  { source, sourceVersion: version, prune, builtIn }: CheckFlags,
+  { source, sourceVersion: version, prune, builtIn, queues }: CheckFlags,
 ): Promise<DeploymentCheck> {
   const own = (
     await Promise.all(files.map((file) => loadTasks(file, { mayBeEmpty: true })))
@@ -106,7 +107,7 @@ async function checkDeclarations(
     );
   const tasks = [...(builtIn ? await tasksOfPlugins() : []), ...new Set(own)];
   entryFiles.splice(0, Infinity, ...files);
-  return client.deployments.check({ tasks, workflows, source, version, prune });
+  return client.deployments.check({ tasks, workflows, source, version, prune, queues });
 }
 
 async function tasksOfPlugins(): Promise<readonly Task[]> {

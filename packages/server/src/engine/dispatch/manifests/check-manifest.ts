@@ -51,7 +51,12 @@ export interface CheckOptions {
 export async function checkManifest(
   handlers: ManifestParts,
   scope: Scope,
-  { declarations: sent, restartGraceMs: _restartGraceMs, ...head }: SentManifest,
+  {
+    declarations: sent,
+    restartGraceMs: _restartGraceMs,
+    protectsOlderWork: _protects,
+    ...head
+  }: SentManifest,
   { parts = head.origin === "whole" ? PARTS : ["task"], targets = [], isKnown }: CheckOptions = {},
 ): Promise<CheckedManifest> {
   const mayChange = (part: Part): boolean => {

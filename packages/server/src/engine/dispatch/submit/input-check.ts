@@ -11,6 +11,7 @@ import { hasOpaque } from "@baton/sdk/internal";
 import { AppError, invalidWorkflow } from "../../../base/errors.ts";
 import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../../../base/limits.ts";
 import type { JobSpec } from "../../domain/job-spec.ts";
+import { FUNCTION_TASK_PREFIX } from "../../domain/job.ts";
 import type { RunInput } from "../../domain/job-target.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import { checkInThread } from "./input-check-threads.ts";
@@ -37,6 +38,16 @@ export interface InputCheckOptions {
 
 type TaskOf = (name: string) => TaskDefinition | undefined;
 
+/** The running versions of a task. */
+export type RunningSchemas = (task: string) => Promise<
+  readonly {
+    /** Undefined: that version takes any input. */
+    readonly schema: string | undefined;
+    /** While this schema is in force, an input also fits if another running version accepts it. */
+    readonly allowsOthers: boolean;
+  }[]
+>;
+
 export class InputCheck {
   readonly #options: InputCheckOptions;
   readonly #schemas = new InputSchemas();
@@ -58,14 +69,36 @@ export class InputCheck {
     });
   }
 
+  /** Whether an input is known to fit without a wait. */
+  fitsNow(namespaceId: number, given: SchemaInput): boolean {
+    return this.#checkHere(namespaceId, [given])[0]?.kind === "fits";
+  }
+
+  /** Those that certainly do not fit. A check that takes too long refuses nothing here. */
+  async refused<Given extends SchemaInput>(
+    namespaceId: number,
+    inputs: readonly Given[],
+  ): Promise<readonly Given[]> {
+    const verdicts = await this.#check(namespaceId, inputs);
+    return verdicts.flatMap(([given, { kind }]) => (kind === "unfit" ? [given] : []));
+  }
+
+  /** Whether an input certainly fits. @param schema undefined: any input does */
+  async accepts(namespaceId: number, schema: string | undefined, input: string): Promise<boolean> {
+    if (schema === undefined) return true;
+    return (await this.#check(namespaceId, [{ schema, input }]))[0]?.[1].kind === "fits";
+  }
+
   /** The jobs of a call that are refused, and why. A schema that cannot be used refuses none: the worker checks them. */
   async checkJobs(
     namespaceId: number,
     specs: readonly JobSpec[],
     taskOf: TaskOf,
+    running?: RunningSchemas,
   ): Promise<ReadonlyMap<JobSpec, AppError>> {
     const problems = new Map<JobSpec, AppError>();
-    for (const [{ spec }, verdict] of await this.#check(namespaceId, jobInputs(specs, taskOf))) {
+    const inputs = jobInputs(specs, taskOf);
+    for (const [{ spec }, verdict] of await this.#checkVersions(namespaceId, inputs, running)) {
       const error = this.#refusal(namespaceId, spec.task, verdict);
       if (error !== undefined) problems.set(spec, error);
     }
@@ -76,6 +109,7 @@ export class InputCheck {
   async checkRuns(
     namespaceId: number,
     runs: readonly RunInput[],
+    running?: RunningSchemas,
   ): Promise<readonly (string | AppError)[]> {
     const results: (string | AppError)[] = runs.map(({ input }) => input);
     const texts = new Map<unknown, string>();
@@ -84,9 +118,9 @@ export class InputCheck {
       if (run.schema === undefined || hasOpaque(run.input)) return [];
       const schema = texts.get(run.schema) ?? JSON.stringify(run.schema);
       texts.set(run.schema, schema);
-      return [{ ...run, index, schema, filledBytesMax }];
+      return [{ ...run, task: FUNCTION_TASK_PREFIX + run.workflow, index, schema, filledBytesMax }];
     });
-    for (const [run, verdict] of await this.#check(namespaceId, inputs)) {
+    for (const [run, verdict] of await this.#checkVersions(namespaceId, inputs, running)) {
       const filled = verdict.kind === "fits" ? verdict.filled : undefined;
       results[run.index] =
         verdict.kind === "unusable" && run.isNew === true
@@ -104,6 +138,47 @@ export class InputCheck {
       if (verdict.kind === "unusable") throw unusableSchema(verdict.reason);
       if (verdict.kind === "call_slow") throw unusableSchema("compiling it takes too long");
     }
+  }
+
+  /** During a rollout, an input fits if any running version accepts it: the callers of an old version are still running too. */
+  async #checkVersions<Given extends SchemaInput & { readonly task: string }>(
+    namespaceId: number,
+    inputs: readonly Given[],
+    running: RunningSchemas | undefined,
+  ): Promise<Iterable<readonly [Given, Verdict]>> {
+    const checked = await this.#check(namespaceId, inputs);
+    const unfit = checked.flatMap(([given, { kind }]) => (kind === "unfit" ? [given] : []));
+    if (running === undefined || unfit.length === 0) return checked;
+    const verdicts = new Map(checked);
+    for (const [task, own] of Map.groupBy(unfit, (given) => given.task)) {
+      const versions = await running(task);
+      // A schema that no running code declares is an operator's, or that of a version which the caller has chosen.
+      let left = own.filter((given) =>
+        versions.some((one) => one.allowsOthers && one.schema === given.schema),
+      );
+      for (const schema of new Set(versions.map((one) => one.schema))) {
+        for (const [given, verdict] of await this.#fitting(namespaceId, left, schema))
+          verdicts.set(given, verdict);
+        left = left.filter((given) => verdicts.get(given)?.kind === "unfit");
+      }
+    }
+    return verdicts;
+  }
+
+  /** Those that another schema than their own accepts. @param schema undefined: any input fits */
+  async #fitting<Given extends SchemaInput>(
+    namespaceId: number,
+    inputs: readonly Given[],
+    schema: string | undefined,
+  ): Promise<readonly (readonly [Given, Verdict])[]> {
+    if (schema === undefined) return inputs.map((given) => [given, { kind: "fits" }]);
+    const others = inputs.flatMap((given) =>
+      given.schema === schema ? [] : { ...given, schema, given },
+    );
+    const verdicts = await this.#check(namespaceId, others);
+    return verdicts.flatMap(([{ given }, verdict]) =>
+      verdict.kind === "fits" ? [[given, verdict] as const] : [],
+    );
   }
 
   async #check<Given extends SchemaInput>(
@@ -186,7 +261,7 @@ function jobInputs(specs: readonly JobSpec[], taskOf: TaskOf) {
     // A schema says nothing of bytes, and only the worker can check an opaque value.
     if (schema === undefined || spec.inputContentType !== undefined || hasOpaque(spec.input))
       return [];
-    return [{ spec, schema, input: spec.input }];
+    return [{ spec, task: spec.task, schema, input: spec.input }];
   });
 }
 

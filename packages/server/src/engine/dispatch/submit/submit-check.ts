@@ -182,7 +182,9 @@ export class SubmitCheck {
     // Without the database those that are known here count.
     await lanes.refreshTasks(namespaceId, names).catch(() => undefined);
     const isSame = names.every((name) => taskOf(name)?.inputSchema === used.get(name));
-    return isSame ? unfit : this.#inputs.checkJobs(namespaceId, specs, taskOf);
+    if (isSame && unfit.values().every(({ code }) => code !== "invalid_input")) return unfit;
+    const again = isSame ? [...unfit.keys()] : specs;
+    return this.#inputs.checkJobs(namespaceId, again, taskOf, lanes.runningSchemas(namespaceId));
   }
 
   /** @param name of the lane that was made: the task's definition may have changed since */

@@ -6,17 +6,20 @@ import { jobLaneSet } from "../../store/jobs/job-move.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
 
-/** Lets a leased job wait for other workers next: in its own lane, the same idle one could get it each time. Never rejects. */
+/** Lets a leased job wait for other workers next: in its own lane, the same idle one could get it each time. Never rejects. @returns whether it was moved */
 export async function requireLabels(
   { db, lanes }: { readonly db: Database; readonly lanes: Lanes },
   ref: AttemptRef,
   lane: Lane,
   labels: Labels,
-): Promise<void> {
+): Promise<boolean> {
   const wants = wantsText({ requires: { ...lane.wants.requires, ...labels } }, lane.wants);
-  await lanes
-    .ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, wants)
-    .then(({ id }) => withRetry(db, () => jobLaneSet(db, ref, id)))
-    // The next such worker moves it.
-    .catch(() => undefined);
+  return (
+    lanes
+      .ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, wants)
+      .then(({ id }) => withRetry(db, () => jobLaneSet(db, ref, id)))
+      .then(() => true)
+      // The next such worker moves it.
+      .catch(() => false)
+  );
 }

@@ -55,8 +55,10 @@ import { WorkerDeadline } from "./worker-deadline.ts";
 import { WorkerSecrets } from "./worker-secrets.ts";
 import { WorkerSession, type WorkerSink } from "./worker-session.ts";
 import type { Workers } from "./workers.ts";
+import { InputCheck } from "../submit/input-check.ts";
 import { awaitManifest } from "./await-manifest.ts";
 import { WorkerInputs } from "./worker-inputs.ts";
+import { WorkerSchemas } from "./worker-schemas.ts";
 import { WorkerTemplates } from "./worker-templates.ts";
 
 export interface WorkerDoorOptions extends RegisterParts {
@@ -104,6 +106,8 @@ export type ClosedReason = "server_draining" | "server_shutdown" | "server_lease
 
 export class WorkerDoor {
   readonly #options: WorkerDoorOptions;
+  /** It fills in no defaults, and submits have reported the schemas that cannot be used. */
+  readonly #inputs = new InputCheck({ payloadBytesMax: Infinity, onError: () => undefined });
   /** Of workers that are being taken in: their rows may exist before their sessions do. */
   readonly #arriving = new Set<WorkerHello>();
   /** Several can apply at once, such as when a drained server loses its lease. */
@@ -182,8 +186,10 @@ export class WorkerDoor {
     const leaseMs = hello.leaseMs || this.#options.lease.workerLeaseMs;
     const { [VALUES_LABEL]: _claimed, ...own } = withCodeVersions(hello.labels, hello.codeVersions);
     const templates = new WorkerTemplates(hello, now);
+    const schemas = new WorkerSchemas({ db, now, inputs: this.#inputs }, hello);
     const labels = {
       ...own,
+      ...schemas.labels,
       ...templates.labels,
       ...(hello.knowsValues === true && { [VALUES_LABEL]: "true" }),
     };
@@ -205,7 +211,7 @@ export class WorkerDoor {
           this.#options.outcomes.end(session, held, { kind: "retry", error, isUnstarted: true });
       },
     });
-    const inputs = new WorkerInputs(this.#options, secrets, templates, () => session);
+    const inputs = new WorkerInputs(this.#options, secrets, { templates, schemas }, () => session);
     const deadline =
       hello.hasDeadline === true
         ? new WorkerDeadline({

@@ -1,6 +1,7 @@
 /**
  * Stands between a worker's session and its secrets, so that no handler gets an input that the template of another version has made.
- * Such a job is mapped again, or snoozed. Jobs keep their order, because the session counts on the worker starting them in it.
+ * Such a job is mapped again, or snoozed. So is a job whose input only the schema of another version accepts.
+ * Jobs keep their order, because the session counts on the worker starting them in it.
  */
 import { unreadableDelayMs } from "@baton/sdk/internal";
 
@@ -15,12 +16,19 @@ import { incidentNote } from "../../store/risk.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";
 import { mapAgain, orderedKeysOf, type MapParts } from "./map-again.ts";
 import type { JobDelivery, WorkerSession, WorkerSink } from "./worker-session.ts";
+import type { WorkerSchemas } from "./worker-schemas.ts";
 import type { WorkerTemplates } from "./worker-templates.ts";
 import { requireLabels } from "./require-labels.ts";
 import { TEMPLATES_LABEL } from "../../domain/wants.ts";
 
 /** Versions that one job stays away from. */
 const AVOIDED_MAX = 4;
+
+const OTHER_SCHEMA: JobError = {
+  code: "schema_mismatch",
+  message:
+    "This worker's input schema refuses the input. The job waits for a worker of a version that accepts it.",
+};
 
 interface Parts extends MapParts {
   readonly outcomes: Outcomes;
@@ -31,6 +39,7 @@ export class WorkerInputs implements WorkerSink {
   readonly #parts: Parts;
   readonly #sink: WorkerSink;
   readonly #templates: WorkerTemplates;
+  readonly #schemas: WorkerSchemas;
   readonly #session: () => WorkerSession;
   /** Held by the session, and not yet passed on. */
   readonly #waiting = new Set<JobDelivery>();
@@ -39,12 +48,16 @@ export class WorkerInputs implements WorkerSink {
   constructor(
     parts: Parts,
     sink: WorkerSink,
-    templates: WorkerTemplates,
+    {
+      templates,
+      schemas,
+    }: { readonly templates: WorkerTemplates; readonly schemas: WorkerSchemas },
     session: () => WorkerSession,
   ) {
     this.#parts = parts;
     this.#sink = sink;
     this.#templates = templates;
+    this.#schemas = schemas;
     this.#session = session;
   }
 
@@ -83,8 +96,11 @@ export class WorkerInputs implements WorkerSink {
     for (const job of this.#waiting) this.#snooze(job, 0);
   }
 
-  readonly #fits = ({ lane, options }: JobDelivery): boolean =>
-    options?.mapping === undefined || this.#templates.known(lane.task, options.mapping) === "fits";
+  readonly #fits = (job: JobDelivery): boolean => {
+    const mapping = job.options?.mapping;
+    const isOwn = mapping === undefined || this.#templates.known(job.lane.task, mapping) === "fits";
+    return isOwn && this.#schemas.acceptsNow(job);
+  };
 
   #inTurn(work: () => Promise<void> | void): void {
     this.#last = this.#last.then(work).catch(this.#parts.onError);
@@ -114,7 +130,12 @@ export class WorkerInputs implements WorkerSink {
           continue;
         }
         this.#snooze(job, 0);
-      } else this.#snooze(job, unreadableDelayMs(job.attempt), result ?? undefined);
+      } else
+        this.#snooze(
+          job,
+          result === OTHER_SCHEMA ? 0 : unreadableDelayMs(job.attempt),
+          result ?? undefined,
+        );
       for (const key of keys) blocked.add(key);
     }
     // The next connection of a worker delivers what the table says that it holds.
@@ -137,11 +158,11 @@ export class WorkerInputs implements WorkerSink {
     const { db } = this.#parts;
     const { task } = job.lane;
     const mapping = job.options?.mapping;
-    if (mapping === undefined) return job;
+    if (mapping === undefined) return this.#checkSchema(job);
     const fit =
       this.#templates.known(task, mapping) ??
       (await withRetry(db, () => this.#templates.read(db, this.#session(), task, mapping)));
-    if (fit === "fits") return job;
+    if (fit === "fits") return this.#checkSchema(job);
     if (fit === "unknown") return undefined;
     let reason = "This worker has no template for it.";
     try {
@@ -156,6 +177,15 @@ export class WorkerInputs implements WorkerSink {
       code: MISMATCH_CODE,
       message: `Another version has made the input from ${show(mapping.name)}. ${reason} ${RISKS[MISMATCH_CODE].remedy}`,
     };
+  }
+
+  async #checkSchema(job: JobDelivery): Promise<JobDelivery | JobError | undefined> {
+    const { id: jobId, attempt, lane } = job;
+    const labels = await this.#schemas.otherVersionFor(job);
+    if (labels === undefined) return job;
+    return (await requireLabels(this.#parts, { jobId, attempt }, lane, labels))
+      ? OTHER_SCHEMA
+      : undefined;
   }
 
   async #avoidWorker({ id: jobId, attempt, lane }: JobDelivery): Promise<void> {

@@ -55,6 +55,8 @@ export interface ManifestHead {
 export interface SentManifest extends ManifestHead {
   /** How long it stays in force after its last worker has stopped taking jobs. It is no part of the manifest's identity. */
   readonly restartGraceMs?: number | undefined;
+  /** The code has the current defaults: see `protects_older_work` in worker.proto. It is no part of the identity either. */
+  readonly protectsOlderWork?: boolean | undefined;
   readonly declarations: readonly SentDeclaration[];
 }
 

@@ -85,3 +85,22 @@ export async function jobLaneSet(
   await db.query(sql`
     update baton.job set lane_id = ${laneId} where id = ${jobId} and attempt = ${attempt} and state = 'running'`);
 }
+
+/** Moves the first ready jobs of a lane to another one. @returns how many of at most `limit` */
+export async function readyMove(
+  db: Db,
+  fromId: number,
+  toId: number,
+  limit: number,
+): Promise<number> {
+  const rows = await db.query(sql`
+    update baton.job
+       set lane_id = ${toId}
+     where id = any(array(select id from baton.job
+                           where lane_id = ${fromId} and is_in_line and state = 'queued'
+                           order by - priority, queue_position
+                           limit ${limit}
+                             for no key update skip locked))
+    returning 1`);
+  return rows.length;
+}

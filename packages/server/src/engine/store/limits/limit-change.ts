@@ -51,7 +51,9 @@ export async function limitChangeHold(
 
 /** Waits for the batch of jobs that is being changed, and keeps the next one from beginning. */
 export async function limitChangeAwait(tx: Db, namespaceId: number): Promise<void> {
-  await tx.query(sql`select from baton.limit_change where namespace_id = ${namespaceId} for update`);
+  await tx.query(
+    sql`select from baton.limit_change where namespace_id = ${namespaceId} for update`,
+  );
 }
 
 const columns = sql`namespace_id, after, is_again, held_tasks, date_part('epoch', at) * 1000 as at_ms`;
@@ -95,7 +97,11 @@ export async function limitSearchLock(
 /** Notes how far a locked change has come. */
 export async function limitChangeAdvance(
   tx: Db,
-  { namespace_id: namespaceId, after, is_again: isAgain }: Pick<LimitChange, "namespace_id" | "after" | "is_again">,
+  {
+    namespace_id: namespaceId,
+    after,
+    is_again: isAgain,
+  }: Pick<LimitChange, "namespace_id" | "after" | "is_again">,
 ): Promise<void> {
   await tx.query(sql`
     update baton.limit_change set after = ${after}, is_again = ${isAgain} where namespace_id = ${namespaceId}`);

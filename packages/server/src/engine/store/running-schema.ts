@@ -1,0 +1,70 @@
+/** Statements about the input schemas of running workers, and the jobs that wait for one of them. */
+import { RESTART_GRACE_MS_MAX } from "@baton/sdk/internal";
+
+import { readJson } from "../../base/json/exact-json.ts";
+import { sql, type Db } from "../../db/sql.ts";
+import { FUNCTION_TASK_PREFIX } from "../domain/job.ts";
+import { SCHEMAS_LABEL, type Labels } from "../domain/wants.ts";
+import { schemaIn } from "../domain/workers/input-schemas.ts";
+
+/** A version of a task, with its workers. */
+export interface RunningSchema {
+  /** Undefined: it takes any input. */
+  readonly schema: string | undefined;
+  readonly workers: readonly {
+    readonly labels: Labels;
+    readonly queues: readonly string[];
+    readonly slots: number;
+    /** False: it drains or has left, and its version may be restarting. */
+    readonly isRunning: boolean;
+  }[];
+}
+
+/** A worker that is reconnecting will take jobs again, and one that drains will not. */
+const isRunning = sql`worker.gone_at is null and not worker.is_draining`;
+
+/** Of `worker` and its `manifest`. Without the grace period, a canary would kill the jobs of the only old worker whenever that one restarts. */
+const graceStart = sql`baton.clock() - manifest.restart_grace_ms * interval '1 ms'`;
+const isExpected = sql`(worker.gone_at is null or worker.gone_at > baton.clock() - ${RESTART_GRACE_MS_MAX}::integer * interval '1 ms')
+  and (${isRunning} or least(worker.gone_at, manifest.idle_since, baton.clock()) > ${graceStart})`;
+
+/** Those of running workers, and of workers in their grace period. The newest manifest first. */
+export async function runningSchemas(
+  db: Db,
+  namespaceId: number,
+  task: string,
+): Promise<readonly RunningSchema[]> {
+  const kind = task.startsWith(FUNCTION_TASK_PREFIX) ? "workflow" : "task";
+  const rows = await db.query<Pick<RunningSchema, "workers"> & { readonly declared: string }>(sql`
+    select definitions[own.n] as declared, running.workers
+      from (select manifest_id, jsonb_agg(distinct jsonb_build_object('labels', labels, 'queues', queues, 'slots', slots, 'isRunning', ${isRunning})) as workers
+              from baton.worker
+              join baton.manifest_worker on worker_id = worker.id
+              join baton.manifest on manifest.id = manifest_id
+             where worker.namespace_id = ${namespaceId} and ${isExpected} and ${task} = any(tasks)
+             group by manifest_id) as running
+      join baton.manifest on manifest.id = manifest_id
+     cross join json_array_elements(outline -> 'declarations') with ordinality as own(declaration, n)
+     where declaration ->> 'kind' = ${kind} and declaration ->> 'target' = ${task} and declaration ->> 'isRefused' is distinct from 'true'
+     order by manifest.id desc`);
+  return rows.map(({ declared, workers }) => ({ schema: schemaIn(readJson(declared)), workers }));
+}
+
+/** Those of these lanes that have ready jobs, and no worker with the schemas that they require. */
+export async function lanesWithoutSchemas(
+  db: Db,
+  laneIds: readonly number[],
+): Promise<readonly number[]> {
+  const rows = await db.query<{ readonly id: number }>(sql`
+    select id
+      from baton.lane
+     where id = any(${laneIds}::integer[])
+       and exists (select from baton.job where lane_id = lane.id and is_in_line and state = 'queued' offset 0)
+       and not exists (select from baton.worker
+                         join baton.manifest_worker on worker_id = worker.id
+                         join baton.manifest on manifest.id = manifest_id
+                        where worker.namespace_id = lane.namespace_id and ${isExpected}
+                          and lane.task = any(tasks) and lane.queue = any(queues)
+                          and labels ->> ${SCHEMAS_LABEL}::text = nullif(lane.wants, '')::json -> 'requires' ->> ${SCHEMAS_LABEL}::text)`);
+  return rows.map(({ id }) => id);
+}
