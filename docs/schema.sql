@@ -106,6 +106,24 @@ begin
   return new;
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.limit_change_release()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  -- Lanes and pauses are written under this lock.
+  perform from baton.namespace where id = new.namespace_id for no key update;
+  update baton.lane
+     set is_held = false
+   where namespace_id = new.namespace_id and task = any(new.held_tasks) and is_held
+     and not exists (select from baton.pause
+                      where pause.namespace_id = lane.namespace_id
+                        and (pause.kind, pause.name) in (('namespace', pause.name), ('queue', lane.queue), ('task', lane.task)));
+  new.held_tasks := '{}';
+  return new;
+end
+$function$;
+
 CREATE OR REPLACE FUNCTION baton.mark_restored()
  RETURNS void
  LANGUAGE sql
@@ -949,6 +967,31 @@ create table baton.idempotency (
 );
 CREATE INDEX idempotency_expiring ON baton.idempotency USING btree (expires_at);
 
+create table baton.inactive_declaration (
+  namespace_id integer not null,
+  kind text not null,
+  name text not null,
+  task text not null,
+  left_at timestamp with time zone default baton.clock() not null,
+  constraint inactive_declaration_pkey PRIMARY KEY (namespace_id, kind, name)
+);
+
+create table baton.inactive_limit_state (
+  namespace_id integer not null,
+  limit_name text not null,
+  task text not null,
+  kind text not null,
+  value text collate "C" not null,
+  job_id uuid,
+  holder_id uuid,
+  state json not null,
+  left_at timestamp with time zone default baton.clock() not null
+);
+alter table baton.inactive_limit_state replica identity full;
+CREATE INDEX inactive_limit_state_of_holder ON baton.inactive_limit_state USING btree (holder_id) WHERE (holder_id IS NOT NULL);
+CREATE INDEX inactive_limit_state_of_job ON baton.inactive_limit_state USING btree (job_id) WHERE (job_id IS NOT NULL);
+CREATE INDEX inactive_limit_state_of_limit ON baton.inactive_limit_state USING btree (namespace_id, limit_name);
+
 create table baton.incident (
   at timestamp with time zone default baton.clock() not null,
   namespace_id integer not null,
@@ -1221,6 +1264,7 @@ create table baton.limit_change (
   at timestamp with time zone default baton.clock() not null,
   after uuid default '00000000-0000-0000-0000-000000000000'::uuid not null,
   is_again boolean default false not null,
+  held_tasks text[] default '{}'::text[] not null,
   constraint limit_change_pkey PRIMARY KEY (namespace_id)
 );
 
@@ -2266,6 +2310,8 @@ alter table baton.calendar add constraint calendar_namespace_id_fkey FOREIGN KEY
 alter table baton.channel add constraint channel_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.credential add constraint credential_opened_by_fkey FOREIGN KEY (opened_by) REFERENCES baton.credential(id) ON DELETE CASCADE;
 alter table baton.door_record add constraint door_record_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
+alter table baton.inactive_declaration add constraint inactive_declaration_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
+alter table baton.inactive_limit_state add constraint inactive_limit_state_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.job_limit add constraint job_limit_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.known_error add constraint known_error_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.lane add constraint lane_namespace_id_queue_fkey FOREIGN KEY (namespace_id, queue) REFERENCES baton.queue(namespace_id, name);
@@ -2298,6 +2344,8 @@ CREATE TRIGGER pass_turn BEFORE UPDATE ON baton.app_delivery FOR EACH ROW WHEN (
 CREATE TRIGGER audit_is_append_only BEFORE DELETE OR UPDATE ON baton.audit FOR EACH ROW EXECUTE FUNCTION baton.audit_refuse_change();
 
 CREATE TRIGGER lane_id_set BEFORE INSERT ON baton.lane FOR EACH ROW WHEN ((new.namespace_id >= 2000)) EXECUTE FUNCTION baton.lane_id_set();
+
+CREATE TRIGGER limit_change_release BEFORE UPDATE ON baton.limit_change FOR EACH ROW WHEN ((new.is_again AND (new.held_tasks <> '{}'::text[]))) EXECUTE FUNCTION baton.limit_change_release();
 
 CREATE TRIGGER require_home BEFORE INSERT ON baton.namespace FOR EACH ROW EXECUTE FUNCTION baton.namespace_require_home();
 

@@ -46,7 +46,9 @@ describe("the limits of a deployment", () => {
       const names = (await client.limits.list()).map(({ name }) => name);
       assert.deepEqual(names, left);
     };
-    return { ...place, started, gate, code, fill, count, rest, leave };
+    const inactive = async () =>
+      (await client.deployments.list()).inactive.map(({ title }) => title);
+    return { ...place, inactive, started, gate, code, fill, count, rest, leave };
   };
 
   it("hold for the backlog when they are added", async (t) => {
@@ -184,6 +186,47 @@ describe("the limits of a deployment", () => {
     await until(async () => (await count("state = 'waiting'")) === 1);
     gate.resolve();
     await next.result();
+  });
+
+  it("are listed as inactive with their task, until they return", async (t) => {
+    const { declare, code, leave, inactive } = aBank(t);
+    await declare(code("1", [{ count: 1 }]));
+
+    await leave(code("2"));
+    assert.deepEqual(await inactive(), ['The limit "pay/limit"']);
+    await leave(code("3", undefined, "other"));
+    assert.deepEqual(await inactive(), ['The task "pay"', 'The limit "pay/limit"']);
+
+    await declare(code("4", [{ count: 1 }]));
+    assert.deepEqual(await inactive(), ['The task "other"']);
+  });
+
+  it("are no longer listed once a command has deleted them or their task", async (t) => {
+    const { declare, client, code, leave, inactive } = aBank(t);
+    await declare(code("1", [{ count: 1 }, { name: "daily", rate }]));
+    await leave(code("2", undefined, "other"));
+
+    await client.limits.delete("pay/limit");
+    assert.deepEqual(await inactive(), ['The task "pay"', 'The limit "pay/daily"']);
+    await client.tasks.delete("pay");
+    assert.deepEqual(await inactive(), []);
+
+    await leave(code("3", [{ count: 1 }]), ["pay/limit"]);
+  });
+
+  it("leave a pruned task paused when it returns", async (t) => {
+    const { declare, code, fill, count, client, leave, inactive } = aBank(t);
+    await declare(code("1", [{ rate }]));
+    await client.holds.pause("task", "pay", { reason: "audit" });
+    const before = await client.holds.list();
+    await leave(code("2", undefined, "other"));
+    assert.ok((await inactive()).includes('The task "pay"'));
+
+    await declare(code("3", [{ rate }]));
+
+    await fill(2);
+    assert.equal(await count("is_held"), 2);
+    assert.deepEqual(await client.holds.list(), before);
   });
 
   it("start anew after the task was deleted by a command", async (t) => {

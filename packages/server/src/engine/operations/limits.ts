@@ -16,6 +16,7 @@ import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit, JobLimitView } from "../domain/views/limit-view.ts";
 import { limitList, limitPut, limitUse } from "../store/limits/job-limit.ts";
 import { resourceLock } from "../store/namespace.ts";
+import { inactiveLimitExists } from "../store/manifests/inactive-declaration.ts";
 import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
 import { skipDeadJob } from "../transactions/turns.ts";
 import type { EngineContext } from "./context.ts";
@@ -78,8 +79,13 @@ export const LIMITS = {
     object: itself,
     payloads: "none",
     run: async (context: EngineContext, name: string): Promise<void> => {
-      if (name === RUNNING_QUOTA || !(await remove(context, name))) throw limitNotFound(name);
-      await context.manifests.noteChange(context, { kind: "limit", name });
+      const { db, namespaceId } = context;
+      if (name === RUNNING_QUOTA) throw limitNotFound(name);
+      // Deleting an inactive limit forgets its state.
+      const isInactive = await withRetry(db, () => inactiveLimitExists(db, namespaceId, name));
+      if (await remove(context, name))
+        await context.manifests.noteChange(context, { kind: "limit", name });
+      else if (!isInactive) throw limitNotFound(name);
     },
   }),
   /** Lets the keys of ordered limits go on that a dead job blocks. @throws AppError job_not_found, job_not_dead */

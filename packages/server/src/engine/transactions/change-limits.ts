@@ -20,6 +20,7 @@ import {
   limitChangeLockOf,
   limitSearchLock,
 } from "../store/limits/limit-change.ts";
+import { inactiveDeclarationPut } from "../store/manifests/inactive-declaration.ts";
 import { namespaceLock, resourceLock } from "../store/namespace.ts";
 import { laneHoldsRefresh } from "../store/pause.ts";
 import { incidentNote } from "../store/risk.ts";
@@ -51,6 +52,12 @@ export function changeLimits<Result>(
       const limit = before.find((one) => one.name === name);
       if (limit !== undefined && savesState) await inactiveSave(tx, limit, stateKindsOf(limit));
       else await inactiveDelete(tx, namespaceId, { name });
+      if (limit?.ofTask !== undefined && savesState)
+        await inactiveDeclarationPut(tx, namespaceId, {
+          kind: "limit",
+          name,
+          target: limit.ofTask,
+        });
       return limitDelete(tx, namespaceId, name);
     };
     const result = await change(tx, end);

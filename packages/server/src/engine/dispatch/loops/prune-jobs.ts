@@ -19,6 +19,7 @@ import { undeliveredPrune } from "../../store/undelivered.ts";
 import { workerPrune } from "../../store/worker.ts";
 import { forgetUnusedKeys } from "../../transactions/wake-keys.ts";
 import { dropPartitions, historyDays, untilDone, type Prune } from "./pruner.ts";
+import { inactiveDeclarationPrune } from "../../store/manifests/inactive-declaration.ts";
 import { manifestPrune } from "../../store/manifests/manifest.ts";
 import { batchHistoryPrune } from "../../store/batches/batch-history.ts";
 
@@ -48,6 +49,7 @@ export const pruneJobs: Prune = (db, retention) => {
     limit_member: () => untilDone((limit) => memberPrune(db, limit)),
     job_turn: () => untilDone((limit) => turnPrune(db, limit)),
     inactive_limit_state: () => untilDone((limit) => inactivePrune(db, limit)),
+    inactive_declaration: () => untilDone((limit) => inactiveDeclarationPrune(db, limit)),
     limit_share: () => untilDone((limit) => sharePrune(db, limit)),
     limit_key: () => forgetUnusedKeys(db),
     bulk_change: () => untilDone((limit) => bulkChangePrune(db, days, limit)),

@@ -15,6 +15,10 @@ import type { ManifestPart, Written } from "./part.ts";
 import { show } from "../../../base/names.ts";
 import { inactiveDelete } from "../../store/limits/inactive-limit.ts";
 import { limitList, limitPausedList } from "../../store/limits/job-limit.ts";
+import {
+  inactiveDeclarationList,
+  inactiveDeclarationPut,
+} from "../../store/manifests/inactive-declaration.ts";
 
 export interface TaskParts {
   readonly db: Database;
@@ -38,6 +42,7 @@ export function taskPart(parts: TaskParts): ManifestPart<TaskDefinition> {
   return {
     // A hello with a bad task is refused whole.
     check: () => Promise.resolve(),
+    inactive: (namespaceId) => inactiveDeclarationList(parts.db, namespaceId),
     write: async (scope, { origin, targets }, changes) => {
       const tasks = changes.flatMap(({ wanted, fields }) =>
         wanted
@@ -135,7 +140,7 @@ export async function createMissingTasks(
 /**
  * With its limits.
  *
- * @param isElected it is pruned, so its limits keep their state for a return
+ * @param isElected it is pruned, so it is listed as inactive, and its limits keep their state for a return
  * @returns false if it has a worker or an unfinished job
  */
 export async function deleteTask(
@@ -152,7 +157,11 @@ export async function deleteTask(
   )
     return false;
   await defineLimits(parts, scope, [{ name }], { isComplete: true, isElected });
-  if (!isElected) await withRetry(db, () => inactiveDelete(db, namespaceId, { task: name }));
+  await withRetry(db, () =>
+    isElected
+      ? inactiveDeclarationPut(db, namespaceId, { kind: "task", name, target: name })
+      : inactiveDelete(db, namespaceId, { task: name }),
+  );
   await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
   announce({ changedTasks: [{ namespaceId, names: [name] }] });
   return true;

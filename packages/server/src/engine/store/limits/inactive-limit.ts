@@ -8,10 +8,8 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { StoredLimit } from "../../domain/job-limit.ts";
 import type { StateKind } from "../../domain/limit-state.ts";
+import { INACTIVE_DAYS } from "../../domain/manifests/manifest.ts";
 import { splitKeyName } from "../../domain/pause.ts";
-
-/** Long enough for the rollback of a release that was live for weeks. */
-const KEPT_DAYS = 30;
 
 export async function inactiveSave(
   tx: Db,
@@ -96,6 +94,10 @@ export async function inactiveDelete(
   of: { readonly name?: string; readonly task?: string },
 ): Promise<void> {
   await db.query(sql`
+    with unlisted as (
+      delete from baton.inactive_declaration
+       where namespace_id = ${namespaceId} and (kind = 'limit' and name = ${of.name ?? null}::text or task = ${of.task ?? null}::text)
+    )
     delete from baton.inactive_limit_state
      where namespace_id = ${namespaceId} and (limit_name = ${of.name ?? null}::text or task = ${of.task ?? null}::text)`);
 }
@@ -119,7 +121,7 @@ export async function inactivePrune(db: Db, limit: number): Promise<number> {
   const rows = await db.query(sql`
     delete from baton.inactive_limit_state
      where ctid = any(array(select ctid from baton.inactive_limit_state
-                             where left_at < baton.clock() - ${KEPT_DAYS}::integer * interval '1 day'
+                             where left_at < baton.clock() - ${INACTIVE_DAYS}::integer * interval '1 day'
                              limit ${limit} for update skip locked))
     returning 1`);
   return rows.length;
