@@ -188,6 +188,54 @@ describe("the limits of a deployment", () => {
     await next.result();
   });
 
+  it("apply without versions whenever a running worker declares them", async (t) => {
+    const { deploy, client, code, fill, rest, started, inactive } = aBank(t);
+    const names = async () => (await client.limits.list()).map(({ name }) => name);
+    const first = await deploy(code("", [{ count: 5 }, { name: "daily", rate }]));
+    await fill(2);
+    await rest();
+    await deploy(code("", [{ count: 2 }]));
+    assert.deepEqual(await names(), ["pay/daily", "pay/limit"]);
+    await first.drain();
+    await until(async () => (await inactive()).length === 1);
+
+    await deploy(code("", [{ count: 5 }, { name: "daily", rate }]));
+
+    assert.deepEqual(await names(), ["pay/daily", "pay/limit"]);
+    assert.equal((await client.limits.list())[1]?.count, 2);
+    await fill(20);
+    await rest();
+    assert.equal(started.length, 3);
+  });
+
+  it("keep an order without versions when its only declaring worker restarts", async (t) => {
+    const { deploy, client, code, rest, started, inactive } = aBank(t);
+    const first = await deploy(code("", [ORDER]));
+    await client.enqueue("pay", { account: "A", isBad: true });
+    await rest();
+    await deploy(code(""));
+    await first.drain();
+    await until(async () => (await inactive()).length === 1);
+
+    await deploy(code("", [ORDER]));
+
+    await client.enqueue("pay", { account: "A" });
+    await rest();
+    assert.deepEqual(started, []);
+  });
+
+  it("do not return with the restart of an older version", async (t) => {
+    const { deploy, client, code, inactive } = aBank(t);
+    const first = await deploy(code("1", [{ rate }]));
+    await deploy(code("2"));
+    await first.drain();
+    await until(async () => (await inactive()).length === 1);
+
+    await deploy(code("1", [{ rate }]));
+
+    assert.deepEqual(await client.limits.list(), []);
+  });
+
   it("are listed as inactive with their task, until they return", async (t) => {
     const { declare, code, leave, inactive } = aBank(t);
     await declare(code("1", [{ count: 1 }]));

@@ -1,17 +1,18 @@
 /** The tasks of manifests, with their limits. */
 import { AppError } from "../../../base/errors.ts";
-import { TASKS_MAX } from "../../../base/limits.ts";
+import { LIMITS_PER_JOB_MAX, TASKS_MAX } from "../../../base/limits.ts";
 import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { workflowOfTarget, type SentDeclaration } from "../../domain/manifests/manifest.ts";
+import type { JobLimit } from "../../domain/views/limit-view.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import { nameCounts, taskDeleteUnused, taskPut } from "../../store/lane.ts";
 import type { Effects } from "../../transactions/effects.ts";
 import { defineLimits } from "../apply-limits.ts";
 import { limitsOfTask, type Defining } from "../job-limits.ts";
 import type { Lanes } from "../lanes.ts";
-import type { ManifestPart, Written } from "./part.ts";
+import type { ManifestPart, Wanted, Written } from "./part.ts";
 import { show } from "../../../base/names.ts";
 import { inactiveDelete } from "../../store/limits/inactive-limit.ts";
 import { limitList, limitPausedList } from "../../store/limits/job-limit.ts";
@@ -47,7 +48,7 @@ export function taskPart(parts: TaskParts): ManifestPart<TaskDefinition> {
       const tasks = changes.flatMap(({ wanted, fields }) =>
         wanted
           .filter(({ kind }) => kind === "task")
-          .map(({ definition }) => ({ ...definition, ...fields })),
+          .map(({ definition }) => ({ ...withBorrowedLimits(definition, wanted), ...fields })),
       );
       const kept = new Set(
         changes.flatMap((change) =>
@@ -70,6 +71,23 @@ export function taskPart(parts: TaskParts): ManifestPart<TaskDefinition> {
       return { problems, unfinished };
     },
   };
+}
+
+/** Adds the wanted limits that only other workers of the task declare, as far as the task has room for them. */
+function withBorrowedLimits(
+  task: TaskDefinition,
+  wanted: readonly Wanted<TaskDefinition | JobLimit>[],
+): TaskDefinition {
+  const own = new Set(limitsOfTask(task).map(({ name }) => name));
+  const borrowed = wanted
+    .filter(({ kind, name }) => kind === "limit" && !own.has(name))
+    .map(({ name, definition }) => ({
+      ...definition,
+      task: undefined,
+      name: name.slice(task.name.length + 1),
+    }));
+  if (borrowed.length === 0) return task;
+  return { ...task, limits: [...(task.limits ?? []), ...borrowed].slice(0, LIMITS_PER_JOB_MAX) };
 }
 
 /** The limits that have left the code, but that its worker may not delete. */

@@ -28,15 +28,19 @@ export function omittedBy(
   const borrowed = new Map<string, Declaration>();
   const lenders = new Set<Manifest>();
   for (const other of others.filter((one) => one.source === winner.source || !isNamed(one))) {
-    // A trigger's input is written for its own definition of the workflow.
-    const mayLend =
-      isPeer(other, winner) && workflowHashOf(other, target) === workflowHashOf(winner, target);
+    const mayLend = (one: Declaration): boolean =>
+      isPeer(other, winner) &&
+      (one.kind === "limit"
+        ? // The winner can have a limit of that name without its order.
+          !declaredBy(winner).some((own) => keyOf(own) === keyOf(one))
+        : // A trigger's input is written for its own definition of the workflow.
+          workflowHashOf(other, target) === workflowHashOf(winner, target));
     for (const one of onlyRemoved(declaredBy(other), declaredBy(winner))) {
       if (hasMoved(one, other, winner)) continue;
       if (other.presence === "outvoted" && one.kind !== "limit") continue;
       // Released SDKs never end an order by omission. Their part keeps it, and reports that.
       if (one.ordered === true && winner.origin !== "whole") continue;
-      if (!mayLend || one.isRefused === true || one.kind === "limit") lingering.push(one);
+      if (!mayLend(one) || one.isRefused === true) lingering.push(one);
       else if (!borrowed.has(keyOf(one))) {
         borrowed.set(keyOf(one), one);
         lenders.add(other);
