@@ -1838,6 +1838,8 @@ create table baton.schedule (
   target_bytes integer generated always as (octet_length((target)::text)) stored,
   bound_version integer,
   declared_template text,
+  inactive_revision integer,
+  inactivity json,
   constraint schedule_pkey PRIMARY KEY (id),
   constraint schedule_name UNIQUE (namespace_id, name),
   constraint only_paused_schedules_have_a_pause CHECK (paused_at IS NOT NULL OR paused_by IS NULL AND pause_reason IS NULL AND paused_until IS NULL),
@@ -1863,9 +1865,20 @@ create table baton.schedule_due (
   fired_at timestamp with time zone,
   succeeded_at timestamp with time zone,
   activity json,
+  rule_change json,
   constraint schedule_due_pkey PRIMARY KEY (schedule_id)
 ) with (fillfactor=80);
 CREATE INDEX schedule_due_next ON baton.schedule_due USING btree (due_at) WHERE (due_at IS NOT NULL);
+
+create table baton.schedule_gap (
+  schedule_id uuid not null,
+  from_ms bigint not null,
+  to_ms bigint not null,
+  tick_count bigint not null,
+  listed_at timestamp with time zone default baton.clock() not null,
+  replacement text,
+  constraint schedule_gap_pkey PRIMARY KEY (schedule_id, from_ms)
+);
 
 create table baton.schedule_past_rule (
   schedule_id uuid not null,
@@ -1873,6 +1886,14 @@ create table baton.schedule_past_rule (
   rule json not null,
   constraint schedule_past_rule_pkey PRIMARY KEY (schedule_id, until)
 );
+
+create table baton.schedule_redrive (
+  job_id uuid not null,
+  schedule_id uuid not null,
+  nominal_ms bigint not null,
+  constraint schedule_redrive_pkey PRIMARY KEY (job_id)
+);
+CREATE INDEX schedule_redrive_order ON baton.schedule_redrive USING btree (schedule_id, job_id);
 
 create table baton.search_cursor (
   is_only boolean default true not null,
@@ -2326,7 +2347,9 @@ alter table baton.run_rule add constraint run_rule_namespace_id_fkey FOREIGN KEY
 alter table baton.schedule add constraint schedule_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.schedule_backfill add constraint schedule_backfill_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
 alter table baton.schedule_due add constraint schedule_due_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
+alter table baton.schedule_gap add constraint schedule_gap_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
 alter table baton.schedule_past_rule add constraint schedule_past_rule_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
+alter table baton.schedule_redrive add constraint schedule_redrive_schedule_id_fkey FOREIGN KEY (schedule_id) REFERENCES baton.schedule(id) ON DELETE CASCADE;
 alter table baton.secret add constraint secret_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.share_place add constraint share_place_lane_id_fkey FOREIGN KEY (lane_id) REFERENCES baton.lane(id) ON DELETE CASCADE;
 alter table baton.shared_lane add constraint shared_lane_lane_id_fkey FOREIGN KEY (lane_id) REFERENCES baton.lane(id) ON DELETE CASCADE;
