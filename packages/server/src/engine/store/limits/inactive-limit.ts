@@ -7,7 +7,7 @@
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { StoredLimit } from "../../domain/job-limit.ts";
-import type { StateKind } from "../../domain/limit-state.ts";
+import type { StateKind } from "../../domain/manifests/limit-state.ts";
 import { INACTIVE_DAYS } from "../../domain/manifests/manifest.ts";
 import { splitKeyName } from "../../domain/pause.ts";
 
