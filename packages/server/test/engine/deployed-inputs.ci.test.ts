@@ -182,6 +182,35 @@ describe("new code and unfinished work", () => {
     assert.deepEqual(await Promise.all(runs.map((run) => run.result())), ["1", "1", "1", "1"]);
   });
 
+  it("reads a buffered signal although a later rule has found no key for the run", async (t) => {
+    const { deploy, declare, client, start, untilWaiting } = aShop(t);
+    const keys = { key: "${payload.id}", runKey: "${input.id}" };
+    const on = { event: "placed", input: { id: "${payload.id}" } };
+    const cancelOn = { event: "refunded", ...keys };
+    const order = (version: string, options: object) =>
+      flow(version, {
+        signalOn: { event: "settled", signal: "settled", ...keys },
+        run: async (_: unknown, ctx: { waitFor(name: string): Promise<unknown> }) => {
+          await ctx.waitFor("go");
+          await ctx.waitFor("settled");
+        },
+        ...options,
+      });
+    const first = await deploy({ ...order("1", { on }), restartGraceMs: 0 });
+    const id = await start("placed", { id: 7 });
+    await untilWaiting(id);
+    await client.emit("settled", { id: 7 });
+    await until(async () => (await client.runs.get(id)).unreadCount === 1);
+    await first.drain();
+    // Without the template of the run's input, this version cannot compute the key of its new rule.
+    await declare(order("2", { cancelOn }));
+    await deploy(order("3", { on, cancelOn }));
+
+    await client.runs.signal(id, { name: "go" });
+
+    await until(async () => (await client.runs.get(id)).state === "succeeded");
+  });
+
   it("keeps a job from a canary while the only old worker restarts", async (t) => {
     const { declare, deploy, client, untilMismatched } = aShop(t);
     const old = { ...code("1", { input: OLD }), restartGraceMs: 3_600_000 };

@@ -42,10 +42,16 @@ export interface RunSubscription {
   readonly key: string | undefined;
 }
 
-/** The condition that a run's key for a rule is no longer this one. A deployment may have replaced the rule with one of the same `runKey`. */
+/**
+ * The condition that a run's key for a rule is no longer this one. A deployment may have replaced the rule with one of the same `runKey`.
+ * Another rule for which no key could be computed says nothing, as long as this rule still has the key.
+ */
 export function hasOtherKey(runId: Statement, rule: Statement, key: Statement): Statement {
   return sql`exists (select from baton.run_subscription as own
                       where own.run_id = ${runId} and own.key is distinct from ${key}
+                        and (own.key is not null
+                             or not exists (select from baton.run_subscription as same
+                                             where same.run_id = own.run_id and same.rule_id = ${rule} and same.key = ${key}))
                         and (select count(distinct pair.definition ->> 'runKey') = 1 from baton.run_rule as pair where pair.id in (own.rule_id, ${rule}))
                      offset 0)`;
 }
