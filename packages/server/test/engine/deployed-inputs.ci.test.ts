@@ -183,7 +183,7 @@ describe("new code and unfinished work", () => {
   });
 
   it("reads a buffered signal although a later rule has found no key for the run", async (t) => {
-    const { deploy, declare, client, start, untilWaiting } = aShop(t);
+    const { deploy, client, start, untilWaiting } = aShop(t);
     const keys = { key: "${payload.id}", runKey: "${input.id}" };
     const on = { event: "placed", input: { id: "${payload.id}" } };
     const cancelOn = { event: "refunded", ...keys };
@@ -203,7 +203,7 @@ describe("new code and unfinished work", () => {
     await until(async () => (await client.runs.get(id)).unreadCount === 1);
     await first.drain();
     // Without the template of the run's input, this version cannot compute the key of its new rule.
-    await declare(order("2", { cancelOn }));
+    await (await deploy(order("2", { cancelOn }))).drain();
     await deploy(order("3", { on, cancelOn }));
 
     await client.runs.signal(id, { name: "go" });
