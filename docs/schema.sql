@@ -967,6 +967,15 @@ create table baton.idempotency (
 );
 CREATE INDEX idempotency_expiring ON baton.idempotency USING btree (expires_at);
 
+create table baton.inactive_declaration (
+  namespace_id integer not null,
+  kind text not null,
+  name text not null,
+  task text not null,
+  left_at timestamp with time zone default baton.clock() not null,
+  constraint inactive_declaration_pkey PRIMARY KEY (namespace_id, kind, name)
+);
+
 create table baton.inactive_limit_state (
   namespace_id integer not null,
   limit_name text not null,
@@ -2322,6 +2331,7 @@ alter table baton.calendar add constraint calendar_namespace_id_fkey FOREIGN KEY
 alter table baton.channel add constraint channel_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.credential add constraint credential_opened_by_fkey FOREIGN KEY (opened_by) REFERENCES baton.credential(id) ON DELETE CASCADE;
 alter table baton.door_record add constraint door_record_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
+alter table baton.inactive_declaration add constraint inactive_declaration_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.inactive_limit_state add constraint inactive_limit_state_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.job_limit add constraint job_limit_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.known_error add constraint known_error_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);

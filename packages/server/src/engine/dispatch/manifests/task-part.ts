@@ -1,20 +1,25 @@
 /** The tasks of manifests, with their limits. */
 import { AppError } from "../../../base/errors.ts";
-import { TASKS_MAX } from "../../../base/limits.ts";
+import { LIMITS_PER_JOB_MAX, TASKS_MAX } from "../../../base/limits.ts";
 import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { workflowOfTarget, type SentDeclaration } from "../../domain/manifests/manifest.ts";
+import type { JobLimit } from "../../domain/views/limit-view.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import { nameCounts, taskDeleteUnused, taskPut } from "../../store/lane.ts";
 import type { Effects } from "../../transactions/effects.ts";
 import { defineLimits } from "../apply-limits.ts";
 import { limitsOfTask, type Defining } from "../job-limits.ts";
 import type { Lanes } from "../lanes.ts";
-import type { ManifestPart, Written } from "./part.ts";
+import type { ManifestPart, Wanted, Written } from "./part.ts";
 import { show } from "../../../base/names.ts";
 import { inactiveDelete } from "../../store/limits/inactive-limit.ts";
 import { limitList, limitPausedList } from "../../store/limits/job-limit.ts";
+import {
+  inactiveDeclarationList,
+  inactiveDeclarationPut,
+} from "../../store/manifests/inactive-declaration.ts";
 
 export interface TaskParts {
   readonly db: Database;
@@ -38,11 +43,12 @@ export function taskPart(parts: TaskParts): ManifestPart<TaskDefinition> {
   return {
     // A hello with a bad task is refused whole.
     check: () => Promise.resolve(),
+    inactive: (namespaceId) => inactiveDeclarationList(parts.db, namespaceId),
     write: async (scope, { origin, targets }, changes) => {
       const tasks = changes.flatMap(({ wanted, fields }) =>
         wanted
           .filter(({ kind }) => kind === "task")
-          .map(({ definition }) => ({ ...definition, ...fields })),
+          .map(({ definition }) => ({ ...withBorrowedLimits(definition, wanted), ...fields })),
       );
       const kept = new Set(
         changes.flatMap((change) =>
@@ -65,6 +71,23 @@ export function taskPart(parts: TaskParts): ManifestPart<TaskDefinition> {
       return { problems, unfinished };
     },
   };
+}
+
+/** Adds the wanted limits that only other workers of the task declare, as far as the task has room for them. */
+function withBorrowedLimits(
+  task: TaskDefinition,
+  wanted: readonly Wanted<TaskDefinition | JobLimit>[],
+): TaskDefinition {
+  const own = new Set(limitsOfTask(task).map(({ name }) => name));
+  const borrowed = wanted
+    .filter(({ kind, name }) => kind === "limit" && !own.has(name))
+    .map(({ name, definition }) => ({
+      ...definition,
+      task: undefined,
+      name: name.slice(task.name.length + 1),
+    }));
+  if (borrowed.length === 0) return task;
+  return { ...task, limits: [...(task.limits ?? []), ...borrowed].slice(0, LIMITS_PER_JOB_MAX) };
 }
 
 /** The limits that have left the code, but that its worker may not delete. */
@@ -135,7 +158,7 @@ export async function createMissingTasks(
 /**
  * With its limits.
  *
- * @param isElected it is pruned, so its limits keep their state for a return
+ * @param isElected it is pruned, so it is listed as inactive, and its limits keep their state for a return
  * @returns false if it has a worker or an unfinished job
  */
 export async function deleteTask(
@@ -152,7 +175,11 @@ export async function deleteTask(
   )
     return false;
   await defineLimits(parts, scope, [{ name }], { isComplete: true, isElected });
-  if (!isElected) await withRetry(db, () => inactiveDelete(db, namespaceId, { task: name }));
+  await withRetry(db, () =>
+    isElected
+      ? inactiveDeclarationPut(db, namespaceId, { kind: "task", name, target: name })
+      : inactiveDelete(db, namespaceId, { task: name }),
+  );
   await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
   announce({ changedTasks: [{ namespaceId, names: [name] }] });
   return true;
