@@ -1,5 +1,7 @@
 import { generateKeyPairSync, sign } from "node:crypto";
 
+import { z } from "zod";
+
 import { aSeaweedfs, BUCKET, REGION } from "../../../packages/server/test/values/a-seaweedfs.ts";
 import { embed } from "./embed.ts";
 import { same } from "./jobs.ts";
@@ -211,6 +213,29 @@ export const SCHEMA_0177: HarmlessPrograms = {
       isBroken = false;
       await client.redrive(job.id);
       return [first, await site.endOfJob(job)];
+    },
+  },
+  "a deployment replaces a used-up rate with a generous one, and the backlog runs": {
+    rows: ["A limit that a worker declares"],
+    outcome: [1, 2, 3],
+    async run(site) {
+      const deploy = (name: string, count: number, perMs: number) =>
+        site.deploy({ tasks: [same(site, { limits: [{ name, rate: { count, perMs } }] })] });
+      await deploy("daily", 1, 86_400_000);
+      const jobs = await site.client.enqueueMany("same", [1, 2, 3]);
+      await site.endOfJob(jobs[0] ?? { id: "" });
+      await deploy("fast", 100, 1_000);
+      return Promise.all(jobs.map((job) => site.endOfJob(job)));
+    },
+  },
+  "a waiting job that the only running version refuses is dead, and can be inspected": {
+    rows: ["A job goes to any version"],
+    outcome: "dead (invalid_input)",
+    async run(site) {
+      await (await site.deploy({ tasks: [same(site, { input: z.string() })] })).drain();
+      const job = await site.client.enqueue("same", "text");
+      await site.work({ tasks: [same(site, { input: z.number() })] });
+      return site.endOfJob(job);
     },
   },
 };

@@ -71,7 +71,26 @@ describe("the limits of a deployment", () => {
     await deploy(code("2", [{ name: "daily", rate }]));
 
     await rest();
-    assert.ok(started.length <= 6, `${started.length} jobs have started`);
+    assert.equal(started.length, 3);
+  });
+
+  it("keep a used rate and a paused key through a rename and its rollback", async (t) => {
+    const { deploy, client, code, rest, started } = aBank(t);
+    const limit = { key: "${input.account}", rate };
+    const pay = async (...accounts: string[]) => {
+      for (const account of accounts) await client.enqueue("pay", { account });
+      await rest();
+    };
+    await deploy(code("1", [limit]));
+    await client.holds.pause("key", "pay/limit=B");
+    await pay("A", "A");
+
+    const renamed = await deploy(code("2", [{ ...limit, name: "daily" }]));
+    await pay("A", "A", "B");
+    await renamed.drain();
+    await pay("A", "B");
+
+    assert.deepEqual(started, [{ account: "A" }, { account: "A" }, { account: "A" }]);
   });
 
   it("keep the backlog from starting until all of it has them", async (t) => {

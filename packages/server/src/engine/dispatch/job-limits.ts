@@ -32,7 +32,7 @@ import { incidentNote } from "../store/risk.ts";
 import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../transactions/effects.ts";
 import { wakeWaitingJobs } from "../transactions/wake-keys.ts";
-import { renamedOrders } from "../domain/orders/renamed-order.ts";
+import { renamedLimits, renamedOrders } from "../domain/orders/renamed-order.ts";
 
 /** Pairs of queue and task whose limits are kept at hand. */
 const LANES_KEPT_MAX = 10_000;
@@ -136,7 +136,7 @@ export class JobLimits {
     await requireOrderKept(this.#db, wanted);
     const write = async (tx: Db, end: EndLimit) => {
       const ended = new Map<number | undefined, string | undefined>();
-      for (const pair of renamedOrders(replaced, wanted)) {
+      for (const pair of renamedLimits(replaced, wanted)) {
         ended.set(await end(pair.to), undefined);
         await limitRename(tx, namespaceId, pair);
       }

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from "node:util";
+
 import type { JobLimit } from "../views/limit-view.ts";
 import type { StoredLimit } from "../job-limit.ts";
 import { sharedOrderName } from "./shared-order.ts";
@@ -33,6 +35,31 @@ export function renamedOrders(
       ending.delete(old);
       beginning.delete(heir);
     }
+  return pairs;
+}
+
+/**
+ * The renamed orders, and the other limits that continue under a new name: those with the same task, key and rate. As a new row, such a
+ * limit would allow a day's rate twice on the day of the deployment, and would resume its paused keys.
+ */
+export function renamedLimits(
+  before: readonly JobLimit[],
+  after: readonly JobLimit[],
+): readonly Renamed[] {
+  const pairs = [...renamedOrders(before, after)];
+  const beyond = (limits: readonly JobLimit[], others: readonly JobLimit[]): JobLimit[] =>
+    limits.filter(({ name, ordered }) => !ordered && !others.some((one) => one.name === name));
+  const beginning = beyond(after, before);
+  for (const old of beyond(before, after)) {
+    const heir = beginning.find(
+      ({ name, task, key, rate }) =>
+        task === old.task &&
+        key === old.key &&
+        isDeepStrictEqual(rate, old.rate) &&
+        !pairs.some(({ to }) => to === name),
+    );
+    if (heir !== undefined) pairs.push({ from: old.name, to: heir.name });
+  }
   return pairs;
 }
 
