@@ -75,7 +75,8 @@ export async function judge(t: TestContext, setup: Setup, plan: Plan): Promise<v
   await fleet.drain(() => true);
 
   const broken = violations(business, fleet);
-  assert.equal(broken.length, 0, [...broken, JSON.stringify(plan)].join("\n"));
+  const context = [plan, await client.risks()].map((one) => JSON.stringify(one));
+  assert.equal(broken.length, 0, [...broken, ...context].join("\n"));
   for await (const { subscriberCount } of client.appEvents.list({ name: "settled" }))
     assert.equal(subscriberCount, 1, "each run gets its signal once");
 }
