@@ -59,7 +59,7 @@ const python: Command = () => [pythonEnvironment(), path.join(TODAY, FOLDER, "sh
 const plansOf = (setup: number) => plans(100 * SEED + setup, sized({ usual: 2, full: 6 }));
 
 /** The second server is killed during a step of each plan. */
-async function play(t: TestContext, start: Start, own: readonly Plan[]) {
+async function play(t: TestContext, start: Start, own: readonly Plan[], mayQuarantine = false) {
   const stage = aStage(t);
   // A lease that ends while its worker moves repeats a job, whatever is deployed.
   const environment = { BATON_CLUSTER_WORKER_LEASE_MS: "30000" };
@@ -71,7 +71,12 @@ async function play(t: TestContext, start: Start, own: readonly Plan[]) {
     await second.start();
   };
   // Each worker picks a server, and can move to the other one. On a slow machine, a restart could outlast its lease.
-  const setup = { addresses: [`${first.address},${second.address}`], start, disturb };
+  const setup = {
+    addresses: [`${first.address},${second.address}`],
+    start,
+    disturb,
+    mayQuarantine,
+  };
   for (const [index, plan] of own.entries())
     await t.test(`plan ${index}`, (subtest) => judge(subtest, setup, plan));
 }
@@ -94,6 +99,7 @@ async function playBeside(
     t,
     startOf(command, (age) => (release.ages.includes(age) ? tree : TODAY)),
     own,
+    release.commit === "5405dd86",
   );
 }
 
