@@ -40,6 +40,8 @@ export class Business implements Story {
   /** Leaves sleeping runs, runs that wait for a signal, a history of ticks, and a paused schedule, task, key and run. */
   async makeHistory(): Promise<void> {
     const client = this.#client;
+    // An SDK without manifests sends its schedules after its worker has started.
+    await this.#untilBooked("invoice", 1);
     await client.schedules.pause("remind");
     this.pausedAtMs = Date.now();
     await client.holds.pause("task", "archive");
