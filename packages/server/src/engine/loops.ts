@@ -26,7 +26,7 @@ import { runListener } from "./dispatch/loops/notifier.ts";
 import { reapGoneOnce, Reaper, type ReapOptions } from "./dispatch/loops/reaper.ts";
 import { Vacuumer } from "./dispatch/loops/vacuumer.ts";
 import { PolledAttempts } from "./dispatch/workers/polled-attempts.ts";
-import { releaseSchemaJobsOnce } from "./dispatch/workers/worker-schemas.ts";
+import { releaseSchemaJobsOnce } from "./dispatch/workers/schema-release.ts";
 import { every, unlessIdle, type Loop } from "./server-module.ts";
 import { jobCancelRequested } from "./store/jobs/job-lease.ts";
 import { wakeWaitingJobs } from "./transactions/wake-keys.ts";
@@ -199,7 +199,7 @@ async function pollJobsOnce({ db }: Core, dispatch: Dispatch): Promise<void> {
   await leaser.pollOnce();
   await workers.pollOnce();
   announcer.announce(await wakeWaitingJobs(db));
-  await releaseSchemaJobsOnce(db, lanes, announcer.announce);
+  await releaseSchemaJobsOnce({ db, lanes, announce: announcer.announce });
   const holders = [...workers.all()]
     .filter((session) => session.held.size > 0)
     .map((session) => session.id);

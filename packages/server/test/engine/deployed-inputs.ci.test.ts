@@ -228,6 +228,36 @@ describe("new code and unfinished work", () => {
     assert.equal(await job.result(), "1");
   });
 
+  it("passes the jobs of a drained version to a later version that accepts them", async (t) => {
+    const { deploy, client, untilMismatched } = aShop(t);
+    await deploy({ ...code("1", { input: OLD }), name: "old" });
+    await client.holds.pause("worker", "old");
+    const onlyOld = await client.enqueue("mail", { to: "a", locale: 1 });
+    const job = await client.enqueue("mail", { to: "b" });
+    await deploy(code("2", { input: STRICT }));
+    await untilMismatched(onlyOld.id);
+    await untilMismatched(job.id);
+
+    await deploy(code("3", { input: LOOSE }));
+
+    await until(async () => (await client.getJob(job.id)).state === "succeeded");
+    assert.equal(await job.result(), "3");
+    await client.holds.resume("worker", "old");
+    assert.equal(await onlyOld.result(), "1");
+  });
+
+  it("passes a run to a later version without waiting for the grace period", async (t) => {
+    const { declare, deploy, client } = aShop(t);
+    await declare({ ...flow("1", { input: OLD }), tasks: [], restartGraceMs: 3_600_000 });
+    const { id } = await client.runs.start("remind", { to: "a" });
+    await deploy(flow("2", { input: STRICT }));
+    await until(async () => /input schema/.test(JSON.stringify(await client.explain("run", id))));
+
+    await deploy(flow("3", { input: LOOSE }));
+
+    await until(async () => (await client.runs.get(id)).state === "succeeded");
+  });
+
   it("fails a job with invalid_input once no running version accepts it", async (t) => {
     const { deploy, client, untilMismatched } = aShop(t);
     const old = await deploy({ ...code("1", { input: OLD }), name: "old", restartGraceMs: 200 });

@@ -6,6 +6,7 @@ import { sql, type Db } from "../../db/sql.ts";
 import { FUNCTION_TASK_PREFIX } from "../domain/job.ts";
 import { SCHEMAS_LABEL, type Labels } from "../domain/wants.ts";
 import { schemaIn } from "../domain/workers/input-schemas.ts";
+import { isWorkerPaused } from "./pause.ts";
 
 /** A version of a task, with its workers. */
 export interface RunningSchema {
@@ -17,6 +18,8 @@ export interface RunningSchema {
     readonly slots: number;
     /** False: it drains or has left, and its version may be restarting. */
     readonly isRunning: boolean;
+    /** An operator has paused or drained it. */
+    readonly isPaused: boolean;
   }[];
 }
 
@@ -37,7 +40,8 @@ export async function runningSchemas(
   const kind = task.startsWith(FUNCTION_TASK_PREFIX) ? "workflow" : "task";
   const rows = await db.query<Pick<RunningSchema, "workers"> & { readonly declared: string }>(sql`
     select definitions[own.n] as declared, running.workers
-      from (select manifest_id, jsonb_agg(distinct jsonb_build_object('labels', labels, 'queues', queues, 'slots', slots, 'isRunning', ${isRunning})) as workers
+      from (select manifest_id, jsonb_agg(distinct jsonb_build_object('labels', labels, 'queues', queues, 'slots', slots, 'isRunning', ${isRunning},
+                                                                  'isPaused', ${isWorkerPaused})) as workers
               from baton.worker
               join baton.manifest_worker on worker_id = worker.id
               join baton.manifest on manifest.id = manifest_id
@@ -50,21 +54,27 @@ export async function runningSchemas(
   return rows.map(({ declared, workers }) => ({ schema: schemaIn(readJson(declared)), workers }));
 }
 
-/** Those of these lanes that have ready jobs, and no worker with the schemas that they require. */
-export async function lanesWithoutSchemas(
+export interface UnservedLane {
+  readonly id: number;
+  /** A worker with its schemas is paused, or in its grace period. */
+  readonly isWorkerExpected: boolean;
+}
+
+/** Those of these lanes that have ready jobs, while no worker with the schemas that they require takes jobs. */
+export function lanesWithoutSchemas(
   db: Db,
   laneIds: readonly number[],
-): Promise<readonly number[]> {
-  const rows = await db.query<{ readonly id: number }>(sql`
-    select id
+): Promise<readonly UnservedLane[]> {
+  return db.query(sql`
+    select id, expected.count > 0 as "isWorkerExpected"
       from baton.lane
-     where id = any(${laneIds}::integer[])
-       and exists (select from baton.job where lane_id = lane.id and is_in_line and state = 'queued' offset 0)
-       and not exists (select from baton.worker
-                         join baton.manifest_worker on worker_id = worker.id
-                         join baton.manifest on manifest.id = manifest_id
-                        where worker.namespace_id = lane.namespace_id and ${isExpected}
-                          and lane.task = any(tasks) and lane.queue = any(queues)
-                          and labels ->> ${SCHEMAS_LABEL}::text = nullif(lane.wants, '')::json -> 'requires' ->> ${SCHEMAS_LABEL}::text)`);
-  return rows.map(({ id }) => id);
+     cross join lateral (select count(*), bool_or(${isRunning} and not ${isWorkerPaused}) as takes_jobs
+                           from baton.worker
+                           join baton.manifest_worker on worker_id = worker.id
+                           join baton.manifest on manifest.id = manifest_id
+                          where worker.namespace_id = lane.namespace_id and ${isExpected}
+                            and lane.task = any(tasks) and lane.queue = any(queues)
+                            and labels ->> ${SCHEMAS_LABEL}::text = nullif(lane.wants, '')::json -> 'requires' ->> ${SCHEMAS_LABEL}::text) as expected
+     where id = any(${laneIds}::integer[]) and takes_jobs is not true
+       and exists (select from baton.job where lane_id = lane.id and is_in_line and state = 'queued' offset 0)`);
 }

@@ -85,8 +85,21 @@ export class InputCheck {
 
   /** Whether an input certainly fits. @param schema undefined: any input does */
   async accepts(namespaceId: number, schema: string | undefined, input: string): Promise<boolean> {
-    if (schema === undefined) return true;
-    return (await this.#check(namespaceId, [{ schema, input }]))[0]?.[1].kind === "fits";
+    return (await this.accepted(namespaceId, schema, [{ input }])).length > 0;
+  }
+
+  /** Those that certainly fit. @param schema undefined: all do */
+  async accepted<Given extends { readonly input: string }>(
+    namespaceId: number,
+    schema: string | undefined,
+    inputs: readonly Given[],
+  ): Promise<readonly Given[]> {
+    if (schema === undefined) return inputs;
+    const verdicts = await this.#check(
+      namespaceId,
+      inputs.map((given) => ({ schema, input: given.input, given })),
+    );
+    return verdicts.flatMap(([{ given }, { kind }]) => (kind === "fits" ? [given] : []));
   }
 
   /** The jobs of a call that are refused, and why. A schema that cannot be used refuses none: the worker checks them. */

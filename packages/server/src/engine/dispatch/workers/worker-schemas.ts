@@ -5,21 +5,13 @@
 import { hasOpaque } from "@baton/sdk/internal";
 
 import { readJson } from "../../../base/json/exact-json.ts";
-import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
-import { hasLabels, SCHEMAS_LABEL, wantsText, type Labels } from "../../domain/wants.ts";
+import { hasLabels, SCHEMAS_LABEL, type Labels } from "../../domain/wants.ts";
 import type { WorkerHello } from "../../domain/worker-hello.ts";
 import { inputSchemasOf, memberOf, schemaLabels } from "../../domain/workers/input-schemas.ts";
-import { readyMove } from "../../store/jobs/job-move.ts";
-import {
-  lanesWithoutSchemas,
-  runningSchemas,
-  type RunningSchema,
-} from "../../store/running-schema.ts";
-import type { Effects } from "../../transactions/effects.ts";
+import { runningSchemas, type RunningSchema } from "../../store/running-schema.ts";
 import type { Lane } from "../lane.ts";
-import type { Lanes } from "../lanes.ts";
 import type { InputCheck } from "../submit/input-check.ts";
 import type { SchemaInput } from "../submit/input-schema.ts";
 import type { JobDelivery } from "./worker-session.ts";
@@ -31,6 +23,13 @@ interface Parts {
   readonly db: Database;
   readonly inputs: InputCheck;
   readonly now: () => number;
+}
+
+interface Version {
+  readonly schema: string | undefined;
+  readonly label: string;
+  /** False: its workers are paused, drain or have left. */
+  readonly takesJobs: boolean;
 }
 
 export class WorkerSchemas {
@@ -59,17 +58,11 @@ export class WorkerSchemas {
     const own = this.#toCheck(job);
     if (own === undefined || (await inputs.refused(lane.namespaceId, [own])).length === 0)
       return undefined;
-    const { [SCHEMAS_LABEL]: _former, ...requires } = lane.wants.requires ?? {};
-    for (const { schema, workers } of await this.#runningFor(lane)) {
-      const label = workers.find(
-        ({ labels, queues, slots }) =>
-          SCHEMAS_LABEL in labels &&
-          queues.includes(lane.queue) &&
-          slots >= lane.slots &&
-          hasLabels(labels, requires),
-      )?.labels[SCHEMAS_LABEL];
+    const versions = versionsFor(lane, await this.#runningFor(lane));
+    const takersFirst = versions.toSorted((a, b) => Number(b.takesJobs) - Number(a.takesJobs));
+    for (const { schema, label } of takersFirst) {
       // With this worker's own label, the job would come straight back.
-      if (label === undefined || label === this.labels[SCHEMAS_LABEL]) continue;
+      if (label === this.labels[SCHEMAS_LABEL]) continue;
       if (await inputs.accepts(lane.namespaceId, schema, own.input))
         return { [SCHEMAS_LABEL]: label };
     }
@@ -80,9 +73,8 @@ export class WorkerSchemas {
     const schema = this.#own.get(lane.task);
     if (schema === undefined || inputContentType !== undefined || hasOpaque(input))
       return undefined;
-    if (!lane.isFunction) return { schema, input };
-    const ofRun = memberOf(readJson(input), "input");
-    return ofRun === undefined ? undefined : { schema, input: JSON.stringify(ofRun) };
+    const checked = checkedInputOf(lane, input);
+    return checked === undefined ? undefined : { schema, input: checked };
   }
 
   async #runningFor({ namespaceId, task }: Lane): Promise<readonly RunningSchema[]> {
@@ -95,27 +87,26 @@ export class WorkerSchemas {
   }
 }
 
-/** One pass: the jobs that wait for a version return to all workers, once that version has left and its grace period has ended. */
-export async function releaseSchemaJobsOnce(
-  db: Database,
-  lanes: Lanes,
-  announce: (effects: Effects) => void,
-): Promise<void> {
-  const ids = [...lanes.all()].flatMap(({ id, wants }) =>
-    wants.requires?.[SCHEMAS_LABEL] ? id : [],
-  );
-  if (ids.length === 0) return;
-  for (const lane of await lanes.resolve(await lanesWithoutSchemas(db, ids))) {
-    const { [SCHEMAS_LABEL]: _gone, ...requires } = lane.wants.requires ?? {};
-    const wants = wantsText({ requires }, lane.wants);
-    const { id } = await lanes.ensure(
-      lane.namespaceId,
-      lane.queue,
-      lane.task,
-      lane.isLimited,
-      wants,
+/** The versions whose workers could run the jobs of a lane, each with the label that selects it. */
+export function versionsFor(lane: Lane, all: readonly RunningSchema[]): readonly Version[] {
+  const { [SCHEMAS_LABEL]: _former, ...requires } = lane.wants.requires ?? {};
+  return all.flatMap(({ schema, workers }) => {
+    const fitting = workers.filter(
+      ({ labels, queues, slots }) =>
+        SCHEMAS_LABEL in labels &&
+        queues.includes(lane.queue) &&
+        slots >= lane.slots &&
+        hasLabels(labels, requires),
     );
-    while ((await readyMove(db, lane.id, id, LEASE_BATCH_MAX)) > 0)
-      announce({ requeuedLaneIds: [id] });
-  }
+    const taker = fitting.find(({ isRunning, isPaused }) => isRunning && !isPaused);
+    const label = (taker ?? fitting[0])?.labels[SCHEMAS_LABEL];
+    return label === undefined ? [] : { schema, label, takesJobs: taker !== undefined };
+  });
+}
+
+/** What an input schema applies to: for the job of a function, the input of its run. */
+export function checkedInputOf({ isFunction }: Lane, input: string): string | undefined {
+  if (!isFunction) return input;
+  const ofRun = memberOf(readJson(input), "input");
+  return ofRun === undefined ? undefined : JSON.stringify(ofRun);
 }

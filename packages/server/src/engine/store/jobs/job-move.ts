@@ -104,3 +104,38 @@ export async function readyMove(
     returning 1`);
   return rows.length;
 }
+
+/** A page of the ready jobs of a lane, in their order. It ends with the job whose input reaches `bytesMax`. */
+export function readyInputs(
+  db: Db,
+  laneId: number,
+  page: { readonly offset: number; readonly limit: number; readonly bytesMax: number },
+): Promise<readonly { readonly id: string; readonly input: string }[]> {
+  return db.query(sql`
+    select id, input
+      from (select id, input, priority, queue_position,
+                   sum(octet_length(input)) over (order by - priority, queue_position rows unbounded preceding) - octet_length(input) as bytes_before
+              from (select id, input, priority, queue_position from baton.job
+                     where lane_id = ${laneId} and is_in_line and state = 'queued'
+                     order by - priority, queue_position
+                    offset ${page.offset} limit ${page.limit}) as ready) as sized
+     where bytes_before < ${page.bytesMax}
+     order by - priority, queue_position`);
+}
+
+/** Moves those of these jobs that are still ready in a lane to another one. @returns how many */
+export async function readyMoveSome(
+  db: Db,
+  ids: readonly string[],
+  fromId: number,
+  toId: number,
+): Promise<number> {
+  const rows = await db.query(sql`
+    update baton.job
+       set lane_id = ${toId}
+     where id = any(array(select id from baton.job
+                           where id = any(${uuidArray(ids)}::uuid[]) and lane_id = ${fromId} and is_in_line and state = 'queued'
+                             for no key update skip locked))
+    returning 1`);
+  return rows.length;
+}

@@ -1,0 +1,75 @@
+/**
+ * Releases the jobs that wait for the input schema of a version whose workers take no jobs. Once that version has left and its grace
+ * period has ended, all of them return to all workers. While it may come back, only jobs that another version accepts move, so that none fails.
+ */
+import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
+import type { Database } from "../../../db/db.ts";
+import { SCHEMAS_LABEL, wantsText, type Labels } from "../../domain/wants.ts";
+import { readyInputs, readyMove, readyMoveSome } from "../../store/jobs/job-move.ts";
+import { lanesWithoutSchemas, runningSchemas } from "../../store/running-schema.ts";
+import type { Effects } from "../../transactions/effects.ts";
+import type { Lane } from "../lane.ts";
+import type { Lanes } from "../lanes.ts";
+import { InputCheck } from "../submit/input-check.ts";
+import { checkedInputOf, versionsFor } from "./worker-schemas.ts";
+
+interface Parts {
+  readonly db: Database;
+  readonly lanes: Lanes;
+  readonly announce: (effects: Effects) => void;
+}
+
+const inputs = new InputCheck({ payloadBytesMax: Infinity, onError: () => undefined });
+/** How many of the first jobs of a lane no other version has accepted. The next pass continues behind them. */
+const offsets = new WeakMap<Lane, number>();
+
+/** One pass over the lanes that this server knows. */
+export async function releaseSchemaJobsOnce(parts: Parts): Promise<void> {
+  const { db, lanes, announce } = parts;
+  const ids = [...lanes.all()].flatMap(({ id, wants }) =>
+    wants.requires?.[SCHEMAS_LABEL] ? id : [],
+  );
+  if (ids.length === 0) return;
+  const unserved = await lanesWithoutSchemas(db, ids);
+  const expected = new Set(unserved.flatMap((row) => (row.isWorkerExpected ? row.id : [])));
+  for (const lane of await lanes.resolve(unserved.map(({ id }) => id))) {
+    if (expected.has(lane.id)) {
+      await moveAccepted(parts, lane);
+      continue;
+    }
+    const { id } = await laneRequiring(lanes, lane, {});
+    while ((await readyMove(db, lane.id, id, LEASE_BATCH_MAX)) > 0)
+      announce({ requeuedLaneIds: [id] });
+  }
+}
+
+/** Checks one page of the jobs of a lane against the versions that take jobs. */
+async function moveAccepted({ db, lanes, announce }: Parts, lane: Lane): Promise<void> {
+  const all = await runningSchemas(db, lane.namespaceId, lane.task);
+  const takers = versionsFor(lane, all).filter(({ takesJobs }) => takesJobs);
+  if (takers.length === 0) return;
+  const page = { limit: LEASE_BATCH_MAX, bytesMax: BATCH_BYTES_MAX };
+  let offset = offsets.get(lane) ?? 0;
+  let jobs = await readyInputs(db, lane.id, { ...page, offset });
+  if (jobs.length === 0 && offset > 0) {
+    offset = 0;
+    jobs = await readyInputs(db, lane.id, { ...page, offset });
+  }
+  let left = jobs.map(({ id, input }) => ({ id, input: checkedInputOf(lane, input) ?? "null" }));
+  for (const { schema, label } of takers) {
+    const accepted = new Set(await inputs.accepted(lane.namespaceId, schema, left));
+    if (accepted.size === 0) continue;
+    const { id } = await laneRequiring(lanes, lane, { [SCHEMAS_LABEL]: label });
+    const jobIds = [...accepted].map((job) => job.id);
+    if ((await readyMoveSome(db, jobIds, lane.id, id)) > 0) announce({ requeuedLaneIds: [id] });
+    left = left.filter((job) => !accepted.has(job));
+  }
+  offsets.set(lane, offset + left.length);
+}
+
+/** The lane that differs from this one only in the version that it requires. */
+function laneRequiring(lanes: Lanes, lane: Lane, version: Labels): Promise<Lane> {
+  const { [SCHEMAS_LABEL]: _former, ...requires } = lane.wants.requires ?? {};
+  const wants = wantsText({ requires: { ...requires, ...version } }, lane.wants);
+  return lanes.ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, wants);
+}
