@@ -14,7 +14,7 @@ import { until } from "../../test/until.ts";
 import type { Operations } from "../app/operations.ts";
 import { BULK_JOBS_MAX } from "../base/limits.ts";
 import { BulkUpload } from "../base/memory/bulk-upload.ts";
-import { isFloodedWithBulks, UNPARSED_BULKS_BUDGET } from "../base/memory/memory-budget.ts";
+import { hasWaitingBulks, UNPARSED_BULKS_BUDGET } from "../base/memory/memory-budget.ts";
 
 const FLOOD_BULKS = 30;
 const JSON_TYPE = { "content-type": "application/json" };
@@ -167,11 +167,11 @@ describe("a flood of bulks over gRPC", () => {
     );
     await bench.answer(JobServiceService.submitMany, requestOf(1));
     const decodedCount = sizes.filter((size) => size > 1).length;
-    const wasFlooded = isFloodedWithBulks();
+    const wasFlooded = hasWaitingBulks();
     resume();
     await until(() => outcomes.length === FLOOD_BULKS);
 
-    assert.deepEqual([wasFlooded, isFloodedWithBulks()], [true, false]);
+    assert.deepEqual([wasFlooded, hasWaitingBulks()], [true, false]);
     assert.ok(decodedCount <= 2, `${decodedCount} bulks were decoded`);
     assert.deepEqual(new Set(outcomes), new Set(["accepted", `{"code":"unavailable"}`]));
     assert.ok(outcomes.filter((outcome) => outcome === "accepted").length > 10);

@@ -11,7 +11,7 @@ import {
   SLOW_POLL_MS,
   WORKER_LEASE_MS_DEFAULT,
 } from "../base/limits.ts";
-import { isFloodedWithBulks } from "../base/memory/memory-budget.ts";
+import { hasWaitingBulks } from "../base/memory/memory-budget.ts";
 import { failIfReset, requireUnrestored, type Core, type Dispatch } from "./core.ts";
 import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "./dispatch/apply-limits.ts";
 import { readmittingTicks } from "./transactions/readmit-ticks.ts";
@@ -120,7 +120,7 @@ function leaseLoops(core: Core, { workerDoor, departure }: Dispatch): Loops {
   };
   const rebalanceOnce = async (): Promise<void> => {
     // A worker that knows only this server comes back here. In a flood, that can take longer than its lease.
-    if (isFloodedWithBulks()) return;
+    if (hasWaitingBulks()) return;
     const count = lease.hasOthers ? await workerDoor.rebalanceOnce() : 0;
     if (count > 0) logger.info({ count }, "rebalanced workers to other servers");
   };

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, createServer, type AddressInfo } from "node:net";
 import { describe, it } from "node:test";
 import { setImmediate as nextIteration } from "node:timers/promises";
 
@@ -28,6 +30,23 @@ describe("the queue of bulks", () => {
     await all;
 
     assert.deepEqual(order, ["bulk", "loop", "bulk", "loop", "bulk", "loop"]);
+  });
+
+  it("accepts all queued connections before the next bulk", async (t) => {
+    let acceptedCount = 0;
+    const server = createServer((socket) => {
+      acceptedCount += 1;
+      socket.end();
+    });
+    t.after(() => server.close());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const { port } = server.address() as AddressInfo;
+    for (let count = 0; count < 20; count += 1) connect(port, "127.0.0.1").resume();
+    await once(server, "connection");
+
+    using _ = await new BulkQueue().enter(aBulk());
+
+    assert.equal(acceptedCount, 20);
   });
 
   it("refuses a caller beyond its share, and serves another caller before most of that share", async () => {

@@ -10,6 +10,7 @@ import { AppError } from "../errors.ts";
 import { BULK_JOBS_MAX, DATABASE_WAIT_MS_MAX, INTAKE_PENDING_MAX } from "../limits.ts";
 import { CallerTurns } from "./caller-turns.ts";
 import { collectIfTight } from "./free-memory.ts";
+import { afterPendingConnections } from "./pending-connections.ts";
 
 /** A request with more jobs, runs or events is a bulk. The SDK groups up to 200 single submits, which must not wait behind a flood. */
 export const UNQUEUED_ITEMS_MAX = 200;
@@ -45,7 +46,7 @@ export interface Bulk {
 
 export class BulkQueue {
   readonly #waitMsMax: number;
-  readonly #turns = new CallerTurns(RUNNING_BYTES_MAX);
+  readonly #turns = new CallerTurns(RUNNING_BYTES_MAX, afterPendingConnections);
   /** Only callers whose bulks wait. */
   readonly #itemCountByCaller = new Map<string, number>();
   #waitingItemCount = 0;

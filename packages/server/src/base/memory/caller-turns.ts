@@ -31,13 +31,16 @@ interface Waiting extends Work {
 
 export class CallerTurns {
   readonly #weightMax: number;
+  readonly #defer: (start: () => void) => void;
   /** In the order of their next turns. No set is empty. */
   readonly #byCaller = new Map<string, Set<Waiting>>();
   readonly #running = new Set<Work & { isStuck: boolean }>();
   #runningWeight = 0;
   #isScheduled = false;
 
-  constructor(weightMax: number) {
+  /** @param defer calls its argument in an immediate */
+  constructor(weightMax: number, defer: (start: () => void) => void = setImmediate) {
+    this.#defer = defer;
     this.#weightMax = weightMax;
   }
 
@@ -91,7 +94,7 @@ export class CallerTurns {
   #schedule(): void {
     if (this.#isScheduled || this.#byCaller.size === 0) return;
     this.#isScheduled = true;
-    setImmediate(() => {
+    this.#defer(() => {
       this.#isScheduled = false;
       this.#startNext();
     });

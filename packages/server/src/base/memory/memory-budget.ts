@@ -7,7 +7,7 @@
 import { Semaphore, HEAP_BYTES } from "@baton/sdk/internal";
 
 import { AppError } from "../errors.ts";
-import { INTAKE_PENDING_BYTES_MAX, INTAKE_PENDING_MAX } from "../limits.ts";
+import { INTAKE_PENDING_BYTES_MAX } from "../limits.ts";
 import { BulkQueue } from "./bulk-queue.ts";
 
 /** Of each call. Ordinary calls stay below it, and so are never refused. */
@@ -97,12 +97,9 @@ export const PROCESS_BUDGET = new MemoryBudget(Math.max(256 * 1024 * 1024, HEAP_
  */
 export const UNPARSED_BULKS_BUDGET = new MemoryBudget(INTAKE_PENDING_BYTES_MAX / SHARE);
 
-/** Whether about half as many bulks wait as one caller may have waiting, or more. */
-export function isFloodedWithBulks(): boolean {
-  return (
-    PROCESS_BUDGET.bulks.waitingItemCount >= INTAKE_PENDING_MAX ||
-    UNPARSED_BULKS_BUDGET.bytes >= INTAKE_PENDING_BYTES_MAX / 2
-  );
+/** Whether any bulk waits to be read or parsed. The first one may be the start of a flood. */
+export function hasWaitingBulks(): boolean {
+  return PROCESS_BUDGET.bulks.waitingItemCount > 0 || UNPARSED_BULKS_BUDGET.bytes > 0;
 }
 
 function exhausted(code: AppError["code"]): AppError {
