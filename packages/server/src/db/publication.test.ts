@@ -56,6 +56,6 @@ describe("a database whose tables are all published", () => {
 
     assert.equal(await leaseBatchTidy(db, 0, 10, 10), 2);
     const redriven = await jobRedrive(db, [badly.id]);
-    assert.deepEqual(redriven, [{ id: badly.id, lane_id: laneId }]);
+    assert.deepEqual(redriven, [{ id: badly.id, lane_id: laneId, schedule_id: null }]);
   });
 });

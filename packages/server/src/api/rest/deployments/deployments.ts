@@ -45,6 +45,7 @@ export function deploymentRoutes(app: HttpApp): void {
   const hasWorkers = Type.Boolean({ description: "A worker of that version takes jobs." });
   route("PUT /current-versions/:source", {
     operationId: "setCurrentVersion",
+    calls: ["currentVersionSet"],
     summary: "States which version of an application is current",
     description:
       "Its declarations are in force, whichever workers run. Needs the permissions to change every kind of declaration.",
