@@ -78,9 +78,11 @@ export async function beginRollout(
 
   // This creates the namespace, so that it can be read before the worker has connected.
   await client.queues.pause("unused");
-  await withWorker(shop.tree, "1", () =>
-    client.limits.set({ name: "report/limit", task: "report", count: 9 }),
-  );
+  await withWorker(shop.tree, "1", async () => {
+    // A manifest is in force before its worker is welcomed, and a drain in between would fail.
+    await (await client.enqueue("fax", {})).result(WAIT);
+    await client.limits.set({ name: "report/limit", task: "report", count: 9 });
+  });
   const report = await client.enqueue("report", {});
   await signUp("ada");
 
