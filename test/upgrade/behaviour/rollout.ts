@@ -80,7 +80,7 @@ export async function beginRollout(
   await client.queues.pause("unused");
   await withWorker(shop.tree, "1", async () => {
     // A manifest is in force before its worker is welcomed, and a drain in between would fail.
-    await (await client.enqueue("fax", {})).result(WAIT);
+    await (await client.enqueue("fax", { email: "eve" })).result(WAIT);
     await client.limits.set({ name: "report/limit", task: "report", count: 9 });
   });
   const report = await client.enqueue("report", {});
