@@ -315,7 +315,8 @@ export class WorkerDoor {
    */
   async rebalanceOnce(): Promise<number> {
     const { db, serverId } = this.#options;
-    if (!this.isOpen) return 0;
+    // While a herd arrives, workers that were sent away would join it, and could lose their leases in its queue.
+    if (!this.isOpen || this.#arriving.size > 0) return 0;
     const { movableCount } = this;
     const loads = await serverLoads(db, serverId(), SYSTEM_QUEUE);
     const surplus = surplusWorkers(movableCount, loads);
