@@ -49,7 +49,7 @@ export class Attempt {
   readonly job: LeasedJob;
   /** The worker's. */
   readonly namespace: string;
-  /** Its task does not abort handlers when the lease expires. */
+  /** Whether the handler keeps running when the worker's lease expires. The task's options decide that. */
   readonly outlastsLease: boolean;
   phase: AttemptPhase = "ready";
   /** By the worker's clock. */

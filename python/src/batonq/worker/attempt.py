@@ -67,7 +67,7 @@ class Attempt:
         self.serial = serial
         self.job = job
         self.outlasts_lease = outlasts_lease
-        """Its task does not abort handlers when the lease expires."""
+        """Whether the handler keeps running when the worker's lease expires."""
         self.listeners: list[Callable[[Exception], object]] = []
         """Called when it must stop."""
         self.interrupters: list[Callable[[], object]] = []

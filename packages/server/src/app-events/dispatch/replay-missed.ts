@@ -9,7 +9,7 @@ import { deliverMissed } from "../transactions/retry.ts";
 import type { EmitParts } from "./emits.ts";
 import { withStartsOfAll } from "./plan-starts.ts";
 
-/** Of one transaction, which has their payloads in memory. */
+/** How many missed events one transaction delivers. The transaction holds all their payloads in memory. */
 const EVENTS_MAX = 20;
 
 export function missedEventReplay(db: Database, parts: EmitParts): DueWork {

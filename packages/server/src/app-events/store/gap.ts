@@ -20,7 +20,7 @@ export const isInactive: Statement = sql`not exists (select from baton.app_subsc
 const missed = sql`select event_number from baton.app_missed where subscription_id = gap.subscription_id and event_number > gap.dismissed_up_to`;
 export const isCatchingUp: Statement = sql`(gap.is_replaying and not (${isInactive}) and exists (${missed}))`;
 
-/** Of a row of `app_event`: an active subscription still waits for it. */
+/** The condition that an active subscription has missed this event, and has neither received nor dismissed it. */
 export function isMissed(eventNumber: Statement): Statement {
   return sql`exists (
     select from baton.app_missed join baton.app_subscription_gap as gap using (subscription_id)
@@ -127,7 +127,7 @@ export function gapNextReplays(
      limit ${limit}`);
 }
 
-/** Its oldest missed events. */
+/** The oldest events that a subscription has missed and still waits for. */
 export async function missedFirst(
   db: Db,
   id: string,

@@ -71,7 +71,12 @@ export function changeSubscriptions<Changes extends SubscriptionChanges>(
   });
 }
 
-/** Also forgets an inactive one. For a rule, saves a version of its workflow without it. @returns whether it existed @throws AppError precondition_failed */
+/**
+ * Deletes an active or inactive subscription. If the subscription is a workflow's rule, saves a version of the workflow without that rule.
+ *
+ * @returns whether the subscription existed
+ * @throws AppError precondition_failed
+ */
 export async function deleteSubscription(db: Database, scope: Scope, id: string): Promise<boolean> {
   const { namespaceId } = scope;
   const rule = (await ruleList(db, namespaceId)).find((one) => one.id === id);

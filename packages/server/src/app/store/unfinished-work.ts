@@ -4,7 +4,7 @@ import { readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
 import type { Mapping } from "../../engine/domain/manifests/templates.ts";
 import { inNamespace } from "../../engine/store/namespace.ts";
 
-/** Of one task, function or order: enough to find a changed field, and quick to check. */
+/** How many inputs a deployment's check reads for each task, function or order. That is enough to find a changed field, and keeps the check quick. */
 const INPUTS_MAX = 10_000;
 const INPUT_BYTES_MAX = 32 * 1024 * 1024;
 const RUNS_READ_MAX = 100_000;

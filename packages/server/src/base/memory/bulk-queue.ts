@@ -57,7 +57,7 @@ export class BulkQueue {
     this.#waitMsMax = waitMsMax;
   }
 
-  /** Of the bulks that have been read, and wait to be parsed. */
+  /** The number of items in the bulks that have been read and wait to be parsed. */
   get waitingItemCount(): number {
     return this.#waitingItemCount;
   }

@@ -42,7 +42,7 @@ export function schedulePart(
     }));
   const write = async (change: () => Promise<Effects>): Promise<void> =>
     announce(await withRetry(db, change));
-  /** Those that an operator has edited are not among the wanted ones, and return as they are. */
+  /** An election does not write a schedule that an operator has edited. When the code of such a schedule returns, this activates the schedule with the edit. */
   const reactivateEdited = async (
     scope: Scope,
     manifest: Manifest,

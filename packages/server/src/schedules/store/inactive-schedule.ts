@@ -22,7 +22,7 @@ export async function scheduleDeactivate(
      where id = ${id}`);
 }
 
-/** Of a locked schedule. Its pause stays. */
+/** Removes the inactive mark of a locked schedule. The schedule's pause stays. */
 export async function scheduleActivate(tx: Db, id: string, version: string): Promise<void> {
   await tx.query(sql`
     update baton.schedule
@@ -94,7 +94,7 @@ export function gapTake(
     returning ${gapColumns}`);
 }
 
-/** Those of active schedules: an inactive one takes no backfill. */
+/** Lists the gaps of active schedules only, because an inactive schedule cannot be backfilled. */
 export function gapsListed(
   db: Db,
   query: RiskQuery,

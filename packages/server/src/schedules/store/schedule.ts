@@ -57,7 +57,7 @@ export interface ScheduleRow extends DueSchedule {
   readonly updated_at: Date;
   readonly paused_by: string | null;
   readonly pause_reason: string | null;
-  /** Null: it is active. */
+  /** Null if the schedule is active. */
   readonly inactivity: Inactivity | null;
 }
 
@@ -319,7 +319,7 @@ export async function scheduleAdvance(
   );
 }
 
-/** Of a locked schedule. */
+/** Records where the periods of a locked schedule stand at a change of its rule or calendar. */
 export async function scheduleRuleChange(
   tx: Db,
   id: string,

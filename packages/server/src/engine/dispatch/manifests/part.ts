@@ -55,7 +55,7 @@ export interface ManifestPart<Definition = unknown, Fields = object> {
     declared: readonly Declaration[],
   ): Promise<void>;
   owned?(namespaceId: number): Promise<readonly Owned[]>;
-  /** Those that have left the code, and whose state is kept. At most 1,000. */
+  /** Lists up to 1,000 declarations that have left the code, and whose state is kept for their return. */
   inactive?(namespaceId: number): Promise<readonly Inactive[]>;
   /** Must be safe to repeat. @throws AppError: then each change is tried alone */
   write(

@@ -74,7 +74,7 @@ export class InputCheck {
     return this.#checkHere(namespaceId, [given])[0]?.kind === "fits";
   }
 
-  /** Those that certainly do not fit. A check that takes too long refuses nothing here. */
+  /** Returns the inputs that are known not to fit their schemas. An input whose check takes too long is not returned. */
   async refused<Given extends SchemaInput>(
     namespaceId: number,
     inputs: readonly Given[],
@@ -88,7 +88,7 @@ export class InputCheck {
     return (await this.accepted(namespaceId, schema, [{ input }])).length > 0;
   }
 
-  /** Those that certainly fit. @param schema undefined: all do */
+  /** Returns the inputs that are known to fit a schema. @param schema if undefined, every input fits */
   async accepted<Given extends { readonly input: string }>(
     namespaceId: number,
     schema: string | undefined,
@@ -178,7 +178,7 @@ export class InputCheck {
     return verdicts;
   }
 
-  /** Those that another schema than their own accepts. @param schema undefined: any input fits */
+  /** Returns the inputs that a schema other than their own accepts. @param schema if undefined, every input fits */
   async #fitting<Given extends SchemaInput>(
     namespaceId: number,
     inputs: readonly Given[],

@@ -23,7 +23,7 @@ const inputs = new InputCheck({ payloadBytesMax: Infinity, onError: () => undefi
 /** How many of the first jobs of a lane no other version has accepted. The next pass continues behind them. */
 const offsets = new WeakMap<Lane, number>();
 
-/** One pass over the lanes that this server knows. */
+/** Looks once at each lane that this server knows to require a version's schema, and releases the jobs for which no such worker is available. */
 export async function releaseSchemaJobsOnce(parts: Parts): Promise<void> {
   const { db, lanes, announce } = parts;
   const ids = [...lanes.all()].flatMap(({ id, wants }) =>
