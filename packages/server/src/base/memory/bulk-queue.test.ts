@@ -19,17 +19,19 @@ function occupy(queue: BulkQueue): Promise<readonly Disposable[]> {
 describe("the queue of bulks", () => {
   it("lets the event loop run between two bulks", async () => {
     const queue = new BulkQueue();
-    const order: string[] = [];
+    const iterationsWithBulk: number[] = [];
+    let iteration = 0;
     const run = async (): Promise<void> => {
       using _ = await queue.enter(aBulk());
-      order.push("bulk");
+      iterationsWithBulk.push(iteration);
     };
 
     const all = Promise.all([run(), run(), run()]);
-    for (let count = 0; count < 3; count += 1) order.push(await nextIteration("loop"));
+    // A connection that another test of this process accepted delays a bulk, so the number of iterations is not fixed.
+    for (; iterationsWithBulk.length < 3; iteration += 1) await nextIteration();
     await all;
 
-    assert.deepEqual(order, ["bulk", "loop", "bulk", "loop", "bulk", "loop"]);
+    assert.equal(new Set(iterationsWithBulk).size, 3);
   });
 
   it("accepts all queued connections before the next bulk", async (t) => {
