@@ -1852,6 +1852,7 @@ create table baton.schedule_backfill (
   schedule_id uuid not null,
   from_at timestamp with time zone not null,
   to_at timestamp with time zone not null,
+  is_serial boolean default false not null,
   constraint schedule_backfill_pkey PRIMARY KEY (id)
 );
 CREATE INDEX schedule_backfill_schedule ON baton.schedule_backfill USING btree (schedule_id);

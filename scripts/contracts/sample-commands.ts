@@ -97,6 +97,7 @@ schedules show yearly
 schedules pause yearly --reason test
 schedules resume yearly
 schedules backfill yearly --from 2020-06-01T00:00:00Z --to 2021-06-01T00:00:00Z --yes
+schedules replay yearly
 schedules delete yearly
 calendars delete holidays
 import crontab crontab --dry-run

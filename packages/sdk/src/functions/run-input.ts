@@ -7,6 +7,7 @@ import { invalidInput, validate } from "../base/schema.ts";
 import { fromTagged, toTagged, untaggable } from "../base/tagged-json.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import { parseTrusted } from "../jobs/from-wire.ts";
+import { asRefusedInput } from "../worker/refused-input.ts";
 import { INPUT } from "./core/fold-record.ts";
 import { posting } from "./core/step.ts";
 import { asCleanUp, type Steps } from "./program.ts";
@@ -53,6 +54,7 @@ export async function fixInput(
     const message = `The input of a run is recorded, but ${problem}. Make that value inside the function.`;
     throw new Fatal(message, { code: "invalid_input" });
   } catch (error) {
-    throw fatalOf(failureOf(error));
+    const fatal = fatalOf(failureOf(error));
+    throw fatal.code === "invalid_input" ? asRefusedInput(fatal) : fatal;
   }
 }

@@ -77,6 +77,20 @@ export interface Schedules {
     name: string,
     range: { readonly from: Date; readonly to: Date; readonly isConfirmed?: boolean | undefined },
   ): Promise<{ readonly tickCount: number; readonly isCountExact: boolean }>;
+  /**
+   * Runs the ticks that a schedule has missed while it was inactive, each once, and as its `overlap` allows. Without a range, all of them.
+   *
+   * @throws BatonError schedule_not_found
+   */
+  replayMissed(
+    name: string,
+    range?: { readonly from?: Date | undefined; readonly to?: Date | undefined },
+  ): Promise<{ readonly tickCount: number }>;
+  /** Gives up the ticks that a schedule has missed while it was inactive. @throws BatonError schedule_not_found */
+  dismissMissed(
+    name: string,
+    range?: { readonly from?: Date | undefined; readonly to?: Date | undefined },
+  ): Promise<{ readonly tickCount: number }>;
   /** The next ticks of a schedule, or of a rule that no schedule has yet. @throws BatonError schedule_not_found */
   preview(
     of: string | ScheduleRule,
@@ -125,6 +139,8 @@ export function makeSchedules(
     run: async (name) => job((await once(schedules.run, { name })).jobId),
     backfill: (name, { from, to, isConfirmed = false }) =>
       once(schedules.backfill, { name, from, to, isConfirmed }),
+    replayMissed: (name, { from, to } = {}) => ask(schedules.replayMissed, { name, from, to }),
+    dismissMissed: (name, { from, to } = {}) => ask(schedules.dismissMissed, { name, from, to }),
     preview: async (of, { from, limit } = {}) => {
       const subject =
         typeof of === "string" ? { name: of, rule: undefined } : { name: "", rule: toWireRule(of) };

@@ -27,7 +27,12 @@ export type Ending =
       readonly delayMs?: number;
       readonly isShared?: true;
     }
-  | { readonly kind: "failed"; readonly error: JobError }
+  | {
+      readonly kind: "failed";
+      readonly error: JobError;
+      /** The input was refused before the handler was called, so a worker of another version may run the job. */
+      readonly isUnstarted?: true;
+    }
   | {
       readonly kind: "snoozed";
       readonly delayMs: number;

@@ -7,6 +7,7 @@ import { isFatal, type FatalErrors } from "../jobs/fatal-errors.ts";
 import type { Ending, StopReason } from "./attempt.ts";
 import type { Settlement } from "./execute.ts";
 import { messageOf, toWireError, wireError } from "./job-error.ts";
+import { isRefusedInput } from "./refused-input.ts";
 
 /** What the decision depends on beside the settlement. */
 export interface EndingFacts {
@@ -50,7 +51,11 @@ export function classifyOutcome(settlement: Settlement, facts: EndingFacts): End
       return { kind: "failed", error: toWireError(settlement.error, "invalid_input") };
     case "invalid_input": {
       const error = invalidInput(facts.task, settlement);
-      return { kind: "failed", error: wireError("invalid_input", error.message) };
+      return {
+        kind: "failed",
+        error: wireError("invalid_input", error.message),
+        isUnstarted: true,
+      };
     }
   }
 }
@@ -76,7 +81,11 @@ function classifyError(error: unknown, { fatal = [] }: EndingFacts): Ending {
     return { kind: isFatal(error, ...fatal) ? "failed" : "retry", error: toWireError(error) };
   switch (control.kind) {
     case "fatal":
-      return { kind: "failed", error: toWireError(error, control.code) };
+      return {
+        kind: "failed",
+        error: toWireError(error, control.code),
+        ...(isRefusedInput(error) && { isUnstarted: true }),
+      };
     case "retry_after":
       return { kind: "retry", error: toWireError(error), delayMs: control.delayMs };
     case "snooze":

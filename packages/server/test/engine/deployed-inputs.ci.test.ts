@@ -137,6 +137,72 @@ describe("new code and unfinished work", () => {
     await assert.rejects(client.enqueue("mail", {}), { code: "invalid_input" });
   });
 
+  const REFINED = OLD.refine(({ to }) => to.includes("@"), "no address");
+
+  for (const [kind, codeOf] of [
+    ["job", code],
+    ["run", flow],
+  ] as const)
+    it(`gives a ${kind} that only a canary's validator refuses to the old version`, async (t) => {
+      const { deploy, client } = aShop(t);
+      await deploy({ ...codeOf("1", { input: OLD }), name: "old", slots: 1 });
+      await client.holds.pause("worker", "old");
+      await deploy(codeOf("2", { input: REFINED }));
+      const start = (to: string) =>
+        kind === "job" ? client.enqueue("mail", { to }) : client.runs.start("remind", { to });
+
+      const [refused, accepted] = [await start("ada"), await start("ada@example.com")];
+
+      assert.equal(await accepted.result(), "2");
+      await until(async () =>
+        /is paused/.test(JSON.stringify(await client.explain(kind, refused.id))),
+      );
+      await client.holds.resume("worker", "old");
+      assert.equal(await refused.result(), "1");
+    });
+
+  it("fails a job that the validators of all versions refuse", async (t) => {
+    const { deploy, client } = aShop(t);
+    for (const version of ["1", "2", "3"]) await deploy(code(version, { input: REFINED }));
+
+    const jobs = await client.enqueueMany(
+      [1, 2, 3].map(() => ({ task: "mail", input: { to: "" } })),
+    );
+
+    for (const job of jobs) {
+      await assert.rejects(job.result());
+      assert.equal((await client.getJob(job.id)).error?.code, "invalid_input");
+    }
+  });
+
+  it("does not repeat a handler that has thrown invalid_input", async (t) => {
+    const { deploy, client } = aShop(t);
+    let callCount = 0;
+    const run = () => {
+      callCount += 1;
+      throw new Fatal("The bank has refused the account.", { code: "invalid_input" });
+    };
+    for (const version of ["1", "2"]) await deploy(code(version, { run }));
+
+    const job = await client.enqueue("mail", {});
+
+    await assert.rejects(job.result());
+    assert.equal(callCount, 1);
+  });
+
+  it("keeps a job from a canary while a worker with the original imports restarts", async (t) => {
+    const { declare, deploy, client, untilMismatched } = aShop(t);
+    const old = code("1", { input: OLD }, originalTask);
+    await declare(old);
+    const job = await client.enqueue("mail", { to: "a" });
+
+    await deploy(code("2", { input: STRICT }, originalTask));
+
+    await untilMismatched(job.id);
+    await deploy(old);
+    assert.equal(await job.result(), "1");
+  });
+
   it("keeps an order while its jobs go to different versions", async (t) => {
     const { deploy, client } = aShop(t);
     const done: number[] = [];

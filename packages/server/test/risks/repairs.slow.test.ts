@@ -9,15 +9,8 @@ import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
 import { aPlace, type Place } from "./a-place.ts";
 import { shellWords } from "./shell-words.ts";
-import {
-  aTask,
-  BLOCKED_KEY,
-  MISSING_VERSION,
-  ODD,
-  ODD_NAME,
-  TROUBLES,
-  UNRESOLVED_STEP,
-} from "./troubles.ts";
+import { aTask, ODD, ODD_NAME } from "./trouble.ts";
+import { BLOCKED_KEY, MISSING_VERSION, TROUBLES, UNRESOLVED_STEP } from "./troubles.ts";
 
 const commandsIn = (output: string): readonly string[] => output.match(/(?<=→ ).*/g) ?? [];
 

@@ -1,36 +1,17 @@
 /** How to cause each kind of risk, and what ends it. */
-import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 
-import { durable, OUTBOX_SQL, task, workflow, type Risk } from "@baton/sdk";
+import { durable, task, workflow } from "@baton/sdk";
 
 import type { RiskKind } from "../../src/engine/domain/risks.ts";
 import { aReceiver } from "../notifications/a-receiver.ts";
 import { until } from "../until.ts";
 import type { Place } from "./a-place.ts";
+import { anEntry, aTask, ODD, ODD_NAME, trouble, type Trouble } from "./trouble.ts";
+import { DEPLOYMENT_TROUBLES } from "./deployment-troubles.ts";
+import { INSTALLATION_TROUBLES } from "./installation-troubles.ts";
 
-/** Fields of the subject, and what a person does before its command, or in place of one. */
-type Caused = Partial<Risk["subjects"][number]> & { readonly fix?: () => unknown };
-
-export interface Trouble {
-  /** Of all repairs that Baton prints for it. */
-  readonly commands: readonly string[];
-  readonly cause: (place: Place) => Promise<Caused>;
-}
-
-/** Looks like a flag, and has what shells split or expand. */
-export const ODD = `-it's "$HOME" {a,b}`;
-/** The same within the rules for names. */
-export const ODD_NAME = "Ada's $HOME task";
-const RARELY = { cron: "0 4 29 2 *" };
 const ORDERED = { limits: [{ name: "order", key: "${input}", ordered: true }] };
-
-export const aTask = (name: string, options: object = {}) =>
-  task({ name, ...options, run: (_input: unknown) => null });
-const trouble = (commands: readonly string[], cause: Trouble["cause"]): Trouble => ({
-  commands,
-  cause,
-});
 
 async function aBrokenTask({ deploy }: Place, options: object = {}) {
   let isBroken = true;
@@ -80,61 +61,6 @@ export const MISSING_VERSION = trouble(["runs move"], async (place) => {
   await place.deploy({ workflows: [ship], codeVersion: "v 2" });
   return { workflow: "ship", codeVersion: ODD };
 });
-
-const leftOver = (command: string, code: ReturnType<typeof aTask>) =>
-  trouble([command], async ({ declare, deploy }) => {
-    await declare({ tasks: [code], source: "shop" });
-    await deploy({ tasks: [aTask("next")], source: "shop" });
-    return { task: code.name };
-  });
-
-/** Something that has happened, and has no command. engine/risks.slow.test.ts and the tests of brokers cause these. */
-const incident = (kind: RiskKind, subject: string, fields: Caused, namespaceId = "OWN") => [
-  trouble([], async ({ query }) => {
-    await query(
-      `insert into baton.incident (kind, namespace_id, subject) values ($1, ${namespaceId}, $2)`,
-      kind,
-      subject,
-    );
-    return { ...fields, fix: () => query("update baton.incident set at = at - interval '1 day'") };
-  }),
-];
-
-const setAside = (retryAt: string) =>
-  trouble([], async ({ query }) => {
-    await query(
-      `insert into baton.set_aside (loop, item, namespace_id, reason, retry_at) values ('l', 'i', OWN, 'r', ${retryAt})`,
-    );
-    return { loop: "l", fix: () => query("delete from baton.set_aside") };
-  });
-
-const loop = (state: object) =>
-  trouble([], async ({ query }) => {
-    const loops = [{ name: "l", passCount: 1, failedCount: 0, seconds: 0, lagMs: 0, ...state }];
-    await query(
-      `with other as (
-         insert into baton.server overriding user value
-         select (json_populate_record(server, '{"name": "other", "lease_ms": 60000}')).* from baton.server where stopped_at is null
-         returning id)
-       insert into baton.loop_report (server_id, loops) select id, $1 from other`,
-      JSON.stringify(loops),
-    );
-    return {
-      loop: "l",
-      server: "other",
-      fix: () => query("update baton.server set stopped_at = now() where name = 'other'"),
-    };
-  });
-
-async function anEntry({ query, namespace }: Place, isTaken: boolean): Promise<string> {
-  await query("update baton.outbox_setting set is_on = $1", isTaken);
-  await query(OUTBOX_SQL);
-  const { rows } = await query(
-    "select baton_outbox.enqueue('job', 'idle', '1'::text, '{}', $1) as id",
-    namespace,
-  );
-  return String(rows[0].id);
-}
 
 export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
   step_unresolved: [
@@ -283,59 +209,6 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
       return { loop: "notifications", fix: () => receiver.answer(200) };
     }),
   ),
-  app_events_missed: [
-    trouble(["app-events replay", "app-events replay"], async ({ client, deploy }) => {
-      const start = (on: string[]) => deploy({ tasks: [aTask("a", { on })] });
-      for (const on of [["placed"], []]) await (await start(on)).drain();
-      await client.emit("placed", null);
-      await start(["placed"]);
-      return { event: "placed" };
-    }),
-  ],
-  declaration_inactive: [
-    trouble([], async ({ deploy }) => {
-      const old = await deploy({ tasks: [aTask("a", { on: "placed" })] });
-      await deploy({ tasks: [aTask("a", { on: "paid" })] });
-      return { task: "a", fix: () => old.drain() };
-    }),
-  ],
-  task_undeclared: [leftOver("tasks delete", aTask(ODD_NAME))],
-  schedule_undeclared: [leftOver("schedules delete", aTask("a").schedule(RARELY))],
-  subscription_undeclared: [
-    leftOver("app-events unsubscribe", aTask("a", { on: "placed" })),
-    trouble(["app-events unsubscribe"], async ({ client, query }) => {
-      await client.appEvents.subscribe({ event: "placed", task: "idle" });
-      await query(
-        "update baton.app_subscription set is_undeclared = true where namespace_id = OWN",
-      );
-      return { event: "placed" };
-    }),
-  ],
-  declaration_refused: [
-    trouble(["deployments reset"], async ({ client, deploy }) => {
-      await client.schedules.put({ name: "taken", task: "idle", ...RARELY });
-      await deploy({ tasks: [aTask("taken").schedule(RARELY)] });
-      return { task: "taken" };
-    }),
-  ],
-  applications_overlap: [
-    trouble([], async ({ deploy }) => {
-      await deploy({ tasks: [aTask("a")], source: "shop" });
-      const other = await deploy({ tasks: [aTask("a")], source: "blog" });
-      return { task: "a", fix: () => other.drain() };
-    }),
-  ],
-  template_mismatch: [
-    trouble(["cancel"], async ({ declare, deploy, start }) => {
-      const code = (field: string) => ({
-        tasks: [aTask("a", { on: { event: "placed", input: { n: `\${payload.${field}}` } } })],
-      });
-      await declare(code("cents"));
-      const jobId = await start("placed", { cents: 1 });
-      await deploy(code("euros"));
-      return { jobId };
-    }),
-  ],
   order_undeclared: [
     trouble(["limits delete"], async ({ client }) => {
       await client.tasks.put({ name: "a", ...ORDERED });
@@ -409,18 +282,6 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
       };
     }),
   ),
-  schedule_ticks_missed: [
-    trouble(["schedules backfill"], async ({ client, deploy, query }) => {
-      const start = (one: ReturnType<typeof aTask>) =>
-        deploy({ tasks: [one], source: "shop", prune: true });
-      const scheduled = () => aTask("a").schedule({ every: "100d" });
-      for (const one of [scheduled(), aTask("a")]) await (await start(one)).drain();
-      await query(`update baton.schedule_due set handled_at = handled_at - interval '250 days'
-                    where schedule_id in (select id from baton.schedule where namespace_id = OWN)`);
-      await start(scheduled());
-      return { schedule: (await client.schedules.get("a")).name };
-    }),
-  ],
   approval_awaited: [
     trouble([], async ({ client }) => {
       await client.workflows.put({ name: "w", steps: { ask: { approval: {} } } });
@@ -435,98 +296,6 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
       return { pauseKind };
     }),
   ),
-  check_failed: [
-    trouble([], async ({ query }) => {
-      await query("alter table baton.run_unresolved rename since to broken");
-      return {
-        name: "step_unresolved",
-        fix: () => query("alter table baton.run_unresolved rename broken to since"),
-      };
-    }),
-  ],
-
-  // The rest have no command. Their real causes need Python, S3, brokers or a crash, so SQL writes what those leave.
-  task_name_shared: [
-    trouble([], async ({ deploy, query }) => {
-      const first = await deploy({ tasks: [aTask("a")] });
-      await deploy({ tasks: [aTask("a")] });
-      await query(
-        "update baton.worker set sources = jsonb_build_object('a', id::text) where namespace_id = OWN",
-      );
-      return { task: "a", fix: () => first.drain() };
-    }),
-  ],
-  polled_before_restore: [
-    trouble([], async ({ client, deploy, query, t }) => {
-      const end = Promise.withResolvers<null>();
-      await deploy({ tasks: [task({ name: "a", run: (_input: null) => end.promise })] });
-      const job = await client.enqueue("a", null);
-      await until(async () => (await job.get()).state === "running");
-      await query("update baton.worker set is_polling = true where namespace_id = OWN");
-      await query("update baton.lineage set epoch = extract(epoch from now()) * 1000");
-      t.after(() => query("update baton.lineage set epoch = 0"));
-      return { jobId: job.id, fix: () => end.resolve(null) };
-    }),
-  ],
-  value_lost: [
-    trouble([], async ({ query }) => {
-      const id = randomUUID();
-      await query(
-        "insert into baton.stored_value (id, namespace_id, object_count, is_lost) values ($1, OWN, 1, true)",
-        id,
-      );
-      return { id, fix: () => query("delete from baton.stored_value where id = $1", id) };
-    }),
-  ],
-  item_set_aside: [setAside("now()")],
-  item_given_up: [setAside("null")],
-  // A role without privileges is in test/embed/login.slow.test.ts.
-  outbox_closed: [
-    trouble([], async ({ query, run }) => {
-      await query("update baton.outbox_setting set is_on = false");
-      await query(
-        `drop schema if exists baton_outbox cascade; ${OUTBOX_SQL} drop index baton_outbox.entry_request`,
-      );
-      return { fix: () => run("baton outbox install") };
-    }),
-  ],
-  secrets_key_missing: [
-    trouble([], async ({ query, run, namespace }) => {
-      await query(
-        "insert into baton.secret (namespace_id, name, key_id, sealed, updated_by) values (OWN, 'a', 'lost', '', '')",
-      );
-      return { fix: () => run(`baton secrets delete a --namespace ${namespace}`) };
-    }),
-  ],
-  bucket_not_owned: [
-    trouble([], async ({ query }) => {
-      const name = "s3://production/baton";
-      await query("update baton.bucket_ownership set refused_store = $1, refused_at = now()", name);
-      return { name, fix: () => query("select baton.claim_bucket()") };
-    }),
-  ],
-  retention_unknown: [
-    trouble([], async ({ query }) => {
-      const name = "BATON_AUDIT_DAYS";
-      await query("insert into baton.setting (name, is_longer) values ($1, true)", name);
-      return {
-        name,
-        fix: () => query("update baton.setting set value = '90' where name = $1", name),
-      };
-    }),
-  ],
-  loop_stalled: [loop({ lagMs: 600_000 })],
-  loop_failing: [loop({ error: "no" })],
-  attempt_lost: incident("attempt_lost", "a", { task: "a" }),
-  handler_abandoned: incident("handler_abandoned", "a", { task: "a" }),
-  order_list_key: incident("order_list_key", "a", { task: "a" }),
-  worker_blocked: incident("worker_blocked", "a", { worker: "a" }),
-  messages_unread: incident("messages_unread", "a", { runId: "a" }),
-  undelivered_dropped: incident("undelivered_dropped", "a", { loop: "a" }),
-  webhook_failed: incident("webhook_failed", "push d 1", { webhook: "push", id: "d 1" }),
-  channel_deleted: incident("channel_deleted", "channel a", {}),
-  server_lost: incident("server_lost", "a", { server: "a" }, "0"),
-  database_restored: incident("database_restored", "noticed", {}, "0"),
-  publish_unroutable: incident("publish_unroutable", "a", {}, "0"),
-  subscription_gap: incident("subscription_gap", "a", {}, "0"),
+  ...DEPLOYMENT_TROUBLES,
+  ...INSTALLATION_TROUBLES,
 };

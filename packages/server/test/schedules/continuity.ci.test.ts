@@ -5,6 +5,7 @@ import { describe, it, type TestContext } from "node:test";
 import fc from "fast-check";
 
 import { sql } from "../../src/db/sql.ts";
+import type { SchedulePolicy } from "../../src/schedules/domain/rule.ts";
 import { gapsListed, scheduleInactivePrune } from "../../src/schedules/store/inactive-schedule.ts";
 import { declareSchedule } from "../../src/schedules/transactions/declare-schedules.ts";
 import { deactivateSchedule } from "../../src/schedules/transactions/inactive-schedules.ts";
@@ -14,10 +15,10 @@ import { aSchedule, aScheduler } from "./a-scheduler.ts";
 const START_MS = Date.parse("2026-03-02T08:30:00Z");
 const MINUTE_MS = 60_000;
 const input = JSON.stringify(["${tick.intervalStart}", "${tick.intervalEnd}"]);
-const invoices = (rule: object) =>
+const invoices = (rule: object, overlap: SchedulePolicy["overlap"] = "buffer_all") =>
   aSchedule({
     rule,
-    policy: { overlap: "buffer_all", catchUp: "all" },
+    policy: { overlap, catchUp: "all" },
     job: { task: "noop", input },
   });
 
@@ -35,8 +36,8 @@ async function aBiller(t: TestContext) {
     db,
     finishAll,
     wait: (minutes: number) => scheduler.at(new Date((nowMs += minutes * MINUTE_MS)).toISOString()),
-    declare: (rule: object = { cron: "0 * * * *" }) =>
-      declareSchedule(scope, { name: "shop", version: "1" }, invoices(rule), {
+    declare: (rule: object = { cron: "0 * * * *" }, overlap?: SchedulePolicy["overlap"]) =>
+      declareSchedule(scope, { name: "shop", version: "1" }, invoices(rule, overlap), {
         isOwn: () => true,
         isForced: false,
       }),
@@ -159,6 +160,67 @@ describe("a schedule that leaves the code", () => {
         "08:00-09:00 09:00-10:00 10:00-11:00 11:00-12:00 12:00-12:30",
       );
     });
+
+  /** Has missed the ticks at 10:00, 11:00 and 12:00, and returns at 12:10 with another rule. */
+  async function afterAbsence(t: TestContext, overlap: SchedulePolicy["overlap"]) {
+    const biller = await aBiller(t);
+    const { db, declare, remove, wait, finishAll } = biller;
+    await declare(undefined, overlap);
+    await wait(30);
+    await finishAll();
+    await remove();
+    await wait(190);
+    await declare({ cron: "30 * * * *" }, overlap);
+    const liveCount = async () => (await db.query(sql`select from baton.job`)).length;
+    return { ...biller, liveCount };
+  }
+
+  for (const overlap of ["skip", "buffer_one", "buffer_all", "cancel_running"] as const)
+    it(`replays each missed tick once and alone, and loses no regular tick: ${overlap}`, async (t) => {
+      const { operations, wait, finishAll, periods, liveCount } = await afterAbsence(t, overlap);
+
+      const replays = await Promise.all([1, 2].map(() => operations.scheduleReplay("report", {})));
+
+      const liveCounts = [];
+      await wait(0);
+      // The regular tick at 12:30 falls due while the first replayed tick runs.
+      for (const minutes of [20, 0, 0]) {
+        await wait(minutes);
+        liveCounts.push(await liveCount());
+        await finishAll();
+      }
+      assert.deepEqual(new Set(replays.map(({ tickCount }) => tickCount)), new Set([0, 3]));
+      assert.ok(Math.max(...liveCounts) === 1, `live jobs: ${liveCounts.join()}`);
+      assert.equal(
+        timesOf(await periods()).join(" "),
+        "08:00-09:00 09:00-10:00 10:00-11:00 11:00-12:00 12:00-12:30",
+      );
+    });
+
+  it("replays missed ticks side by side if they may overlap", async (t) => {
+    const { operations, wait, liveCount } = await afterAbsence(t, "allow");
+
+    await operations.scheduleReplay("report", {});
+
+    await wait(0);
+    assert.equal(await liveCount(), 3);
+  });
+
+  it("replays nothing that was dismissed, and nothing during a pause", async (t) => {
+    const { db, operations, wait, periods, liveCount } = await afterAbsence(t, "skip");
+    const to = new Date("2026-03-02T11:30:00Z");
+    assert.deepEqual(await operations.scheduleDismiss("report", { to }), { tickCount: 2 });
+    await operations.schedulePause("report", { reason: undefined, until: undefined });
+
+    await operations.scheduleReplay("report", {});
+
+    await wait(1);
+    assert.equal(await liveCount(), 0);
+    await operations.scheduleResume("report");
+    await wait(1);
+    assert.deepEqual(timesOf(await periods()), ["08:00-09:00", "11:00-12:00"]);
+    assert.deepEqual(await gapsListed(db, {}), []);
+  });
 
   for (const [what, minutes, expected] of [
     ["has no end", undefined, []],

@@ -23,7 +23,7 @@ from ..marks import NAME
 from ..signature import Signature
 from ..typed.restoring import allowed_classes
 from ..typed.shape import shape_of
-from ..worker.outcome import failed
+from ..worker.outcome import refused_input
 from .core.history import INPUT, History
 from .core.step import Request, Spec
 from .input_fit import misfit_of, unsteady_field
@@ -51,7 +51,7 @@ def fix_input(
         try:
             frozen = freeze(signature, signature.with_defaults(signature.value_of(text)))
         except BatonError as error:
-            raise failed(job_error("invalid_input", error.message)) from None
+            raise refused_input(error.message) from None
         given = _comparable(signature, signature.unvalidated(text))
         is_plain = (
             _TAG.encode() not in frozen and _comparable(signature, json.loads(frozen)) == given

@@ -15,7 +15,7 @@ from ..typed.shape import DECLARED_TAG, EXACT_TAG
 from .attempt import Attempt
 from .executor import outlast_threads
 from .order_keys import check_order_keys
-from .outcome import failed
+from .outcome import failed, refused_input
 
 JSON_TYPES = ("", "application/json")
 
@@ -85,7 +85,7 @@ def arguments_of(task: Task[..., Any], job: LeasedJob) -> tuple[list[Any], dict[
         check_order_keys(task, text, value)
         return task.signature.split(value)
     except (BatonError, ValueError) as error:
-        raise failed(job_error("invalid_input", str(error))) from None
+        raise refused_input(str(error)) from None
 
 
 def result_json(task: Task[..., Any], job: LeasedJob, value: object) -> bytes | None:

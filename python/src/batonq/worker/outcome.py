@@ -26,6 +26,12 @@ def failed(error: JobError) -> Ended:
     return Ended(Outcome(kind="failed", error=error))
 
 
+def refused_input(message: str) -> Ended:
+    """No handler has seen the job, so the server may give it to a worker of another version."""
+    error = job_error("invalid_input", message)
+    return Ended(Outcome(kind="failed", error=error, is_unstarted=True))
+
+
 def outcome_of_error(raised: BaseException, fatal: Sequence[Any] = ()) -> Outcome:
     """`fatal` is from `read_fatal`."""
     try:

@@ -390,7 +390,7 @@ export class Attempts {
       delayMs: "delayMs" in ending ? ending.delayMs : undefined,
       closesLimits: "closesLimits" in ending && ending.closesLimits,
       isShared: "isShared" in ending || undefined,
-      isUnstarted: ending === GIVEN_BACK || undefined,
+      isUnstarted: ending === GIVEN_BACK || "isUnstarted" in ending || undefined,
       durationMs,
     });
     attempt.end("reported");

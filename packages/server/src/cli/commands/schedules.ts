@@ -49,6 +49,7 @@ export function createCommand(): Command {
     .addCommand(resumeCommand())
     .addCommand(runCommand())
     .addCommand(backfillCommand())
+    .addCommand(replayCommand())
     .addCommand(ticksCommand())
     .addCommand(deleteCommand());
 }
@@ -317,6 +318,30 @@ function backfillCommand(): Command {
       await writeLine(
         `${more}${countText(backfill.tickCount, "tick")} will run: ${hintText({ name: "schedules ticks", operands: [name] }, flags)}`,
       );
+    });
+}
+
+interface ReplayFlags extends ClientFlags {
+  readonly from?: Date;
+  readonly to?: Date;
+  readonly dismiss?: true;
+}
+
+function replayCommand(): Command {
+  return withName("replay", "Runs the ticks that a schedule has missed while it was inactive.")
+    .option("--from <instant>", "only the ticks from this time on", parseInstantOrAge)
+    .option("--to <instant>", "only the ticks before this time", parseInstantOrAge)
+    .option("--dismiss", "give these ticks up instead")
+    .action(async (name: string, flags: ReplayFlags) => {
+      const range = { from: flags.from, to: flags.to };
+      const { tickCount } = await useClient(flags, ({ schedules }) =>
+        flags.dismiss ? schedules.dismissMissed(name, range) : schedules.replayMissed(name, range),
+      );
+      if (flags.json) return writeJson({ tickCount });
+      if (tickCount === 0) return writeLine("No missed ticks are listed for this range.");
+      const ticks = countText(tickCount, "missed tick");
+      const hint = hintText({ name: "schedules ticks", operands: [name] }, flags);
+      await writeLine(flags.dismiss ? `Dismissed ${ticks}.` : `${ticks} will run: ${hint}`);
     });
 }
 

@@ -287,7 +287,7 @@ const RULES = {
   schedule_ticks_missed: {
     what: "Schedules have missed ticks while a deployment had made them inactive",
     remedy:
-      "Run the ticks with a backfill, unless other code has done their work. Otherwise this entry ends after seven days.",
+      "Replay the ticks. If other code has done their work, add --dismiss to the command. This entry ends after seven days.",
     needs: ["schedules:read"],
     isRoutine: true,
   },

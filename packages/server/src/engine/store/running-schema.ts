@@ -4,6 +4,7 @@ import { RESTART_GRACE_MS_MAX } from "@baton/sdk/internal";
 import { readJson } from "../../base/json/exact-json.ts";
 import { sql, type Db } from "../../db/sql.ts";
 import { FUNCTION_TASK_PREFIX } from "../domain/job.ts";
+import { GRACE_MS_DEFAULT } from "../domain/manifests/standing.ts";
 import { SCHEMAS_LABEL, type Labels } from "../domain/wants.ts";
 import { schemaIn } from "../domain/workers/input-schemas.ts";
 import { isWorkerPaused } from "./pause.ts";
@@ -26,8 +27,11 @@ export interface RunningSchema {
 /** A worker that is reconnecting will take jobs again, and one that drains will not. */
 const isRunning = sql`worker.gone_at is null and not worker.is_draining`;
 
-/** Of `worker` and its `manifest`. Without the grace period, a canary would kill the jobs of the only old worker whenever that one restarts. */
-const graceStart = sql`baton.clock() - manifest.restart_grace_ms * interval '1 ms'`;
+/**
+ * Of `worker` and its `manifest`. Without the grace period, a canary would kill the jobs of the only old worker whenever that one restarts.
+ * Code that declares no grace period gets the default one, which only delays the failure of jobs that no other version accepts.
+ */
+const graceStart = sql`baton.clock() - coalesce(manifest.restart_grace_ms, ${GRACE_MS_DEFAULT}::integer) * interval '1 ms'`;
 const isExpected = sql`(worker.gone_at is null or worker.gone_at > baton.clock() - ${RESTART_GRACE_MS_MAX}::integer * interval '1 ms')
   and (${isRunning} or least(worker.gone_at, manifest.idle_since, baton.clock()) > ${graceStart})`;
 

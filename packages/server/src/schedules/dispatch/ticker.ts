@@ -5,13 +5,15 @@ import { ELSEWHERE_MS, type DuePass } from "../../base/due-service.ts";
 import { SLOW_POLL_MS, TICK_BATCH_MAX } from "../../base/limits.ts";
 import { DueBatches, type LoopParts } from "../../engine/dispatch/loops/due-batches.ts";
 import { NO_EFFECTS } from "../../engine/transactions/effects.ts";
-import { backfillNext, scheduleNextDue } from "../store/schedule.ts";
+import { backfillNext } from "../store/backfill.ts";
+import { scheduleNextDue } from "../store/schedule.ts";
 import {
   fireDueSchedules,
   skipDueTicks,
   type ScheduleParts,
 } from "../transactions/advance-schedules.ts";
 import { backfillOnce } from "../transactions/backfill.ts";
+import { replayOnce } from "../transactions/missed-ticks.ts";
 
 /**
  * Pause behind a small batch when more is due. A batch costs as much as 40 ticks: with 1,000 ticks a second it has 10 of them
@@ -67,8 +69,10 @@ export function backfillPass(loop: LoopParts, parts: ScheduleParts): DuePass {
     next: (most, among) => backfillNext(db, most, among),
     take: async (most, among) => {
       let count = 0;
-      for (const { id } of await backfillNext(db, most, among)) {
-        const effects = await backfillOnce(db, parts, id);
+      for (const backfill of await backfillNext(db, most, among)) {
+        const effects = backfill.is_serial
+          ? await replayOnce(db, parts, backfill)
+          : await backfillOnce(db, parts, backfill.id);
         if (effects === undefined) continue;
         announce(effects);
         count += 1;

@@ -9,6 +9,7 @@ import type { FinalState } from "../../engine/domain/job.ts";
 import type { CompiledRule } from "./compile-rule.ts";
 import { decideTicks, type SkippedTicks } from "./decide-ticks.ts";
 import type { SchedulePolicy } from "./rule.ts";
+import type { PastTick } from "./rules-in-force.ts";
 
 /** A tick whose job has not reached its final state. */
 export interface RunningTick {
@@ -16,6 +17,8 @@ export interface RunningTick {
   readonly nominalMs: number;
   /** It had ended, and an operator tries it again. */
   readonly isRedriven?: boolean;
+  /** It was missed while the schedule was inactive, and an operator runs it late. */
+  readonly isReplayed?: boolean;
 }
 
 export interface EndedTick {
@@ -79,11 +82,9 @@ export function advanceSchedule(schedule: AdvancingSchedule): Advance {
   const { compiled, policy, isPaused, nowMs } = schedule;
   const waiting = isPaused ? unchanged(schedule.state) : startBuffered(schedule);
   const { state } = waiting;
-  const isFull = state.running.length >= RUNNING_TICKS_MAX;
   const decision = decideTicks({
     ...policy,
-    // More jobs of one schedule at once do not help: its workers are too slow, or missing.
-    ...(policy.overlap === "allow" && isFull ? { overlap: "skip" } : {}),
+    ...overlapNow(policy, state.running),
     compiled,
     lastNominalMs: state.handledMs,
     nowMs,
@@ -118,6 +119,17 @@ export function advanceSchedule(schedule: AdvancingSchedule): Advance {
     cancelledIds: isRunningReplaced ? state.running.map(({ jobId }) => jobId) : [],
     pauseReason: undefined,
   };
+}
+
+/** Where the running ticks call for another `overlap` than the schedule's. */
+function overlapNow(
+  { overlap }: SchedulePolicy,
+  running: readonly RunningTick[],
+): Pick<SchedulePolicy, "overlap"> {
+  // More jobs of one schedule at once do not help: its workers are too slow, or missing.
+  if (overlap === "allow") return running.length >= RUNNING_TICKS_MAX ? { overlap: "skip" } : {};
+  // A replay keeps the schedule busy. If regular ticks were skipped meanwhile, or cancelled the replayed ones, the replay would open new gaps.
+  return running.some((tick) => tick.isReplayed) ? { overlap: "buffer_all" } : {};
 }
 
 /**
@@ -169,6 +181,23 @@ function failuresAfter(
 /** A tick that a user starts now, whatever the policies say. Later ticks see it as a running one. */
 export function runTickNow({ state, nowMs, newJobId }: AdvancingSchedule): Started {
   return startTick(state, nowMs, "run_now", newJobId());
+}
+
+export function isIdle({ isPaused, state }: AdvancingSchedule): boolean {
+  return !isPaused && state.running.length === 0 && state.buffered.length === 0;
+}
+
+/** Starts a missed tick. Later ticks may have run, so its input gets the tick before it as the previous one, as in a backfill. */
+export function replayTick(
+  { state, newJobId }: AdvancingSchedule,
+  { nominalMs, intervalStartMs }: PastTick,
+): Started {
+  const tick = { jobId: newJobId(), nominalMs, isReplayed: true };
+  const times = { previousMs: intervalStartMs, lastSuccessMs: intervalStartMs };
+  return {
+    state: { ...state, running: [...state.running, tick] },
+    started: [{ ...tick, ...times, cause: "rule" }],
+  };
 }
 
 interface Started {

@@ -13,6 +13,7 @@ import type { ScheduleRequest } from "../domain/schedule-spec.ts";
 import { deleteCalendar, putCalendar } from "../transactions/change-calendars.ts";
 import * as change from "../transactions/change-schedules.ts";
 import { applySchedules, checkSchedules } from "../transactions/declare-schedules.ts";
+import { settleMissedTicks, type MissedRange } from "../transactions/missed-ticks.ts";
 import type { ScheduleScope } from "../transactions/check-requests.ts";
 import { rowOf, SCHEDULE_PAYLOADS, scheduleOf, type ScheduleContext } from "./schedule-views.ts";
 import { keyOf, targetOf } from "../../engine/domain/manifests/manifest.ts";
@@ -181,6 +182,18 @@ export const SCHEDULE_CHANGES = {
       return { tickCount, isCountExact };
     },
   }),
+  /** Runs the ticks that the schedule has missed while it was inactive. Safe to repeat. @throws AppError schedule_not_found */
+  scheduleReplay: operation({
+    ...STARTS,
+    run: (context: ScheduleContext, name: string, range: MissedRange) =>
+      settleMissed(context, name, "replay", range),
+  }),
+  /** Gives those ticks up. Safe to repeat. @throws AppError schedule_not_found */
+  scheduleDismiss: operation({
+    ...CHANGES,
+    run: (context: ScheduleContext, name: string, range: MissedRange) =>
+      settleMissed(context, name, "dismiss", range),
+  }),
   /** Creates or replaces; schedules follow it at once. @throws AppError invalid_argument */
   calendarPut: operation({
     ...CHANGES,
@@ -200,6 +213,18 @@ export const SCHEDULE_CHANGES = {
       withConflictRetry(db, () => deleteCalendar(db, namespaceId, name)),
   }),
 };
+
+async function settleMissed(
+  context: ScheduleContext,
+  name: string,
+  action: "replay" | "dismiss",
+  range: MissedRange,
+): Promise<{ readonly tickCount: number }> {
+  const { tickCount } = await apply(context, withRetry, (scope) =>
+    settleMissedTicks(scope, name, action, range),
+  );
+  return { tickCount };
+}
 
 /** Runs a change, and announces its effects. @param retry `withRetry` only if it may be repeated */
 async function apply<Result extends { readonly effects: Effects }>(

@@ -12,7 +12,6 @@ import {
   keyOf,
   targetOf,
   type Manifest,
-  type Owned,
   type Problem,
 } from "../../engine/domain/manifests/manifest.ts";
 import type { ScheduleRequest } from "../domain/schedule-spec.ts";
@@ -34,12 +33,6 @@ export function schedulePart(
 ): ManifestPart<ScheduleRequest> {
   const { db, schedules, announce } = parts;
   const scopeOf = ({ namespaceId }: Scope): ScheduleScope => ({ ...schedules, db, namespaceId });
-  const owned = async (namespaceId: number): Promise<readonly Owned[]> =>
-    (await scheduleListOwned(db, namespaceId)).map(({ task, ...one }) => ({
-      ...one,
-      kind: "schedule",
-      target: targetOf({ task }),
-    }));
   const write = async (change: () => Promise<Effects>): Promise<void> =>
     announce(await withRetry(db, change));
   /** An election does not write a schedule that an operator has edited. When the code of such a schedule returns, this activates the schedule with the edit. */
@@ -81,13 +74,9 @@ export function schedulePart(
       refuse(checkName("source", source));
       await withRetry(db, () => checkAll(db, scopeOf(scope), [request]));
     },
-    owned,
+    owned: async (namespaceId) => (await scheduleListOwned(db, namespaceId)).map(asDeclaration),
     inactive: async (namespaceId) =>
-      (await scheduleListInactive(db, namespaceId)).map(({ task, ...one }) => ({
-        ...one,
-        kind: "schedule",
-        target: targetOf({ task }),
-      })),
+      (await scheduleListInactive(db, namespaceId)).map(asDeclaration),
     fill: async (_db, template, from, isForJob) =>
       fillInput(
         template,
@@ -118,4 +107,11 @@ export function schedulePart(
       return { problems };
     },
   };
+}
+
+function asDeclaration<Row extends { readonly task: string }>({
+  task,
+  ...row
+}: Row): Omit<Row, "task"> & { readonly kind: "schedule"; readonly target: string } {
+  return { ...row, kind: "schedule", target: targetOf({ task }) };
 }

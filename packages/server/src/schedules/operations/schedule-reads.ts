@@ -19,6 +19,7 @@ import type {
   StartView,
   TickView,
 } from "../domain/schedule-view.ts";
+import { calendarList } from "../store/calendar.ts";
 import * as store from "../store/schedule.ts";
 import { tickList, tickStarts, type TickRow } from "../store/tick.ts";
 import { calendarNotFound } from "../transactions/change-calendars.ts";
@@ -210,7 +211,7 @@ export const SCHEDULE_READS = {
     ...READS,
     object: itself,
     run: async ({ db, namespaceId }: ScheduleContext, name: string): Promise<Calendar> => {
-      const [calendar] = await withRetry(db, () => store.calendarList(db, namespaceId, [name]));
+      const [calendar] = await withRetry(db, () => calendarList(db, namespaceId, [name]));
       if (calendar === undefined) throw calendarNotFound(name);
       return calendar;
     },
@@ -218,7 +219,7 @@ export const SCHEDULE_READS = {
   calendarList: operation({
     ...READS,
     run: ({ reads, namespaceId }: ScheduleContext) =>
-      read(reads, () => store.calendarList(reads, namespaceId)),
+      read(reads, () => calendarList(reads, namespaceId)),
   }),
 };
 

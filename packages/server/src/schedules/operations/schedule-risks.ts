@@ -1,5 +1,4 @@
 /** The sources of risks about schedules. */
-import { BACKFILL_UNCONFIRMED_TICKS_MAX } from "../../base/limits.ts";
 import { show } from "../../base/names.ts";
 import { incidentSource } from "../../engine/dispatch/risks/incident-source.ts";
 import type { RiskSource } from "../../engine/dispatch/risks/risk-reader.ts";
@@ -39,13 +38,9 @@ export const SCHEDULE_RISKS: readonly RiskSource[] = [
         repairs: [
           {
             summary: "Run the missed ticks",
-            name: "schedules backfill",
+            name: "schedules replay",
             operands: [row.schedule],
-            flags: {
-              from: new Date(fromMs).toISOString(),
-              to: new Date(toMs).toISOString(),
-              ...(tickCount >= BACKFILL_UNCONFIRMED_TICKS_MAX && { yes: true }),
-            },
+            flags: { from: new Date(fromMs).toISOString(), to: new Date(toMs).toISOString() },
           },
         ],
       })),

@@ -62,7 +62,7 @@ export async function scheduleInactivePrune(db: Db, limit: number): Promise<numb
   return rows.length;
 }
 
-/** A range of ticks that an operator can run with a backfill. */
+/** A range of ticks that an operator can replay. */
 export interface Gap {
   readonly fromMs: number;
   /** Exclusive. */
@@ -94,7 +94,7 @@ export function gapTake(
     returning ${gapColumns}`);
 }
 
-/** Lists the gaps of active schedules only, because an inactive schedule cannot be backfilled. */
+/** Lists the gaps of active schedules only, because an inactive schedule cannot be replayed. */
 export function gapsListed(
   db: Db,
   query: RiskQuery,

@@ -11,8 +11,9 @@ import { isActiveSchedule } from "../../engine/store/pause.ts";
 import type { ScheduleState } from "../domain/advance-schedule.ts";
 import type { Inactivity } from "../domain/inactivity.ts";
 import type { RuleChange } from "../domain/periods.ts";
-import type { Calendar, SchedulePolicy, ScheduleRule } from "../domain/rule.ts";
+import type { SchedulePolicy, ScheduleRule } from "../domain/rule.ts";
 import type { ScheduleSpec, ScheduleTarget } from "../domain/schedule-spec.ts";
+import { instant, ms, ofSchedule } from "./columns.ts";
 
 /** What a decision about the ticks of a schedule needs. Instants are milliseconds since 1970. */
 export interface DueSchedule {
@@ -61,10 +62,6 @@ export interface ScheduleRow extends DueSchedule {
   readonly inactivity: Inactivity | null;
 }
 
-// By floating-point numbers: PostgreSQL's exact ones take 1 µs for each value. All instants here are whole milliseconds, which
-// come out of these as they went in.
-const ms = (column: Statement): Statement => sql`(date_part('epoch', ${column}) * 1000)::bigint`;
-const instant = (column: Statement): Statement => sql`to_timestamp(${column} / 1000.0::float8)`;
 const instants = (values: readonly (number | undefined)[]): Statement =>
   sql`unnest(${bigintArray(values)}::bigint[])`;
 /** The clock has microseconds: what is due at a millisecond is not due before. */
@@ -82,9 +79,6 @@ const allColumns = sql`${dueColumns}, schedule.rule, schedule.name, schedule.des
          schedule.source_hash, schedule.created_at, schedule.updated_at, schedule.paused_by, schedule.pause_reason,
          case when not ${isActiveSchedule} then schedule.inactivity end as inactivity,
          exists (select from baton.schedule_redrive as redrive where redrive.schedule_id = schedule.id) as has_redrives`;
-
-const ofSchedule = sql`(select name from baton.schedule where schedule.id = schedule_id) as name,
-           (select namespace_id from baton.schedule where schedule.id = schedule_id) as namespace_id`;
 
 /** Schedules whose rows in `schedule_due` are locked. The wide rows are looked up one by one, not by reading the table. */
 const withLocked = (columns: Statement, locked: Statement): Statement => sql`
@@ -381,120 +375,6 @@ export function schedulePastRules(
       from baton.schedule_past_rule
      where schedule_id = ${id}
      order by until`);
-}
-
-/** Calendars of a namespace, by name. */
-export async function calendarList(
-  db: Db,
-  namespaceId: number,
-  names?: readonly string[],
-): Promise<readonly Calendar[]> {
-  const rows = await db.query<{ definition: Calendar }>(
-    sql`
-    select definition
-      from baton.calendar
-     where namespace_id = ${namespaceId}
-       and (${names ?? null}::text[] is null or name = any(${names ?? null}::text[]))
-     order by name`,
-  );
-  return rows.map((row) => row.definition);
-}
-
-export interface BackfillRow {
-  readonly id: string;
-  readonly schedule_id: string;
-  readonly from_ms: number;
-  readonly to_ms: number;
-}
-
-export async function backfillInsert(
-  tx: Db,
-  {
-    id,
-    scheduleId,
-    fromMs,
-    toMs,
-  }: { id: string; scheduleId: string; fromMs: number; toMs: number },
-): Promise<void> {
-  await tx.query(sql`
-    insert into baton.schedule_backfill (id, schedule_id, from_at, to_at)
-    values (${id}, ${scheduleId}, ${instant(sql`${fromMs}::bigint`)}, ${instant(sql`${toMs}::bigint`)})`);
-}
-
-/** Backfills, which are always due, the oldest first. */
-export function backfillNext(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
-  return db.query(
-    sql`
-    select id, ${ofSchedule}, 0 as due_in_ms
-      from baton.schedule_backfill
-     where ${isAmong(sql`id`, among)}
-     order by id
-     limit ${limit}`,
-    "backfill_next",
-  );
-}
-
-/** Locks a backfill, unless another server works on it. */
-export function backfillLock(tx: Db, id: string): Promise<readonly BackfillRow[]> {
-  return tx.query<BackfillRow>(
-    sql`
-    select id, schedule_id, ${ms(sql`from_at`)} as from_ms, ${ms(sql`to_at`)} as to_ms
-      from baton.schedule_backfill
-     where id = ${id}
-       for update skip locked`,
-    "backfill_lock",
-  );
-}
-
-/** Notes how far a locked backfill has come. @param fromMs where it goes on; undefined when it is done */
-export async function backfillAdvance(
-  tx: Db,
-  id: string,
-  fromMs: number | undefined,
-): Promise<void> {
-  await tx.query(
-    fromMs === undefined
-      ? sql`delete from baton.schedule_backfill where id = ${id}`
-      : sql`update baton.schedule_backfill set from_at = ${instant(sql`${fromMs}::bigint`)} where id = ${id}`,
-  );
-}
-
-export async function calendarPut(tx: Db, namespaceId: number, calendar: Calendar): Promise<void> {
-  await tx.query(sql`
-    insert into baton.calendar (namespace_id, name, definition)
-    values (${namespaceId}, ${calendar.name}, ${JSON.stringify(calendar)})
-    on conflict (namespace_id, name) do update set definition = excluded.definition, updated_at = baton.clock()`);
-}
-
-/** @returns the calendar's name when there was one */
-export function calendarDelete(
-  tx: Db,
-  namespaceId: number,
-  name: string,
-): Promise<readonly { readonly name: string }[]> {
-  return tx.query(sql`
-    delete from baton.calendar where namespace_id = ${namespaceId} and name = ${name} returning name`);
-}
-
-/** Schedules whose rules name a calendar, in the order of their ids. */
-export function scheduleOfCalendar(
-  db: Db,
-  namespaceId: number,
-  name: string,
-): Promise<
-  readonly {
-    readonly id: string;
-    readonly name: string;
-    readonly isActive: boolean;
-    readonly hasPeriods: boolean;
-  }[]
-> {
-  return db.query(sql`
-    select id, name, ${isActiveSchedule} as "isActive", target::text like '%intervalStart%' as "hasPeriods"
-      from baton.schedule
-     where namespace_id = ${namespaceId}
-       and (rule::jsonb->'calendars'->'leaveOut' ? ${name} or rule::jsonb->'calendars'->'keep' ? ${name})
-     order by id`);
 }
 
 /**

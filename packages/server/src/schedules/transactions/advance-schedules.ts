@@ -35,6 +35,7 @@ import type { Calendar } from "../domain/rule.ts";
 import { SharedRules } from "../domain/shared-rules.ts";
 import { tickContext } from "../domain/tick-context.ts";
 import { pendingTickInsert } from "../store/pending-tick.ts";
+import { calendarList } from "../store/calendar.ts";
 import * as store from "../store/schedule.ts";
 import { tickInsert, type NewTick } from "../store/tick.ts";
 import { templateHash, type Mapping } from "../../engine/domain/manifests/templates.ts";
@@ -69,7 +70,7 @@ export interface ScheduleChange extends LockedSchedule {
   readonly advance: Advance;
   /** Its pause is over. */
   readonly isResumed?: boolean;
-  /** A redriven tick has stopped waiting, and is due. */
+  /** A redriven or replayed tick may have stopped waiting, so the loops must look for due work. */
   readonly hasReleased?: boolean;
 }
 
@@ -160,7 +161,7 @@ export async function withRules<Row extends store.DueSchedule>(
   const calendars = new Map<number, readonly Calendar[]>();
   for (const { rule_text: text, namespace_id: namespaceId } of rows) {
     if (text.includes('"calendars"') && !calendars.has(namespaceId)) {
-      calendars.set(namespaceId, await store.calendarList(tx, namespaceId));
+      calendars.set(namespaceId, await calendarList(tx, namespaceId));
     }
   }
   return rows.map((row) => ({
@@ -312,7 +313,9 @@ function withJobs(parts: ScheduleParts, change: ScheduleChange, skip?: Skip): Wr
   let { state, pauseReason } = advance;
   const waiting = [...advance.started];
   for (let tick = waiting.shift(); tick !== undefined; tick = waiting.shift()) {
-    const made = makeJob(parts, row, tick, () => periodStartOf(periodsOf(change), tick.nominalMs));
+    const made = makeJob(parts, row, tick, () =>
+      tick.isReplayed ? tick.previousMs : periodStartOf(periodsOf(change), tick.nominalMs),
+    );
     const problem = skip?.reason ?? (made.kind === "problem" ? made.problem : undefined);
     if (made.kind === "job" && problem === undefined) {
       starts.push({ tick, job: made.job });

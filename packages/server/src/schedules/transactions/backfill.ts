@@ -9,6 +9,8 @@ import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transaction
 import { compileRule } from "../domain/compile-rule.ts";
 import { RulesInForce } from "../domain/rules-in-force.ts";
 import { pendingTickHasBackfill } from "../store/pending-tick.ts";
+import { backfillAdvance, backfillLock } from "../store/backfill.ts";
+import { calendarList } from "../store/calendar.ts";
 import * as store from "../store/schedule.ts";
 import { tickInsert, type NewTick } from "../store/tick.ts";
 import {
@@ -28,7 +30,7 @@ export function backfillOnce(
   id: string,
 ): Promise<Effects | undefined> {
   return database.transaction(async (tx) => {
-    const [backfill] = await store.backfillLock(tx, id);
+    const [backfill] = await backfillLock(tx, id);
     if (backfill === undefined) return undefined;
     const [row] = await store.scheduleRead(tx, [backfill.schedule_id]);
     if (row === undefined) return undefined;
@@ -77,7 +79,7 @@ export function backfillOnce(
       .filter(({ outcome }) => parts.gate === undefined || outcome === "skipped");
     await Promise.all([
       ledger.length === 0 ? undefined : tickInsert(tx, parts.serverName, ledger),
-      store.backfillAdvance(tx, id, last && last.nominalMs + 1),
+      backfillAdvance(tx, id, last && last.nominalMs + 1),
     ]);
     return mergeEffects(effects);
   });
@@ -99,6 +101,6 @@ export async function rulesInForce(
     { untilMs: Infinity, rule: row.rule },
   ];
   const hasCalendars = rules.some(({ rule }) => rule.calendars !== undefined);
-  const calendars = hasCalendars ? await store.calendarList(db, row.namespace_id) : [];
+  const calendars = hasCalendars ? await calendarList(db, row.namespace_id) : [];
   return new RulesInForce(rules, (rule) => compileRule(rule, calendars, row.id, kinds));
 }

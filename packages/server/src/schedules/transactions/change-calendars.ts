@@ -6,6 +6,12 @@ import type { Database } from "../../db/db.ts";
 import { namespaceLock, resourceLock } from "../../engine/store/namespace.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import { Calendar } from "../domain/rule.ts";
+import {
+  calendarDelete,
+  calendarList,
+  calendarPut,
+  scheduleOfCalendar,
+} from "../store/calendar.ts";
 import * as store from "../store/schedule.ts";
 import { DUE_NOW, withRules } from "./advance-schedules.ts";
 import { badSchedule, type ScheduleScope } from "./check-requests.ts";
@@ -22,18 +28,18 @@ export function putCalendar(
   const { db, namespaceId } = scope;
   return db.transaction(async (tx) => {
     await resourceLock(tx, namespaceId, "calendar", calendar.name);
-    const [stored] = await store.calendarList(tx, namespaceId, [calendar.name]);
+    const [stored] = await calendarList(tx, namespaceId, [calendar.name]);
     requirePrecondition(
       precondition,
       `Calendar ${JSON.stringify(calendar.name)}`,
       stored && contentTag(stored),
     );
-    const users = await store.scheduleOfCalendar(tx, namespaceId, calendar.name);
+    const users = await scheduleOfCalendar(tx, namespaceId, calendar.name);
     const ids = users.map(({ id }) => id);
     const periodIds = users.flatMap(({ id, hasPeriods }) => (hasPeriods ? id : []));
     await store.scheduleLock(tx, ids);
     const before = await withRules(tx, scope, await store.scheduleRead(tx, periodIds));
-    await store.calendarPut(tx, namespaceId, calendar);
+    await calendarPut(tx, namespaceId, calendar);
     await store.scheduleRecheck(tx, ids);
     const after = new Map((await store.scheduleRead(tx, periodIds)).map((row) => [row.id, row]));
     for (const locked of before) {
@@ -52,7 +58,7 @@ export function deleteCalendar(
 ): Promise<void> {
   return database.transaction(async (tx) => {
     await namespaceLock(tx, namespaceId);
-    const all = await store.scheduleOfCalendar(tx, namespaceId, name);
+    const all = await scheduleOfCalendar(tx, namespaceId, name);
     const users = all.filter(({ isActive }) => isActive);
     if (users.length > 0) {
       const names = users.slice(0, 3).map((user) => user.name);
@@ -67,7 +73,7 @@ export function deleteCalendar(
     const inactiveIds = all.map(({ id }) => id);
     await store.scheduleLock(tx, inactiveIds);
     await store.scheduleDelete(tx, inactiveIds);
-    const deleted = await store.calendarDelete(tx, namespaceId, name);
+    const deleted = await calendarDelete(tx, namespaceId, name);
     if (deleted.length === 0) throw calendarNotFound(name);
   });
 }

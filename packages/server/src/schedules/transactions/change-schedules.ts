@@ -9,11 +9,12 @@ import { requirePrecondition, type Precondition } from "../../base/precondition.
 import { mergeEffects, NO_EFFECTS } from "../../engine/transactions/effects.ts";
 import { runTickNow } from "../domain/advance-schedule.ts";
 import type { ScheduleRequest, ScheduleSpec } from "../domain/schedule-spec.ts";
+import { backfillInsert } from "../store/backfill.ts";
 import * as store from "../store/schedule.ts";
 import { advanceLocked, advancing, DUE_NOW, still, writeSchedules } from "./advance-schedules.ts";
 import { rulesInForce } from "./backfill.ts";
 import { checkIn, type ScheduleScope } from "./check-requests.ts";
-import { closeGaps } from "./inactive-schedules.ts";
+import { takeGaps } from "./missed-ticks.ts";
 import {
   fireLate,
   insert,
@@ -190,8 +191,9 @@ export function backfillSchedule(
       );
     }
     const id = newJobId(row.now_ms);
-    if (count > 0) await store.backfillInsert(tx, { id, scheduleId: row.id, fromMs, toMs });
-    await closeGaps(tx, row.id, rules, { fromMs, toMs });
+    if (count > 0)
+      await backfillInsert(tx, { id, scheduleId: row.id, fromMs, toMs, isSerial: false });
+    await takeGaps(tx, row.id, rules, { fromMs, toMs });
     return { id: row.id, tickCount: count, isCountExact: isExact, effects: DUE_NOW };
   });
 }

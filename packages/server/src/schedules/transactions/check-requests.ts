@@ -11,6 +11,7 @@ import {
   type ScheduleRequest,
   type ScheduleSpec,
 } from "../domain/schedule-spec.ts";
+import { calendarList } from "../store/calendar.ts";
 import * as store from "../store/schedule.ts";
 import type { ScheduleParts } from "./advance-schedules.ts";
 
@@ -94,7 +95,7 @@ export async function calendarsFor(
   rule: unknown,
 ): Promise<readonly Calendar[]> {
   const namesAny = typeof rule === "object" && rule !== null && "calendars" in rule;
-  return namesAny ? store.calendarList(db, namespaceId) : [];
+  return namesAny ? calendarList(db, namespaceId) : [];
 }
 
 /** One error for all that is wrong with a schedule, a rule or a calendar. */

@@ -10,13 +10,7 @@ import {
   type Departure,
   type Inactivity,
 } from "../domain/inactivity.ts";
-import type { RulesInForce } from "../domain/rules-in-force.ts";
-import {
-  gapInsert,
-  gapTake,
-  scheduleActivate,
-  scheduleDeactivate,
-} from "../store/inactive-schedule.ts";
+import { gapInsert, scheduleActivate, scheduleDeactivate } from "../store/inactive-schedule.ts";
 import * as store from "../store/schedule.ts";
 import { advancing, DUE_NOW, still, writeSchedules } from "./advance-schedules.ts";
 import type { ScheduleScope } from "./check-requests.ts";
@@ -89,26 +83,6 @@ export async function reactivate(
   const row = { ...locked.row, revision: locked.row.revision + 1 };
   const effects = await writeSchedules(tx, scope, [{ ...locked, row, advance, isResumed: true }]);
   return mergeEffects([effects, DUE_NOW]);
-}
-
-/** Stops listing the missed ticks that a backfill of a locked schedule runs. */
-export async function closeGaps(
-  tx: Transaction,
-  scheduleId: string,
-  rules: RulesInForce,
-  { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },
-): Promise<void> {
-  const left = (await gapTake(tx, scheduleId, fromMs, toMs))
-    .flatMap((gap) => [
-      { ...gap, toMs: fromMs },
-      { ...gap, fromMs: toMs },
-    ])
-    .map((gap) => ({ ...gap, tickCount: rules.count(gap.fromMs, gap.toMs).count }));
-  await gapInsert(
-    tx,
-    scheduleId,
-    left.filter(({ tickCount }) => tickCount > 0),
-  );
 }
 
 /** Brings the schedule's row in `schedule_due` to the revision that the statements before have left. */

@@ -87,6 +87,6 @@ export async function settleLocked(
   return {
     ...locked,
     advance: { ...settled, dueMs: row.due_ms ?? undefined },
-    hasReleased: next !== undefined,
+    hasReleased: next !== undefined || running.some((tick) => tick.isReplayed),
   };
 }

@@ -151,6 +151,20 @@ export const SCHEDULE_CASES = {
     ],
     renew: aYearlySchedule,
   },
+  scheduleReplay: {
+    changes: [
+      rest("POST /api/v1/schedules/{name}/replay", { ...inSchedule, body: {} }),
+      rpc(ScheduleServiceService.replayMissed, () => ({ name: "s", from: undefined, to: undefined })),
+    ],
+    renew: ({ operations }) => again(haveSchedule(operations, "s")),
+  },
+  scheduleDismiss: {
+    changes: [
+      rest("POST /api/v1/schedules/{name}/dismiss", { ...inSchedule, body: {} }),
+      rpc(ScheduleServiceService.dismissMissed, () => ({ name: "s", from: undefined, to: undefined })),
+    ],
+    renew: ({ operations }) => again(haveSchedule(operations, "s")),
+  },
   calendarList: {
     shows: [rest("GET /api/v1/calendars"), rpc(CalendarServiceService.list, nothing)].map(
       (call) => ({ ...call, sign: () => "2090-12-25" }),

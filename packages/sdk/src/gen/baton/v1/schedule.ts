@@ -224,6 +224,20 @@ export interface BackfillScheduleResponse {
   isCountExact: boolean;
 }
 
+export interface MissedTicksRequest {
+  name: string;
+  /** Without from and to, all missed ticks are meant. */
+  from:
+    | Date
+    | undefined;
+  /** Not included. */
+  to: Date | undefined;
+}
+
+export interface MissedTicksResponse {
+  tickCount: number;
+}
+
 export interface PreviewScheduleRequest {
   /** One of name and rule. */
   name: string;
@@ -2264,6 +2278,140 @@ export const BackfillScheduleResponse: MessageFns<BackfillScheduleResponse> = {
   },
 };
 
+function createBaseMissedTicksRequest(): MissedTicksRequest {
+  return { name: "", from: undefined, to: undefined };
+}
+
+export const MissedTicksRequest: MessageFns<MissedTicksRequest> = {
+  encode(message: MissedTicksRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.from !== undefined) {
+      Timestamp.encode(toTimestamp(message.from), writer.uint32(18).fork()).join();
+    }
+    if (message.to !== undefined) {
+      Timestamp.encode(toTimestamp(message.to), writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MissedTicksRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMissedTicksRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.from = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.to = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<MissedTicksRequest>, I>>(base?: I): MissedTicksRequest {
+    return MissedTicksRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<MissedTicksRequest>, I>>(object: I): MissedTicksRequest {
+    const message = createBaseMissedTicksRequest();
+    message.name = object.name ?? "";
+    message.from = object.from ?? undefined;
+    message.to = object.to ?? undefined;
+    return message;
+  },
+};
+
+function createBaseMissedTicksResponse(): MissedTicksResponse {
+  return { tickCount: 0 };
+}
+
+export const MissedTicksResponse: MessageFns<MissedTicksResponse> = {
+  encode(message: MissedTicksResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tickCount !== 0) {
+      writer.uint32(8).int64(message.tickCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MissedTicksResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMissedTicksResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.tickCount = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<MissedTicksResponse>, I>>(base?: I): MissedTicksResponse {
+    return MissedTicksResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<MissedTicksResponse>, I>>(object: I): MissedTicksResponse {
+    const message = createBaseMissedTicksResponse();
+    message.tickCount = object.tickCount ?? 0;
+    return message;
+  },
+};
+
 function createBasePreviewScheduleRequest(): PreviewScheduleRequest {
   return { name: "", rule: undefined, from: undefined, limit: undefined };
 }
@@ -3519,6 +3667,24 @@ export const ScheduleServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** Runs the ticks that the schedule has missed while it was inactive, each once, and as its overlap policy allows. Safe to repeat. */
+    replayMissed: {
+      name: "ReplayMissed",
+      requestType: MissedTicksRequest as typeof MissedTicksRequest,
+      requestStream: false,
+      responseType: MissedTicksResponse as typeof MissedTicksResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Gives those ticks up. Safe to repeat. */
+    dismissMissed: {
+      name: "DismissMissed",
+      requestType: MissedTicksRequest as typeof MissedTicksRequest,
+      requestStream: false,
+      responseType: MissedTicksResponse as typeof MissedTicksResponse,
+      responseStream: false,
+      options: {},
+    },
     /** The next ticks of a schedule, or of a rule that no schedule has yet. */
     preview: {
       name: "Preview",
@@ -3647,6 +3813,26 @@ export const ScheduleServiceService = {
       Buffer.from(BackfillScheduleResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): BackfillScheduleResponse => BackfillScheduleResponse.decode(value),
   },
+  /** Runs the ticks that the schedule has missed while it was inactive, each once, and as its overlap policy allows. Safe to repeat. */
+  replayMissed: {
+    path: "/baton.v1.ScheduleService/ReplayMissed" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: MissedTicksRequest): Buffer => Buffer.from(MissedTicksRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): MissedTicksRequest => MissedTicksRequest.decode(value),
+    responseSerialize: (value: MissedTicksResponse): Buffer => Buffer.from(MissedTicksResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): MissedTicksResponse => MissedTicksResponse.decode(value),
+  },
+  /** Gives those ticks up. Safe to repeat. */
+  dismissMissed: {
+    path: "/baton.v1.ScheduleService/DismissMissed" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: MissedTicksRequest): Buffer => Buffer.from(MissedTicksRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): MissedTicksRequest => MissedTicksRequest.decode(value),
+    responseSerialize: (value: MissedTicksResponse): Buffer => Buffer.from(MissedTicksResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): MissedTicksResponse => MissedTicksResponse.decode(value),
+  },
   /** The next ticks of a schedule, or of a rule that no schedule has yet. */
   preview: {
     path: "/baton.v1.ScheduleService/Preview" as const,
@@ -3699,6 +3885,10 @@ export interface ScheduleServiceServer extends UntypedServiceImplementation {
   run: handleUnaryCall<RunScheduleRequest, RunScheduleResponse>;
   /** Runs the ticks of a past range, each by the rule that was in force then. */
   backfill: handleUnaryCall<BackfillScheduleRequest, BackfillScheduleResponse>;
+  /** Runs the ticks that the schedule has missed while it was inactive, each once, and as its overlap policy allows. Safe to repeat. */
+  replayMissed: handleUnaryCall<MissedTicksRequest, MissedTicksResponse>;
+  /** Gives those ticks up. Safe to repeat. */
+  dismissMissed: handleUnaryCall<MissedTicksRequest, MissedTicksResponse>;
   /** The next ticks of a schedule, or of a rule that no schedule has yet. */
   preview: handleUnaryCall<PreviewScheduleRequest, PreviewScheduleResponse>;
   /** What a new rule would change. */
@@ -3843,6 +4033,38 @@ export interface ScheduleServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: BackfillScheduleResponse) => void,
+  ): ClientUnaryCall;
+  /** Runs the ticks that the schedule has missed while it was inactive, each once, and as its overlap policy allows. Safe to repeat. */
+  replayMissed(
+    request: MissedTicksRequest,
+    callback: (error: ServiceError | null, response: MissedTicksResponse) => void,
+  ): ClientUnaryCall;
+  replayMissed(
+    request: MissedTicksRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: MissedTicksResponse) => void,
+  ): ClientUnaryCall;
+  replayMissed(
+    request: MissedTicksRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: MissedTicksResponse) => void,
+  ): ClientUnaryCall;
+  /** Gives those ticks up. Safe to repeat. */
+  dismissMissed(
+    request: MissedTicksRequest,
+    callback: (error: ServiceError | null, response: MissedTicksResponse) => void,
+  ): ClientUnaryCall;
+  dismissMissed(
+    request: MissedTicksRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: MissedTicksResponse) => void,
+  ): ClientUnaryCall;
+  dismissMissed(
+    request: MissedTicksRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: MissedTicksResponse) => void,
   ): ClientUnaryCall;
   /** The next ticks of a schedule, or of a rule that no schedule has yet. */
   preview(

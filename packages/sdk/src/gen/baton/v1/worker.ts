@@ -408,7 +408,10 @@ export interface Outcome {
   durationMs: number;
   /** snoozed: meanwhile no job starts that shares a key of a limit with this one. */
   closesLimits: boolean;
-  /** snoozed: the job is returned, and no handler has seen it. After Drain, its attempt number is then used again. */
+  /**
+   * snoozed: the job is returned, and no handler has seen it. After Drain, its attempt number is then used again.
+   * failed: the worker has refused the input before it called the handler. A server may then give the job to another version.
+   */
   isUnstarted?:
     | boolean
     | undefined;

@@ -42,6 +42,9 @@ export function scheduleMethods(
       const range = { from: required("from", from), to: required("to", to), isConfirmed };
       return operations.scheduleBackfill(name, range);
     },
+    replayMissed: ({ name, from, to }, operations) => operations.scheduleReplay(name, { from, to }),
+    dismissMissed: ({ name, from, to }, operations) =>
+      operations.scheduleDismiss(name, { from, to }),
     preview: async ({ name, rule, from, limit }, operations) => {
       const of = rule === undefined ? { name } : { rule: ruleFromMessage(rule) };
       const preview = await operations.schedulePreview({ of, from, limit });

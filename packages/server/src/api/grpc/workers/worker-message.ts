@@ -115,6 +115,7 @@ export function outcomeFromMessage(
       error,
       closesLimits,
       ...(message.isShared === true && { isShared: true }),
+      ...(kind === "failed" && message.isUnstarted === true && { isInputRefused: true }),
     };
   }
   const result = parseJsonText(message.result, { bytesMax: payloadBytesMax });

@@ -175,6 +175,32 @@ export function scheduleRoutes(app: HttpApp): void {
     },
   });
 
+  const missed = {
+    body: closed({
+      from: optional(Type.String({ format: "date-time", description: "Default: the first one." })),
+      to: optional(Type.String({ format: "date-time", description: "Exclusive. Default: now." })),
+    }),
+    response: { 200: Type.Object({ tickCount: Type.Integer() }), ...refusals(400, 404) },
+  };
+  route("POST /schedules/:name/replay", {
+    operationId: "replayMissedTicks",
+    summary: "Runs the ticks that a schedule has missed while it was inactive",
+    description: "Each tick runs once, the oldest first, as the schedule's overlap policy allows.",
+    calls: ["scheduleReplay"],
+    ...missed,
+    handler: ({ params, body, operations }) =>
+      operations.scheduleReplay(params.name, rangeOf(body)),
+  });
+
+  route("POST /schedules/:name/dismiss", {
+    operationId: "dismissMissedTicks",
+    summary: "Gives up the ticks that a schedule has missed while it was inactive",
+    calls: ["scheduleDismiss"],
+    ...missed,
+    handler: ({ params, body, operations }) =>
+      operations.scheduleDismiss(params.name, rangeOf(body)),
+  });
+
   route("GET /schedules/:name/ticks", {
     operationId: "listTicks",
     summary: "Lists a schedule's past ticks and their outcomes, newest first",
@@ -307,4 +333,13 @@ export function calendarRoutes(app: HttpApp): void {
     response: { 204: Type.Null(), ...refusals(404, 409) },
     handler: (request) => request.operations.calendarDelete(request.params.name),
   });
+}
+
+function rangeOf(
+  body: Partial<Record<"from" | "to", string | null>>,
+): Partial<Record<"from" | "to", Date>> {
+  return {
+    ...(typeof body.from === "string" && { from: parseInstant("from", body.from) }),
+    ...(typeof body.to === "string" && { to: parseInstant("to", body.to) }),
+  };
 }

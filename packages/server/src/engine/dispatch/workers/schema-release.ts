@@ -5,13 +5,18 @@
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { SCHEMAS_LABEL, wantsText, type Labels } from "../../domain/wants.ts";
+import { VALIDATOR_MISMATCH } from "../../domain/workers/input-schemas.ts";
 import { readyInputs, readyMove, readyMoveSome } from "../../store/jobs/job-move.ts";
 import { lanesWithoutSchemas, runningSchemas } from "../../store/running-schema.ts";
 import type { Effects } from "../../transactions/effects.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
-import { InputCheck } from "../submit/input-check.ts";
-import { checkedInputOf, versionsFor } from "./worker-schemas.ts";
+import {
+  checkedInputOf,
+  labelsBesideVersion,
+  ROUTING_CHECK,
+  versionsFor,
+} from "./worker-schemas.ts";
 
 interface Parts {
   readonly db: Database;
@@ -19,7 +24,6 @@ interface Parts {
   readonly announce: (effects: Effects) => void;
 }
 
-const inputs = new InputCheck({ payloadBytesMax: Infinity, onError: () => undefined });
 /** How many of the first jobs of a lane no other version has accepted. The next pass continues behind them. */
 const offsets = new WeakMap<Lane, number>();
 
@@ -55,21 +59,25 @@ async function moveAccepted({ db, lanes, announce }: Parts, lane: Lane): Promise
     offset = 0;
     jobs = await readyInputs(db, lane.id, { ...page, offset });
   }
-  let left = jobs.map(({ id, input }) => ({ id, input: checkedInputOf(lane, input) ?? "null" }));
+  let left = jobs.flatMap((job) => {
+    // The schema of the version whose validator has refused a job accepts that job, which would go back and forth.
+    const input = job.errorCode === VALIDATOR_MISMATCH ? undefined : checkedInputOf(lane, job);
+    return input === undefined ? [] : { id: job.id, input };
+  });
+  const skippedCount = jobs.length - left.length;
   for (const { schema, label } of takers) {
-    const accepted = new Set(await inputs.accepted(lane.namespaceId, schema, left));
+    const accepted = new Set(await ROUTING_CHECK.accepted(lane.namespaceId, schema, left));
     if (accepted.size === 0) continue;
     const { id } = await laneRequiring(lanes, lane, { [SCHEMAS_LABEL]: label });
     const jobIds = [...accepted].map((job) => job.id);
     if ((await readyMoveSome(db, jobIds, lane.id, id)) > 0) announce({ requeuedLaneIds: [id] });
     left = left.filter((job) => !accepted.has(job));
   }
-  offsets.set(lane, offset + left.length);
+  offsets.set(lane, offset + skippedCount + left.length);
 }
 
 /** The lane that differs from this one only in the version that it requires. */
 function laneRequiring(lanes: Lanes, lane: Lane, version: Labels): Promise<Lane> {
-  const { [SCHEMAS_LABEL]: _former, ...requires } = lane.wants.requires ?? {};
-  const wants = wantsText({ requires: { ...requires, ...version } }, lane.wants);
+  const wants = wantsText({ requires: { ...labelsBesideVersion(lane), ...version } }, lane.wants);
   return lanes.ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, wants);
 }

@@ -35,6 +35,7 @@ export interface ConnectionParts {
   readonly lease: LeaseTerms;
   readonly take: (jobId: string) => Promise<number | undefined>;
   readonly refer: (ref: AttemptRef) => Promise<void>;
+  readonly passOn: (refused: AttemptOutcome) => Promise<AttemptOutcome>;
   readonly onTransfer: (held: HeldAttempt, isUnderWay: boolean) => void;
   readonly onDeadline: () => void;
   readonly onDrain: () => void;
@@ -89,7 +90,7 @@ export class WorkerConnection {
       const held = error && isAbandoned(error) && this.#parts.session.find(jobId, attempt);
       if (held) this.#noteRisk("handler_abandoned", held.lane.task);
     }
-    const outcomes = sent.some(({ result }) => hasOpaque(result))
+    const outcomes = sent.some(({ result, isInputRefused }) => isInputRefused ?? hasOpaque(result))
       ? await this.#checked(sent)
       : sent;
     const logsWritten = this.#parts.reports.logsWritten();
@@ -292,6 +293,10 @@ export class WorkerConnection {
     const { db } = this.#parts;
     const checked: AttemptOutcome[] = [];
     for (const outcome of outcomes) {
+      if (outcome.isInputRefused === true) {
+        checked.push(await this.#parts.passOn(outcome));
+        continue;
+      }
       const { result = "", ...rest } = outcome;
       const error = await this.#valueError([result]);
       if (error === undefined && this.#holds(outcome))

@@ -88,6 +88,20 @@ describe("WorkerDoor", () => {
       await serverStop(database, other);
     });
 
+    it("sends no worker away while another one arrives", async (t) => {
+      for (let count = 0; count < 4; count += 1) await connected();
+      await database.query(sql`update baton.server set is_draining = true where name <> ${t.name}`);
+      const other = await serverStart(database, "other", "1");
+      const arriving = stream();
+
+      const count = await door.rebalanceOnce();
+
+      assert.equal(count, 0);
+      await arriving.connection;
+      assert.equal(await door.rebalanceOnce(), 2);
+      await serverStop(database, other);
+    });
+
     it("keeps a worker that has no choice", async () => {
       const other = await serverStart(database, "other", "1");
       const system = [1, 2, 3].map(() => stream({ queues: ["system"] }));

@@ -55,7 +55,6 @@ import { WorkerDeadline } from "./worker-deadline.ts";
 import { WorkerSecrets } from "./worker-secrets.ts";
 import { WorkerSession, type WorkerSink } from "./worker-session.ts";
 import type { Workers } from "./workers.ts";
-import { InputCheck } from "../submit/input-check.ts";
 import { awaitManifest } from "./await-manifest.ts";
 import { WorkerInputs } from "./worker-inputs.ts";
 import { WorkerSchemas } from "./worker-schemas.ts";
@@ -106,8 +105,6 @@ export type ClosedReason = "server_draining" | "server_shutdown" | "server_lease
 
 export class WorkerDoor {
   readonly #options: WorkerDoorOptions;
-  /** It fills in no defaults, and submits have reported the schemas that cannot be used. */
-  readonly #inputs = new InputCheck({ payloadBytesMax: Infinity, onError: () => undefined });
   /** Of workers that are being taken in: their rows may exist before their sessions do. */
   readonly #arriving = new Set<WorkerHello>();
   /** Several can apply at once, such as when a drained server loses its lease. */
@@ -186,7 +183,7 @@ export class WorkerDoor {
     const leaseMs = hello.leaseMs || this.#options.lease.workerLeaseMs;
     const { [VALUES_LABEL]: _claimed, ...own } = withCodeVersions(hello.labels, hello.codeVersions);
     const templates = new WorkerTemplates(hello, now);
-    const schemas = new WorkerSchemas({ db, now, inputs: this.#inputs }, hello);
+    const schemas = new WorkerSchemas({ db, now }, hello);
     const labels = {
       ...own,
       ...schemas.labels,
@@ -410,6 +407,7 @@ export class WorkerDoor {
       lease,
       take: (jobId) => withRetry(db, () => takeJob(db, session.namespaceId, jobId, session.id)),
       refer: (ref) => referToNewerWorker(this.#options, session, ref),
+      passOn: (refused) => inputs.passOn(refused),
       onTransfer: (held, isUnderWay) => workers.noteTransfer(held, isUnderWay, now()),
       onDeadline: () => workers.offer(session),
       onDrain: () => {

@@ -7,13 +7,15 @@ import { unreadableDelayMs } from "@baton/sdk/internal";
 
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
-import { withRetry } from "../../../db/retry.ts";
+import { withPatientRetry, withRetry } from "../../../db/retry.ts";
 import { keyOf } from "../../domain/batches/form-batches.ts";
 import { templateContext } from "../../domain/job-limit.ts";
 import type { JobError } from "../../domain/job.ts";
 import { MISMATCH_CODE, RISKS } from "../../domain/risks.ts";
+import { VALIDATOR_MISMATCH } from "../../domain/workers/input-schemas.ts";
+import { runningInput, type JobInput } from "../../store/jobs/job-move.ts";
 import { incidentNote } from "../../store/risk.ts";
-import type { Outcomes } from "../outcomes/outcomes.ts";
+import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";
 import { mapAgain, orderedKeysOf, type MapParts } from "./map-again.ts";
 import type { JobDelivery, WorkerSession, WorkerSink } from "./worker-session.ts";
 import type { WorkerSchemas } from "./worker-schemas.ts";
@@ -94,6 +96,26 @@ export class WorkerInputs implements WorkerSink {
   /** A worker that drains does not wait for jobs that it has not seen, and they would count as lost. */
   giveBack(): void {
     for (const job of this.#waiting) this.#snooze(job, 0);
+  }
+
+  /**
+   * The server cannot see every rule of a validator, such as zod's `refine`. If this worker has refused a job for such a rule while another
+   * version runs, the job is snoozed for that version. Otherwise the refusal stands.
+   */
+  async passOn(refused: AttemptOutcome): Promise<AttemptOutcome> {
+    const { db } = this.#parts;
+    const { jobId, attempt, error } = refused;
+    const lane = this.#session().find(jobId, attempt)?.lane;
+    if (lane === undefined) return refused;
+    const ref = { jobId, attempt };
+    const read = (): Promise<JobInput | undefined> =>
+      withPatientRetry(db, () => runningInput(db, ref));
+    const labels = await this.#schemas.nextVersionFor(lane, read);
+    if (labels === undefined) return refused;
+    // If the move fails, the job returns to its own lane, and the next refusal moves it.
+    await requireLabels(this.#parts, ref, lane, labels);
+    const message = `This worker's validator refuses the input, so the job waits for a worker of another version. ${error?.message ?? ""}`;
+    return { ...ref, kind: "snoozed", delayMs: 0, error: { code: VALIDATOR_MISMATCH, message } };
   }
 
   readonly #fits = (job: JobDelivery): boolean => {

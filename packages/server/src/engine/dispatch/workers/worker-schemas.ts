@@ -1,27 +1,33 @@
 /**
  * During a rollout, a job goes to a version whose input schema accepts it. A job that its worker's schema refuses is sent to the workers of
- * another version by a hidden label. If no running version accepts it, the worker gets it, and decides.
+ * another version by a hidden label. If no running version accepts it, the worker gets it, and its validator decides.
  */
 import { hasOpaque } from "@baton/sdk/internal";
 
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Database } from "../../../db/db.ts";
-import { withRetry } from "../../../db/retry.ts";
+import { withPatientRetry } from "../../../db/retry.ts";
 import { hasLabels, SCHEMAS_LABEL, type Labels } from "../../domain/wants.ts";
 import type { WorkerHello } from "../../domain/worker-hello.ts";
 import { inputSchemasOf, memberOf, schemaLabels } from "../../domain/workers/input-schemas.ts";
+import type { JobInput } from "../../store/jobs/job-move.ts";
 import { runningSchemas, type RunningSchema } from "../../store/running-schema.ts";
 import type { Lane } from "../lane.ts";
-import type { InputCheck } from "../submit/input-check.ts";
+import { InputCheck } from "../submit/input-check.ts";
 import type { SchemaInput } from "../submit/input-schema.ts";
 import type { JobDelivery } from "./worker-session.ts";
 
 /** A worker can refuse thousands of jobs in a row, which share one read. */
 const REREAD_MS = 250;
 
+/** It fills in no defaults, so it needs no limit on their size. Submits have already reported the schemas that cannot be used. */
+export const ROUTING_CHECK = new InputCheck({
+  payloadBytesMax: Infinity,
+  onError: () => undefined,
+});
+
 interface Parts {
   readonly db: Database;
-  readonly inputs: InputCheck;
   readonly now: () => number;
 }
 
@@ -48,48 +54,79 @@ export class WorkerSchemas {
   /** Whether this worker is known to accept a job, without a wait. */
   acceptsNow(job: JobDelivery): boolean {
     const own = this.#toCheck(job);
-    return own === undefined || this.#parts.inputs.fitsNow(job.lane.namespaceId, own);
+    return own === undefined || ROUTING_CHECK.fitsNow(job.lane.namespaceId, own);
   }
 
   /** @returns the label of other workers, if their schema accepts the job and this worker's refuses it */
   async otherVersionFor(job: JobDelivery): Promise<Labels | undefined> {
-    const { inputs } = this.#parts;
     const { lane } = job;
     const own = this.#toCheck(job);
-    if (own === undefined || (await inputs.refused(lane.namespaceId, [own])).length === 0)
+    if (own === undefined || (await ROUTING_CHECK.refused(lane.namespaceId, [own])).length === 0)
       return undefined;
     const versions = versionsFor(lane, await this.#runningFor(lane));
     const takersFirst = versions.toSorted((a, b) => Number(b.takesJobs) - Number(a.takesJobs));
-    for (const { schema, label } of takersFirst) {
-      // With this worker's own label, the job would come straight back.
-      if (label === this.labels[SCHEMAS_LABEL]) continue;
-      if (await inputs.accepts(lane.namespaceId, schema, own.input))
-        return { [SCHEMAS_LABEL]: label };
-    }
-    return undefined;
+    return firstAccepting(lane, takersFirst.filter(this.#isOther), own.input);
   }
 
-  #toCheck({ lane, input, inputContentType }: JobDelivery): SchemaInput | undefined {
-    const schema = this.#own.get(lane.task);
-    if (schema === undefined || inputContentType !== undefined || hasOpaque(input))
-      return undefined;
-    const checked = checkedInputOf(lane, input);
-    return checked === undefined ? undefined : { schema, input: checked };
+  /**
+   * For a job that this worker's validator has refused. The job visits the other versions from the newest to the oldest. A job that was
+   * sent to this version continues behind it, so a job that every version refuses comes to an end.
+   *
+   * @returns the label of the next version whose schema does not refuse the job
+   */
+  async nextVersionFor(
+    lane: Lane,
+    read: () => Promise<JobInput | undefined>,
+  ): Promise<Labels | undefined> {
+    const all = versionsFor(lane, await this.#runningFor(lane));
+    const wasSentHere = lane.wants.requires?.[SCHEMAS_LABEL] !== undefined;
+    const ownIndex = wasSentHere ? all.findIndex((version) => !this.#isOther(version)) : -1;
+    const others = all.slice(ownIndex + 1).filter(this.#isOther);
+    const job = others.length === 0 ? undefined : await read();
+    return job && firstAccepting(lane, others, checkedInputOf(lane, job));
+  }
+
+  /** With this worker's own label, the job would come straight back. */
+  readonly #isOther = ({ label }: Version): boolean => label !== this.labels[SCHEMAS_LABEL];
+
+  #toCheck(job: JobDelivery): SchemaInput | undefined {
+    const schema = this.#own.get(job.lane.task);
+    if (schema === undefined) return undefined;
+    const input = checkedInputOf(job.lane, job);
+    return input === undefined ? undefined : { schema, input };
   }
 
   async #runningFor({ namespaceId, task }: Lane): Promise<readonly RunningSchema[]> {
     const { db, now } = this.#parts;
     const known = this.#running.get(task);
     if (known !== undefined && known.untilMs > now()) return known.all;
-    const all = await withRetry(db, () => runningSchemas(db, namespaceId, task));
+    const all = await withPatientRetry(db, () => runningSchemas(db, namespaceId, task));
     this.#running.set(task, { all, untilMs: now() + REREAD_MS });
     return all;
   }
 }
 
+/** @param input undefined: no schema applies to it */
+async function firstAccepting(
+  { namespaceId }: Lane,
+  versions: readonly Version[],
+  input: string | undefined,
+): Promise<Labels | undefined> {
+  for (const { schema, label } of versions)
+    if (input === undefined || (await ROUTING_CHECK.accepts(namespaceId, schema, input)))
+      return { [SCHEMAS_LABEL]: label };
+  return undefined;
+}
+
+/** The labels that a lane requires, apart from a version. */
+export function labelsBesideVersion({ wants }: Lane): Labels {
+  const { [SCHEMAS_LABEL]: _version, ...others } = wants.requires ?? {};
+  return others;
+}
+
 /** The versions whose workers could run the jobs of a lane, each with the label that selects it. */
 export function versionsFor(lane: Lane, all: readonly RunningSchema[]): readonly Version[] {
-  const { [SCHEMAS_LABEL]: _former, ...requires } = lane.wants.requires ?? {};
+  const requires = labelsBesideVersion(lane);
   return all.flatMap(({ schema, workers }) => {
     const fitting = workers.filter(
       ({ labels, queues, slots }) =>
@@ -104,8 +141,12 @@ export function versionsFor(lane: Lane, all: readonly RunningSchema[]): readonly
   });
 }
 
-/** What an input schema applies to: for the job of a function, the input of its run. */
-export function checkedInputOf({ isFunction }: Lane, input: string): string | undefined {
+/** What an input schema applies to: for the job of a function, the input of its run. Undefined for bytes, and for large or encrypted values. */
+export function checkedInputOf(
+  { isFunction }: Lane,
+  { input, inputContentType }: JobInput,
+): string | undefined {
+  if (inputContentType !== undefined || hasOpaque(input)) return undefined;
   if (!isFunction) return input;
   const ofRun = memberOf(readJson(input), "input");
   return ofRun === undefined ? undefined : JSON.stringify(ofRun);

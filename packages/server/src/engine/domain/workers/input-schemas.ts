@@ -5,6 +5,9 @@ import { FUNCTION_TASK_PREFIX } from "../job.ts";
 import { OLDER_INPUTS_LABEL, SCHEMAS_LABEL, type Labels } from "../wants.ts";
 import type { WorkerHello } from "../worker-hello.ts";
 
+/** The error code of a job that waits for another version, because a worker's validator has refused its input. */
+export const VALIDATOR_MISMATCH = "validator_mismatch";
+
 /** By task. A function has the schema of its workflow, and a task that takes any input is absent. */
 export function inputSchemasOf({ tasks, manifest }: WorkerHello): ReadonlyMap<string, string> {
   const names = new Set(tasks.map(({ name }) => name));
@@ -24,14 +27,14 @@ export function inputSchemasOf({ tasks, manifest }: WorkerHello): ReadonlyMap<st
   return schemas;
 }
 
-/** The hidden labels of a worker with these schemas. */
+/** The hidden labels of a worker with these schemas. Versions with equal schemas get different labels, because their validators can differ. */
 export function schemaLabels(
   schemas: ReadonlyMap<string, string>,
   { manifest }: WorkerHello,
 ): Labels {
   const sorted = [...schemas].sort(([one], [other]) => (one < other ? -1 : 1));
   return {
-    [SCHEMAS_LABEL]: hashText(JSON.stringify(sorted)),
+    [SCHEMAS_LABEL]: hashText(JSON.stringify([sorted, manifest?.version, manifest?.codeVersion])),
     ...(manifest?.protectsOlderWork === true && { [OLDER_INPUTS_LABEL]: "true" }),
   };
 }

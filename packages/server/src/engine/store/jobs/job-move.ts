@@ -1,7 +1,7 @@
 /** Statements that move jobs to another lane. */
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
-import { sql } from "../../../db/sql.ts";
+import { queryViews, sql } from "../../../db/sql.ts";
 import type { AttemptRef } from "../../domain/job.ts";
 
 const isReady = sql`job.lane_id = lane.id and job.is_in_line and job.state = 'queued'`;
@@ -105,22 +105,45 @@ export async function readyMove(
   return rows.length;
 }
 
+export interface JobInput {
+  readonly input: string;
+  /** Undefined for JSON. */
+  readonly inputContentType?: string | undefined;
+}
+
+export async function runningInput(
+  db: Db,
+  { jobId, attempt }: AttemptRef,
+): Promise<JobInput | undefined> {
+  const [job] = await queryViews<JobInput>(
+    db,
+    sql`
+    select input, input_content_type as "inputContentType"
+      from baton.job
+     where id = ${jobId} and attempt = ${attempt} and state = 'running'`,
+  );
+  return job;
+}
+
 /** A page of the ready jobs of a lane, in their order. It ends with the job whose input reaches `bytesMax`. */
 export function readyInputs(
   db: Db,
   laneId: number,
   page: { readonly offset: number; readonly limit: number; readonly bytesMax: number },
-): Promise<readonly { readonly id: string; readonly input: string }[]> {
-  return db.query(sql`
-    select id, input
-      from (select id, input, priority, queue_position,
+): Promise<readonly (JobInput & { readonly id: string; readonly errorCode?: string })[]> {
+  return queryViews(
+    db,
+    sql`
+    select id, input, input_content_type as "inputContentType", error ->> 'code' as "errorCode"
+      from (select id, input, input_content_type, error, priority, queue_position,
                    sum(octet_length(input)) over (order by - priority, queue_position rows unbounded preceding) - octet_length(input) as bytes_before
-              from (select id, input, priority, queue_position from baton.job
+              from (select id, input, input_content_type, error, priority, queue_position from baton.job
                      where lane_id = ${laneId} and is_in_line and state = 'queued'
                      order by - priority, queue_position
                     offset ${page.offset} limit ${page.limit}) as ready) as sized
      where bytes_before < ${page.bytesMax}
-     order by - priority, queue_position`);
+     order by - priority, queue_position`,
+  );
 }
 
 /** Moves those of these jobs that are still ready in a lane to another one. @returns how many */

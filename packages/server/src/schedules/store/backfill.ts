@@ -1,0 +1,79 @@
+/** Statements about the ranges of past ticks that are still to be run. */
+import { isAmong, type Among, type DueItem } from "../../db/among.ts";
+import { sql, type Db } from "../../db/sql.ts";
+import { instant, ms, ofSchedule } from "./columns.ts";
+
+export interface BackfillRow {
+  readonly id: string;
+  readonly schedule_id: string;
+  readonly from_ms: number;
+  readonly to_ms: number;
+}
+
+export interface NewBackfill {
+  readonly id: string;
+  readonly scheduleId: string;
+  readonly fromMs: number;
+  /** Exclusive. */
+  readonly toMs: number;
+  /** Its ticks start one at a time, and only while the schedule runs nothing. */
+  readonly isSerial: boolean;
+}
+
+export async function backfillInsert(
+  tx: Db,
+  { id, scheduleId, fromMs, toMs, isSerial }: NewBackfill,
+): Promise<void> {
+  await tx.query(sql`
+    insert into baton.schedule_backfill (id, schedule_id, from_at, to_at, is_serial)
+    values (${id}, ${scheduleId}, ${instant(sql`${fromMs}::bigint`)}, ${instant(sql`${toMs}::bigint`)}, ${isSerial})`);
+}
+
+export interface DueBackfill extends DueItem {
+  readonly schedule_id: string;
+  readonly is_serial: boolean;
+}
+
+/** The backfills that can start a tick, the oldest first. Of a schedule's serial ones, only that with the earliest ticks can. */
+export function backfillNext(db: Db, limit: number, among: Among): Promise<readonly DueBackfill[]> {
+  return db.query(
+    sql`
+    select id, ${ofSchedule}, 0 as due_in_ms, schedule_id, is_serial
+      from baton.schedule_backfill as backfill
+     where ${isAmong(sql`id`, among)}
+       and (not is_serial
+            or exists (select from baton.schedule_due as due
+                         join baton.schedule on schedule.id = due.schedule_id
+                        where due.schedule_id = backfill.schedule_id and due.activity is null and schedule.paused_at is null)
+               and not exists (select from baton.schedule_backfill as earlier
+                                where earlier.schedule_id = backfill.schedule_id and earlier.is_serial and earlier.from_at < backfill.from_at))
+     order by id
+     limit ${limit}`,
+    "backfill_next",
+  );
+}
+
+/** Locks a backfill, unless another server works on it. */
+export function backfillLock(tx: Db, id: string): Promise<readonly BackfillRow[]> {
+  return tx.query<BackfillRow>(
+    sql`
+    select id, schedule_id, ${ms(sql`from_at`)} as from_ms, ${ms(sql`to_at`)} as to_ms
+      from baton.schedule_backfill
+     where id = ${id}
+       for update skip locked`,
+    "backfill_lock",
+  );
+}
+
+/** Notes how far a locked backfill has come. @param fromMs where it goes on; undefined when it is done */
+export async function backfillAdvance(
+  tx: Db,
+  id: string,
+  fromMs: number | undefined,
+): Promise<void> {
+  await tx.query(
+    fromMs === undefined
+      ? sql`delete from baton.schedule_backfill where id = ${id}`
+      : sql`update baton.schedule_backfill set from_at = ${instant(sql`${fromMs}::bigint`)} where id = ${id}`,
+  );
+}

@@ -1,0 +1,59 @@
+/** Statements about calendars. */
+import { sql, type Db } from "../../db/sql.ts";
+import { isActiveSchedule } from "../../engine/store/pause.ts";
+import type { Calendar } from "../domain/rule.ts";
+
+/** Calendars of a namespace, by name. */
+export async function calendarList(
+  db: Db,
+  namespaceId: number,
+  names?: readonly string[],
+): Promise<readonly Calendar[]> {
+  const rows = await db.query<{ definition: Calendar }>(
+    sql`
+    select definition
+      from baton.calendar
+     where namespace_id = ${namespaceId}
+       and (${names ?? null}::text[] is null or name = any(${names ?? null}::text[]))
+     order by name`,
+  );
+  return rows.map((row) => row.definition);
+}
+
+export async function calendarPut(tx: Db, namespaceId: number, calendar: Calendar): Promise<void> {
+  await tx.query(sql`
+    insert into baton.calendar (namespace_id, name, definition)
+    values (${namespaceId}, ${calendar.name}, ${JSON.stringify(calendar)})
+    on conflict (namespace_id, name) do update set definition = excluded.definition, updated_at = baton.clock()`);
+}
+
+/** @returns the calendar's name when there was one */
+export function calendarDelete(
+  tx: Db,
+  namespaceId: number,
+  name: string,
+): Promise<readonly { readonly name: string }[]> {
+  return tx.query(sql`
+    delete from baton.calendar where namespace_id = ${namespaceId} and name = ${name} returning name`);
+}
+
+/** Schedules whose rules name a calendar, in the order of their ids. */
+export function scheduleOfCalendar(
+  db: Db,
+  namespaceId: number,
+  name: string,
+): Promise<
+  readonly {
+    readonly id: string;
+    readonly name: string;
+    readonly isActive: boolean;
+    readonly hasPeriods: boolean;
+  }[]
+> {
+  return db.query(sql`
+    select id, name, ${isActiveSchedule} as "isActive", target::text like '%intervalStart%' as "hasPeriods"
+      from baton.schedule
+     where namespace_id = ${namespaceId}
+       and (rule::jsonb->'calendars'->'leaveOut' ? ${name} or rule::jsonb->'calendars'->'keep' ? ${name})
+     order by id`);
+}

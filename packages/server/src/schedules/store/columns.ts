@@ -1,0 +1,13 @@
+/** Expressions that the statements about schedules and backfills share. */
+import { sql, type Statement } from "../../db/sql.ts";
+
+// By floating-point numbers: PostgreSQL's exact ones take 1 µs for each value. All instants here are whole milliseconds, which
+// come out of these as they went in.
+export const ms = (column: Statement): Statement =>
+  sql`(date_part('epoch', ${column}) * 1000)::bigint`;
+export const instant = (column: Statement): Statement =>
+  sql`to_timestamp(${column} / 1000.0::float8)`;
+
+/** The name and the namespace of the schedule that a row names by `schedule_id`. */
+export const ofSchedule = sql`(select name from baton.schedule where schedule.id = schedule_id) as name,
+           (select namespace_id from baton.schedule where schedule.id = schedule_id) as namespace_id`;
