@@ -249,8 +249,10 @@ export const CLOCK_DIFFERENCE_MS_MAX = 2 * MINUTE_MS;
 export const REFUSALS_MAX = 100;
 /** Between two looks at whether a server has more workers than the others. Long enough for those that were sent away to arrive. */
 export const REBALANCE_INTERVAL_MS = 10 * SECOND_MS;
+/** Workers that a server sends away after one look. Hundreds at once would be a herd, which can slow the servers that must register them. */
+export const REBALANCED_WORKERS_MAX = 50;
 /**
- * Workers that come back each time know no other server, or a load balancer sends them. After this number of looks in a row only every
+ * Workers that come back each time know no other server, or a load balancer sends them. After this number of looks without progress only every
  * {@link REBALANCE_REST_TIMES}th sends some away.
  */
 export const REBALANCE_TRIES = 6;

@@ -10,6 +10,7 @@ import type { RenewLeaseRequest, Welcome } from "../../gen/baton/v1/worker.ts";
 import { systemClock, type Clock } from "../clock.ts";
 import type { WorkerSettings } from "../options.ts";
 import { Lease } from "./lease.ts";
+import { sharingKeyOf } from "./renewal-channel.ts";
 import { Renewer } from "./renewer.ts";
 import { ThreadLink } from "./thread-link.ts";
 
@@ -47,6 +48,7 @@ export class LeaseKeeper {
 
   constructor(options: LeaseKeeperOptions) {
     const { settings, clock, random, streamServer } = options;
+    const { address, namespace } = settings.connection;
     this.#options = options;
     this.leaseMs = settings.leaseMs ?? 0;
     this.#answeredAt = clock.now();
@@ -54,6 +56,7 @@ export class LeaseKeeper {
       clock,
       random,
       connection: () => settings.connection,
+      sharingKey: sharingKeyOf({ ...settings.connectionOptions, address, namespace }),
       request: () => this.#request(),
       avoidedServer: streamServer,
       onAnswer: (sentAt, leaseMs) => {

@@ -2,6 +2,7 @@
 import type { RenewLeaseRequest } from "../../gen/baton/v1/worker.ts";
 import { resolveConnection } from "../../transport/connection.ts";
 import { systemClock } from "../clock.ts";
+import { sharingKeyOf } from "./renewal-channel.ts";
 import { Renewer } from "./renewer.ts";
 import { processNow, readCell, writeCell } from "./thread-cells.ts";
 import type { WatchedWorker } from "./thread-link.ts";
@@ -33,6 +34,7 @@ export function renewWhileBlocked(
     renewers.get(worker) ??
     new Renewer({
       connection: () => resolveConnection(worker.connection),
+      sharingKey: sharingKeyOf(worker.connection),
       clock: { ...systemClock, now },
       random: Math.random,
       request,

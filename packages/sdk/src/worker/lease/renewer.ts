@@ -15,6 +15,7 @@ import {
 import type { Connection } from "../../transport/connection.ts";
 import { AVOIDED_SERVER } from "../../transport/several-servers.ts";
 import type { Clock } from "../clock.ts";
+import { RenewalChannel } from "./renewal-channel.ts";
 
 /** Between two calls, at least. Half a default lease then has room for eight of them. */
 const PAUSE_MS_MIN = 400;
@@ -25,6 +26,8 @@ const OPEN_CALLS_MAX = 8;
 export interface RenewerOptions {
   /** Called for each new connection. */
   readonly connection: () => Connection;
+  /** Renewers with the same key share their connections. */
+  readonly sharingKey: string | undefined;
   readonly clock: Clock;
   /** Uniform in [0, 1). */
   readonly random: () => number;
@@ -38,9 +41,10 @@ export interface RenewerOptions {
 
 export class Renewer {
   readonly #options: RenewerOptions;
-  readonly #open = new Map<WorkerServiceClient, ClientUnaryCall>();
+  readonly #open = new Map<RenewalChannel, ClientUnaryCall>();
+  #tried = new WeakSet<RenewalChannel>();
   /** Has no open call, and is worth using again. */
-  #kept: WorkerServiceClient | undefined;
+  #kept: RenewalChannel | undefined;
   #cancelTimer: (() => void) | undefined;
   #failureCount = 0;
   /** A database that stays slow makes every answer late, and further calls would not help. */
@@ -61,6 +65,7 @@ export class Renewer {
     this.#cancelTimer = undefined;
     this.#failureCount = this.#answerMs = 0;
     this.#hasOtherServers = true;
+    this.#tried = new WeakSet();
     this.#keep(undefined);
     this.#cancelCalls();
   }
@@ -89,30 +94,30 @@ export class Renewer {
   }
 
   #call(request: RenewLeaseRequest): void {
-    const { clock, avoidedServer } = this.#options;
+    const { clock, avoidedServer, sharingKey } = this.#options;
     const connection = this.#options.connection();
     const metadata = connection.metadata();
-    const client =
-      this.#kept ??
+    const open = (): WorkerServiceClient =>
       new WorkerServiceClient(connection.target, connection.credentials, {
         ...connection.channelOptions,
         "grpc.use_local_subchannel_pool": 1,
         [AVOIDED_SERVER]: avoidedServer?.(),
       });
+    const channel = this.#kept ?? RenewalChannel.acquire(sharingKey, this.#tried, open);
     this.#kept = undefined;
     const sentAt = clock.now();
     // A later answer would grant a lease that is already over.
     const deadline = Date.now() + request.leaseMs;
-    const call = client.renewLease(request, metadata, { deadline }, (error, response) => {
-      if (this.#open.delete(client))
-        this.#onEnd(client, request, sentAt, error === null ? response : undefined);
+    const call = channel.client.renewLease(request, metadata, { deadline }, (error, response) => {
+      if (this.#open.delete(channel))
+        this.#onEnd(channel, request, sentAt, error === null ? response : undefined);
     });
-    this.#open.set(client, call);
+    this.#open.set(channel, call);
   }
 
   /** @param response absent if the call has failed */
   #onEnd(
-    client: WorkerServiceClient,
+    channel: RenewalChannel,
     request: RenewLeaseRequest,
     sentAt: number,
     response: RenewLeaseResponse | undefined,
@@ -120,8 +125,8 @@ export class Renewer {
     const isRenewed = response !== undefined && response.leaseMs > 0;
     this.#hasOtherServers = response?.hasOtherServers ?? true;
     this.#failureCount = isRenewed ? 0 : this.#failureCount + 1;
-    if (isRenewed || !this.#hasOtherServers) this.#keep(client);
-    else client.close();
+    if (isRenewed || !this.#hasOtherServers) this.#keep(channel);
+    else channel.release();
     const tookMs = this.#options.clock.now() - sentAt;
     if (isRenewed) {
       this.#answerMs = PAUSE_GROWTH * tookMs;
@@ -131,17 +136,17 @@ export class Renewer {
     if (response !== undefined) this.#options.onAnswer(sentAt, response.leaseMs);
   }
 
-  #keep(client: WorkerServiceClient | undefined): void {
-    this.#kept?.close();
-    this.#kept = client;
+  #keep(channel: RenewalChannel | undefined): void {
+    this.#kept?.release();
+    this.#kept = channel;
   }
 
   #cancelCalls(): void {
     const open = [...this.#open];
     this.#open.clear();
-    for (const [client, call] of open) {
+    for (const [channel, call] of open) {
       call.cancel();
-      client.close();
+      channel.release();
     }
   }
 }

@@ -3,6 +3,7 @@ import { AppError } from "../../../base/errors.ts";
 import {
   REBALANCE_REST_TIMES,
   REBALANCE_TRIES,
+  REBALANCED_WORKERS_MAX,
   WORKERS_PER_SERVER_MAX,
 } from "../../../base/limits.ts";
 import type { Caller, Scope } from "../../../base/scope.ts";
@@ -122,8 +123,9 @@ export class WorkerDoor {
 
   /** Workers that chose this server, and may as well choose another one. */
   readonly #movable = new WeakSet<WorkerSession>();
-  /** Looks in a row at which this server had too many workers. */
+  /** Looks in a row at which this server had too many workers, and no fewer than at the look before. */
   #surplusCount = 0;
+  #lastSurplus = 0;
 
   #onDetached: () => void = () => undefined;
 
@@ -317,11 +319,13 @@ export class WorkerDoor {
     const { movableCount } = this;
     const loads = await serverLoads(db, serverId(), SYSTEM_QUEUE);
     const surplus = surplusWorkers(movableCount, loads);
-    this.#surplusCount = surplus === 0 ? 0 : this.#surplusCount + 1;
+    this.#surplusCount = surplus === 0 || surplus < this.#lastSurplus ? 0 : this.#surplusCount + 1;
+    this.#lastSurplus = surplus;
     const isInVain = this.#surplusCount > REBALANCE_TRIES;
     if (isInVain && this.#surplusCount % REBALANCE_REST_TIMES !== 0) return 0;
-    this.sendAway("rebalanced", surplus);
-    return surplus;
+    const count = Math.min(surplus, REBALANCED_WORKERS_MAX);
+    this.sendAway("rebalanced", count);
+    return count;
   }
 
   /** Drops workers that were silent for longer than they may; the reaper takes their jobs back. */
