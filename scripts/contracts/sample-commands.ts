@@ -179,6 +179,7 @@ streams list $DONE
 streams read $DONE copies
 runs token $ORDER --streams copies
 runs logs $ORDER
+runs rerun $ORDER pay --dry-run
 runs rerun $ORDER pay
 workflows delete refund 1
 audit list --operation secretPut

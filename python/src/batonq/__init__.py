@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from .client.app_events import AppEvent as AppEvent
     from .client.app_events import AppSubscription as AppSubscription
     from .client.app_events import EmittedAppEvent as EmittedAppEvent
+    from .client.repairs import Decision as Decision
     from .client.submissions import Key as Key
     from .client.views import Job as Job
     from .client.views import JobFailedError as JobFailedError
@@ -93,6 +94,7 @@ else:
         " default_async_client default_client",
         "client.app_events": "AppEvent AppSubscription EmittedAppEvent",
         "client.submissions": "Key",
+        "client.repairs": "Decision",
         "client.views": "Job JobFailedError Run RunFailedError StreamChunk StreamEnd StreamReset",
         "values": "AesCodec Codec",
         "context": "JobContext JobInfo StepContext StepInfo current_job",

@@ -33,6 +33,8 @@ class Defaults(NamedTuple):
     """For a worker without `restart_grace`. None: older code takes over once it has drained."""
     protects_older_work: bool
     """A check fails for code that would harm unfinished work. Old callers keep their schema."""
+    asks_before_retry: bool
+    """A retry needs a decision about each step in its plan, also where the server could warn."""
 
 
 V1 = Defaults(
@@ -47,6 +49,7 @@ V1 = Defaults(
     aborts_on_lease_expiry=True,
     restart_grace_ms=None,
     protects_older_work=False,
+    asks_before_retry=False,
 )
 V2 = Defaults(
     version=2,
@@ -60,6 +63,7 @@ V2 = Defaults(
     aborts_on_lease_expiry=False,
     restart_grace_ms=30_000,
     protects_older_work=True,
+    asks_before_retry=True,
 )
 
 

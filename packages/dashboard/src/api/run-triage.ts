@@ -16,7 +16,7 @@ import type {
 } from "../gen/api.ts";
 import type { RunFilter } from "../run/run-address.ts";
 import { call, get, parse } from "./client.ts";
-import { bodyWithDecisions, type Decisions } from "./decisions.ts";
+import { bodyWithDecisions, type Repair, type Decisions } from "./decisions.ts";
 import { pagesOf, SLOW_POLL_MS } from "./pages.ts";
 import { rawMembers } from "./raw-members.ts";
 
@@ -37,11 +37,15 @@ export const runHistory = (id: string) =>
   });
 
 /** Read anew for each dialog. */
-export const retryPlan = (id: string) =>
+export const repairPlan = (id: string, repair: Repair = { kind: "retry" }) =>
   queryOptions({
-    queryKey: ["retry plan", id],
-    queryFn: ({ signal }) =>
-      get<RetryPlan>(`runs/${encodeURIComponent(id)}/retry-plan`, { signal }),
+    queryKey: ["repair plan", id, repair],
+    queryFn: async ({ signal }) => {
+      const step = repair.kind === "retry" ? undefined : repair.step;
+      const body = bodyWithDecisions({ kind: repair.kind, step });
+      const path = `runs/${encodeURIComponent(id)}/repair-plan`;
+      return parse<RetryPlan>(await call("POST", path, { body, signal }));
+    },
     staleTime: Infinity,
     gcTime: 0,
   });

@@ -12,7 +12,7 @@ import { costMs, measured, restMs } from "../live/rest.ts";
 import type { RunFilter } from "../run/run-address.ts";
 import { shownState } from "../run/step-tree.ts";
 import { call, get, parse, tagOf } from "./client.ts";
-import { bodyWithDecisions, type Decisions } from "./decisions.ts";
+import { bodyWithDecisions, withInput, type Repair, type Decisions } from "./decisions.ts";
 import { pagesOf } from "./pages.ts";
 import { rawItems, rawMembers } from "./raw-members.ts";
 
@@ -167,10 +167,9 @@ export type RunChange =
       readonly force?: true | undefined;
     }
   | { readonly kind: "resume" }
-  | { readonly kind: "retry"; readonly decisions?: Decisions }
+  | (Repair & { readonly decisions?: Decisions })
   | { readonly kind: "restart"; readonly input: string | undefined }
-  | { readonly kind: "rerun"; readonly step: string; readonly input: string | undefined }
-  | { readonly kind: "skip" | "undo" | "dismiss"; readonly step: string }
+  | { readonly kind: "undo" | "dismiss"; readonly step: string }
   | {
       readonly kind: "signal";
       readonly name: string;
@@ -194,8 +193,11 @@ export function changeRun(id: string, change: RunChange): Promise<string> {
     case "restart":
       return post("restart", inputBody(change.input));
     case "rerun":
-      return post(`steps/${encodeURIComponent(change.step)}/rerun`, inputBody(change.input));
     case "skip":
+      return post(
+        `steps/${encodeURIComponent(change.step)}/${change.kind}`,
+        withInput(bodyWithDecisions({}, change.decisions), change.input),
+      );
     case "undo":
     case "dismiss":
       return post(`steps/${encodeURIComponent(change.step)}/${change.kind}`);

@@ -18,6 +18,7 @@ const SHOWN_ELSEWHERE = new Set([
   "step_unresolved",
   "runs_paused",
   "messages_unread",
+  "repair_warned",
   "code_version_missing",
 ]);
 

@@ -16,7 +16,7 @@ export interface Defaults {
   readonly hasOlderFunctions: boolean;
   /** For a task that sets no `maxAttempts`. Undefined leaves the number to the server. */
   readonly taskMaxAttempts: number | undefined;
-  /** A retry needs a decision about every step that its plan asks about, also where the server would otherwise only warn. */
+  /** A retry, a rerun or a skip needs a decision about every step that its plan asks about, also where the server would otherwise only warn. */
   readonly asksBeforeRetry: boolean;
   /** For a task or function that does not set `abortOnLeaseExpiry`. */
   readonly abortsOnLeaseExpiry: boolean;

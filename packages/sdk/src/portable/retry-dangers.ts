@@ -26,7 +26,7 @@ export const DANGER_TEXTS: Readonly<
   reaction: {
     fact: "It may have reacted to the failure, as a cleanup or a refund does.",
     advice:
-      "For an unlock or a refund, choose again: it runs only if the function comes to it. Ordinary work happened, and never runs again.",
+      "For an unlock or a refund, choose again: it runs only if the run comes to it. Ordinary work happened, and never runs again.",
   },
   maybe_reversed: {
     fact: "A reaction to the failure may have reversed it.",

@@ -49,6 +49,10 @@ export interface RunTriage {
   step<Output = unknown>(id: string, step: string): Promise<StepDetails<Output>>;
   /** What `retry` would run now, and under which idempotency keys. It changes nothing. Steps with the action `decide` need decisions. @throws the other errors of `retry` */
   planRetry(id: string, options?: RetryOptions): Promise<RetryPlan>;
+  /** The same for `rerun`. The input of a step does not change the plan. */
+  planRerun(id: string, step: string, options?: RetryOptions): Promise<RetryPlan>;
+  /** The same for `skip`. */
+  planSkip(id: string, step: string, options?: RetryOptions): Promise<RetryPlan>;
   /**
    * Starts the compensation of an unresolved step. A run that has ended runs until that is done, so `wait` gives the result.
    *
@@ -96,6 +100,12 @@ export function makeRunTriage({
     if (typeof to !== "string") refuse(`to must be a code version, got ${shown(to)}`);
     return allChanges((cursor) => once(runs.moveMany, { filter, to, isDryRun, cursor }));
   };
+  const planning =
+    (kind: "rerun" | "skip") =>
+    async (runId: string, step: string, options?: RetryOptions): Promise<RetryPlan> => {
+      const decisions = await toWireDecisions(services, options);
+      return toView(await ask(runs.planRepair, { runId, kind, step, input: "", decisions }));
+    };
   return {
     count: async (filter = {}) => toView(await ask(runs.count, { filter: strictFilter(filter) })),
     approvals: async function* () {
@@ -108,6 +118,8 @@ export function makeRunTriage({
       toView(
         await ask(runs.planRetry, { runId, decisions: await toWireDecisions(services, options) }),
       ),
+    planRerun: planning("rerun"),
+    planSkip: planning("skip"),
     undo: async (runId, step) => void (await once(runs.undo, { runId, step })),
     dismiss: async (runId, step) => void (await once(runs.dismiss, { runId, step })),
     unresolved: async function* ({ step, reason, ...filter } = {}) {

@@ -157,7 +157,7 @@ export interface Runs extends RunTriage, RunMessages {
   approve(id: string, step: string, decision?: ApprovalDecision): Promise<void>;
   /** Begins a run anew, whatever its state is. @param input in place of its own. @throws BatonError run_not_found */
   restart(id: string, input?: unknown): Promise<void>;
-  /** Runs failed and cancelled steps again, and those behind them; a function may need `{ decisions }`. A succeeded run stays as it is. @throws BatonError run_not_found; change_refused if steps need decisions */
+  /** Runs failed and cancelled steps again, and those behind them; it may need `{ decisions }`. A succeeded run stays as it is. @throws BatonError run_not_found; change_refused if steps need decisions */
   retry(id: string): Promise<void>;
   retry(id: string, options: RetryOptions): Promise<void>;
   /**
@@ -166,9 +166,9 @@ export interface Runs extends RunTriage, RunMessages {
    * @param input in place of the step's own
    * @throws BatonError run_not_found, step_not_found
    */
-  rerun(id: string, step: string, input?: unknown): Promise<void>;
+  rerun(id: string, step: string, input?: unknown, options?: RetryOptions): Promise<void>;
   /** Goes on as if a step had succeeded without an output. @throws BatonError run_not_found, step_not_found */
-  skip(id: string, step: string): Promise<void>;
+  skip(id: string, step: string, options?: RetryOptions): Promise<void>;
   /** A link that decides the step once, within 30 days. Approvers must also sign in. @throws BatonError run_not_found, step_not_found */
   approvalLink(id: string, step: string): Promise<string>;
 }

@@ -349,11 +349,22 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       const decisions = await toWireDecisions(services, options);
       await once(decisions === undefined ? runs.retry : runs.retryDecided, { runId, decisions });
     },
-    rerun: async (runId, step, input) => {
+    rerun: async (runId, step, input, options) => {
       const text = input === undefined ? "" : jsonText("input", input);
-      await values.sendOne({ runId, step, input: text }, (sealed) => once(runs.rerun, sealed));
+      const decisions = await toWireDecisions(services, options);
+      const method = decisions === undefined ? runs.rerun : runs.rerunDecided;
+      await values.sendOne({ runId, step, input: text, decisions }, (sealed) =>
+        once(method, sealed),
+      );
     },
-    skip: async (runId, step) => void (await once(runs.skip, { runId, step })),
+    skip: async (runId, step, options) => {
+      const decisions = await toWireDecisions(services, options);
+      await once(decisions === undefined ? runs.skip : runs.skipDecided, {
+        runId,
+        step,
+        decisions,
+      });
+    },
     approvalLink: async (runId, step) => (await ask(runs.getApprovalLink, { runId, step })).url,
   };
   return all;

@@ -123,6 +123,7 @@ export const INSTALLATION_TROUBLES = {
   order_list_key: incident("order_list_key", "a", { task: "a" }),
   worker_blocked: incident("worker_blocked", "a", { worker: "a" }),
   messages_unread: incident("messages_unread", "a", { runId: "a" }),
+  repair_warned: incident("repair_warned", "a", { runId: "a" }),
   undelivered_dropped: incident("undelivered_dropped", "a", { loop: "a" }),
   webhook_failed: incident("webhook_failed", "push d 1", { webhook: "push", id: "d 1" }),
   channel_deleted: incident("channel_deleted", "channel a", {}),

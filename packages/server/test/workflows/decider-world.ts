@@ -132,11 +132,12 @@ export class DeciderWorld implements World {
     if (move.kind === "redrive") {
       return this.#redrive(this.#dead.get(move.job) ?? assert.fail(move.job));
     }
-    if (move.kind === "retry") return this.#command(root, { kind: "retried" });
+    if (move.kind === "retry") return this.#command(root, { kind: "retried", isPlain: true });
     if (move.kind === "restart") return this.#command(root, { kind: "restarted" });
     if (move.kind === "skip")
-      return this.#command(root, { kind: "skipped", step: number(move.step) });
-    if (move.kind === "rerun") return this.#command(root, { ...move, step: number(move.step) });
+      return this.#command(root, { kind: "skipped", step: number(move.step), isPlain: true });
+    if (move.kind === "rerun")
+      return this.#command(root, { ...move, step: number(move.step), isPlain: true });
     if (root.end !== undefined) return false;
     if (move.kind === "signal") {
       const { name: signal, payload } = move;

@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING, Any, Generic
 from typing_extensions import Self, TypeVar, Unpack
 
 from ..defaults import V1
-from . import app_events, jobs, runs, schedules
+from . import app_events, jobs, repairs, runs, schedules
 from .api import Api
 from .app_events import AppEvent, AppSubscription, EmittedAppEvent, SubscribeOptions
 from .explanation import Explanation, Risk
+from .repairs import Decision, RetryPlan
 from .http.driver import BlockingDriver, block, block_each
 from .remote import Handle
 from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
@@ -214,6 +215,14 @@ class RunHandle(Handle, Generic[R]):
     def cancel(self, reason: str | None = None, *, force: bool = False) -> None:
         """Cancels the run. Its compensations still run, unless it is forced."""
         block(self._run.cancel({"reason": reason, "force": force}))
+
+    def retry(self, decisions: Sequence[Decision] | None = None) -> None:
+        """Continues a failed or cancelled run. Raises `change_refused` if steps need decisions."""
+        block(repairs.retry(self._run, decisions))
+
+    def plan_retry(self, decisions: Sequence[Decision] | None = None) -> RetryPlan:
+        """Returns what `retry` would do, and which steps need decisions. It changes nothing."""
+        return block(repairs.plan_retry(self._run, decisions))
 
     def signal(self, name: str, payload: Any = None, *, id: str | None = None) -> None:
         """Sends a signal, which is buffered until a step waits for it."""

@@ -1,10 +1,10 @@
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 
-import type { Decisions } from "../../api/decisions.ts";
+import type { Decisions, Repair } from "../../api/decisions.ts";
 import { useChangeRun } from "../../run/use-change-run.ts";
-import { retryPlan } from "../../api/run-triage.ts";
-import type { RetryPlan, Run } from "../../gen/api.ts";
+import { repairPlan } from "../../api/run-triage.ts";
+import type { RetryPlan } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { numberText } from "../../parts/count-text.ts";
 import { Confirm, Dialog } from "../../parts/dialog.tsx";
@@ -14,34 +14,50 @@ import { StepDecisions } from "./step-decisions.tsx";
 import dialog from "../../parts/dialog.module.css";
 
 interface RetryDialogProps {
-  readonly run: Run;
+  readonly runId: string;
+  readonly repair: Repair;
   readonly onClose: () => void;
 }
 
-/** Shows the dry run of a retry before it acts. */
-export function RetryDialog({ run, onClose }: RetryDialogProps) {
-  const { data, error, isPending } = useQuery(retryPlan(run.id));
+const WORDS = {
+  retry: { action: "Retry the run", done: "retried" },
+  rerun: { action: "Run again", done: "rerun" },
+  skip: { action: "Skip the step", done: "changed" },
+} as const;
+
+/** Shows the dry run of a retry, a rerun or a skip before it acts. */
+export function RetryDialog({ runId, repair, onClose }: RetryDialogProps) {
+  const { data, error, isPending } = useQuery(repairPlan(runId, repair));
+  const { action: actionName, done } = WORDS[repair.kind];
   const [decisions, setDecisions] = useState<Decisions>(new Map());
-  const retry = useChangeRun(run.id);
+  const retry = useChangeRun(runId);
   // It stays open after a refusal, so that the answers are not lost.
-  const confirm = () => retry.mutate({ kind: "retry", decisions }, { onSuccess: onClose });
+  const confirm = () => retry.mutate({ ...repair, decisions }, { onSuccess: onClose });
   const questions = data?.steps.filter(({ action }) => action === "decide") ?? [];
   return (
-    <Dialog title="Retry this run?" look="wide" onClose={onClose}>
+    <Dialog
+      title={
+        repair.kind === "retry"
+          ? "Retry this run?"
+          : `Check the ${repair.kind} of ${visibleText(repair.step)}`
+      }
+      look="wide"
+      onClose={onClose}
+    >
       <div className={dialog.fields}>
         {isPending && <p>Planning …</p>}
-        {error !== null && <Fault error={error} title="The run cannot be retried now" />}
+        {error !== null && <Fault error={error} title={`The run cannot be ${done} now`} />}
         {questions.length > 0 && (
-          <p>A retry could repeat or lose an effect. Decide about these steps first.</p>
+          <p>A {repair.kind} could repeat or lose an effect. Decide about these steps first.</p>
         )}
         <StepDecisions steps={questions} decisions={decisions} onChange={setDecisions} />
         {data?.warnings.map((text) => (
           <Note key={text} look="warning" title={visibleText(text)} />
         ))}
         {data !== undefined && <Plan {...data} />}
-        {retry.error !== null && <Fault error={retry.error} title="The run was not retried" />}
+        {retry.error !== null && <Fault error={retry.error} title={`The run was not ${done}`} />}
         <Confirm
-          action="Retry the run"
+          action={actionName}
           disabled={data === undefined || decisions.size < questions.length || retry.isPending}
           onClick={confirm}
           onBack={onClose}
@@ -78,6 +94,6 @@ function Plan({ steps, stepCount, isKnown }: RetryPlan) {
 function actionText({ action, idempotencyKey, isNewKey }: RetryPlan["steps"][number]): string {
   if (action === "compensate") return "Is undone";
   if (action === "redeliver") return "Gets what it had received";
-  if (isNewKey) return "Was undone: runs with a new key";
+  if (isNewKey) return "Takes effect again, with a new key";
   return idempotencyKey === null ? "Runs" : "Runs with the same key";
 }

@@ -51,7 +51,9 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
         />
       )}
       {asked === "cancel" && <CancelDialog name={name} onClose={close} onConfirm={mutate} />}
-      {asked === "retry" && <RetryDialog run={run} onClose={close} />}
+      {asked === "retry" && (
+        <RetryDialog runId={run.id} repair={{ kind: "retry" }} onClose={close} />
+      )}
       {asked === "restart" && (
         <ChangeDialog
           title={`Restart this run of ${name}?`}

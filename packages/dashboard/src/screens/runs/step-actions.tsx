@@ -1,19 +1,34 @@
-import { useQuery } from "@tanstack/react-query";
+import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Radio, SkipForward, StepForward } from "lucide-react";
 import { useState } from "react";
 import { FUNCTION_STEP } from "../../../../sdk/src/portable/run-text.ts";
+import type { Repair } from "../../api/decisions.ts";
 import { job as jobQuery } from "../../api/queries.ts";
+import { repairPlan } from "../../api/run-triage.ts";
 import type { RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Fault } from "../../parts/note.tsx";
 import { useChangeRun } from "../../run/use-change-run.ts";
 import { ChangeDialog } from "../errors/change-dialog.tsx";
 import { changeButtons } from "./change-button.tsx";
+import { RetryDialog } from "./retry-dialog.tsx";
 
 /** What can be done to one step of a run. */
 export function StepActions({ runId, step }: { readonly runId: string; readonly step: RunStep }) {
   const [asked, setAsked] = useState<"rerun" | "skip" | "signal">();
   const { mutate, isPending, error } = useChangeRun(runId);
+  const [doubted, setDoubted] = useState<Repair>();
+  const queries = useQueryClient();
+  // Most repairs need no decision, and go ahead without a second dialog.
+  const check = useMutation({
+    mutationFn: async (repair: Repair) => {
+      const { steps, warnings } = await queries.fetchQuery(repairPlan(runId, repair));
+      if (warnings.length > 0 || steps.some(({ action }) => action === "decide"))
+        setDoubted(repair);
+      else mutate(repair);
+    },
+  });
+  const fault = check.error ?? error;
   const input = useQuery({ ...jobQuery(step.jobId ?? ""), enabled: step.jobId !== null }).data
     ?.input;
   const { state, signal } = step;
@@ -24,7 +39,7 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
   const canSkip = isCompensation
     ? state === "failed" || state === "cancelled"
     : state !== "succeeded" && state !== "skipped";
-  const button = changeButtons(isPending);
+  const button = changeButtons(isPending || check.isPending);
   const close = () => setAsked(undefined);
   // This row is the job of a durable function. Only the commands of its run apply to it.
   if (step.name === FUNCTION_STEP) return null;
@@ -46,7 +61,7 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
           action="Run again"
           input={input}
           onClose={close}
-          onConfirm={(changed) => mutate({ kind: "rerun", step: step.name, input: changed })}
+          onConfirm={(changed) => check.mutate({ kind: "rerun", step: step.name, input: changed })}
         />
       )}
       {asked === "skip" && (
@@ -60,7 +75,7 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
           action="Skip the step"
           isDanger={isRunning}
           onClose={close}
-          onConfirm={() => mutate({ kind: "skip", step: step.name })}
+          onConfirm={() => check.mutate({ kind: "skip", step: step.name })}
         />
       )}
       {asked === "signal" && signal !== null && (
@@ -74,7 +89,10 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
           onConfirm={(payload = "null") => mutate({ kind: "signal", name: signal, payload })}
         />
       )}
-      {error !== null && <Fault error={error} title="That did not work" />}
+      {doubted !== undefined && (
+        <RetryDialog runId={runId} repair={doubted} onClose={() => setDoubted(undefined)} />
+      )}
+      {fault !== null && <Fault error={fault} title="That did not work" />}
     </>
   );
 }

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from "react";
 
 import { serverNow } from "../../api/client.ts";
 import type { Decisions } from "../../api/decisions.ts";
-import { changeRuns, retryPlan } from "../../api/run-triage.ts";
+import { changeRuns, repairPlan } from "../../api/run-triage.ts";
 import type { RunsQuestion } from "../../bulk-question.ts";
 import { instantOf } from "../../frozen-filter.ts";
 import type { RunChanges } from "../../gen/api.ts";
@@ -133,7 +133,7 @@ interface SharedDecisionsProps {
 function SharedDecisions({ runs, ...answers }: SharedDecisionsProps) {
   const queries = runs
     .filter(({ refusal }) => refusal !== null)
-    .map(({ runId }) => retryPlan(runId));
+    .map(({ runId }) => repairPlan(runId));
   const questions = useQueries({ queries })
     .flatMap(({ data }) => data?.steps.filter(({ action }) => action === "decide") ?? [])
     .map((one) => ({

@@ -2,7 +2,9 @@
 import {
   type Run,
   type ChangeRunsRequest,
+  type RerunStepRequest,
   type RetryRunRequest,
+  type SkipStepRequest,
   RunServiceDefinition,
   RunServiceService,
   type SignalRunRequest,
@@ -24,6 +26,7 @@ import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { memberOf } from "../../base/pages.ts";
 import type { GivenDecision } from "../../workflows/domain/repairs/decisions.ts";
 import { ListedStep } from "../../workflows/domain/repairs/dismissal.ts";
+import { REPAIR_KINDS } from "../../workflows/domain/repairs/retry-plan.ts";
 import { UNRESOLVED_REASONS } from "../../workflows/domain/repairs/unresolved.ts";
 import {
   RUN_CHANGE_KINDS,
@@ -74,6 +77,10 @@ export function workflowMethods(context: MethodContext): readonly Method[] {
 export function runMethods(context: MethodContext, payloadBytesMax: number): readonly Method[] {
   const newInput = (input: string): string | undefined =>
     input === "" ? undefined : checkedJson("input", input, payloadBytesMax).text;
+  const rerun = (
+    { runId, step, input, decisions }: RerunStepRequest,
+    operations: Operations,
+  ): Promise<void> => operations.runRerun(runId, step, newInput(input), decisionsOf(decisions));
   const startMany = async (
     { runs }: StartRunsRequest,
     operations: Operations,
@@ -176,9 +183,15 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         operations.runRetryPlan(runId, decisionsOf(decisions)),
       undo: ({ runId, step }, operations) => operations.runUndo(runId, step),
       dismiss: ({ runId, step }, operations) => operations.runDismiss(runId, step),
-      rerun: ({ runId, step, input }, operations) =>
-        operations.runRerun(runId, step, newInput(input)),
-      skip: ({ runId, step }, operations) => operations.runSkip(runId, step),
+      rerun,
+      rerunDecided: rerun,
+      skip,
+      skipDecided: skip,
+      planRepair: ({ runId, kind, step, input, decisions }, operations) =>
+        operations.runRepairPlan(runId, {
+          ...{ kind: memberOf(REPAIR_KINDS, kind), step },
+          ...{ input: newInput(input), decisions: decisionsOf(decisions) },
+        }),
       listApprovals: (request, operations) => operations.approvalList(request),
       listRecords: async ({ runId, revision, code }, operations) => {
         const page = await operations.stepRecordList(runId, revision, code?.templates);
@@ -211,6 +224,10 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
 
 function retry({ runId, decisions }: RetryRunRequest, operations: Operations): Promise<void> {
   return operations.runRetry(runId, decisionsOf(decisions));
+}
+
+function skip({ runId, step, decisions }: SkipStepRequest, operations: Operations): Promise<void> {
+  return operations.runSkip(runId, step, decisionsOf(decisions));
 }
 
 function decisionsOf(given: RetryRunRequest["decisions"]): readonly GivenDecision[] | undefined {

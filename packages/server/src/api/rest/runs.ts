@@ -32,6 +32,7 @@ import { changeOnce, requestId, writeOnce } from "./jobs/receipts.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 import { runJson } from "./run-json.ts";
+import { REPAIR_KINDS } from "../../workflows/domain/repairs/retry-plan.ts";
 import { decisions, decisionsOf } from "./repairs/decisions.ts";
 
 const Started = Type.Object({
@@ -293,6 +294,27 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     handler: ({ params, operations }) => operations.runRetryPlan(params.id),
   });
 
+  route("POST /runs/:id/repair-plan", {
+    operationId: "planRepair",
+    summary: "What a retry, a rerun or a skip would run, and which decisions it needs",
+    description: "It changes nothing.",
+    calls: ["runRepairPlan"],
+    body: closed({
+      kind: Type.Enum(REPAIR_KINDS, { type: "string" }),
+      step: optional(Type.String({ description: "Of a rerun or a skip." })),
+      input: Type.Optional(Type.Unknown({ description: "Of a rerun." })),
+      decisions,
+    }),
+    response: { 200: viewOf(RetryPlan), ...refusals(400, 404, 409) },
+    handler: (request) =>
+      request.operations.runRepairPlan(request.params.id, {
+        kind: request.body.kind,
+        step: request.body.step ?? undefined,
+        input: memberText(request, "input"),
+        decisions: decisionsOf(request),
+      }),
+  });
+
   route("POST /runs/:id/steps/:step/undo", {
     operationId: "undoStep",
     summary: "Compensates an unresolved step",
@@ -348,6 +370,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     calls: ["runRerun"],
     body: closed({
       input: Type.Optional(Type.Unknown({ description: "Overrides the step's input." })),
+      decisions,
     }),
     isBodyOptional: true,
     response: done,
@@ -356,6 +379,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         request.params.id,
         request.params.step,
         memberText(request, "input"),
+        decisionsOf(request),
       ),
   });
 
@@ -375,10 +399,11 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     operationId: "skipStep",
     summary: "Skips a step, as if it had succeeded without an output",
     calls: ["runSkip"],
-    body: Empty,
+    body: closed({ decisions }),
     isBodyOptional: true,
     response: done,
-    handler: (request) => request.operations.runSkip(request.params.id, request.params.step),
+    handler: (request) =>
+      request.operations.runSkip(request.params.id, request.params.step, decisionsOf(request)),
   });
 }
 

@@ -1,4 +1,4 @@
-import type { Client, Run, WorkflowDefinition } from "@baton/sdk";
+import type { Client, RetryPlan, Run, WorkflowDefinition } from "@baton/sdk";
 import { RunFailedError } from "@baton/sdk";
 import { RUN_OPTIONS } from "@baton/sdk/internal";
 import { Command } from "commander";
@@ -263,22 +263,36 @@ function approvalLinkCommand(): Command {
     });
 }
 
+interface RepairFlags extends ClientFlags, DecisionFlags {
+  readonly dryRun?: true;
+}
+
+function withRepair(command: string, description: string): Command {
+  return withDecisionOptions(withRun(command, description)).option(
+    "--dry-run",
+    "show what would run, under which keys, and which steps need a decision",
+  );
+}
+
 function retryCommand(): Command {
-  return withDecisionOptions(
-    withRun("retry", "Retries a run's failed and cancelled steps and their downstream steps."),
-  )
-    .option("--dry-run", "show what would run, under which keys, and which steps need a decision")
-    .action(
-      async (run: string, flags: ClientFlags & DecisionFlags & { readonly dryRun?: true }) => {
-        const options = { decisions: decisionsOf(flags) };
-        if (!flags.dryRun)
-          return repair("retry", run, undefined, flags, (client) =>
-            client.runs.retry(run, options),
-          );
-        const plan = await useClient(flags, (client) => client.runs.planRetry(run, options));
-        await (flags.json ? writeView(plan) : writeLine(retryPlanText(plan)));
-      },
-    );
+  return withRepair(
+    "retry",
+    "Retries a run's failed and cancelled steps and their downstream steps.",
+  ).action((run: string, flags: RepairFlags) => {
+    const options = { decisions: decisionsOf(flags) };
+    return flags.dryRun
+      ? showPlan("retry", flags, (client) => client.runs.planRetry(run, options))
+      : repair("retry", run, undefined, flags, (client) => client.runs.retry(run, options));
+  });
+}
+
+async function showPlan(
+  command: keyof typeof REPAIR_RULES,
+  flags: ClientFlags,
+  read: (client: Client) => Promise<RetryPlan>,
+): Promise<void> {
+  const plan = await useClient(flags, read);
+  await (flags.json ? writeView(plan) : writeLine(retryPlanText(plan, command)));
 }
 
 function undoCommand(): Command {
@@ -292,20 +306,28 @@ function undoCommand(): Command {
 }
 
 function rerunCommand(): Command {
-  return withRun("rerun", "Reruns a step and its downstream steps.")
+  return withRepair("rerun", "Reruns a step and its downstream steps.")
     .argument("<step>", "name of the step")
     .argument("[input]", "JSON that replaces the step's input")
-    .action(async (run: string, step: string, text: string | undefined, flags: ClientFlags) => {
+    .action((run: string, step: string, text: string | undefined, flags: RepairFlags) => {
       const input = text === undefined ? undefined : parseJsonText(text, "the input");
-      await repair("rerun", run, step, flags, (client) => client.runs.rerun(run, step, input));
+      const options = { decisions: decisionsOf(flags) };
+      return flags.dryRun
+        ? showPlan("rerun", flags, (client) => client.runs.planRerun(run, step, options))
+        : repair("rerun", run, step, flags, (client) =>
+            client.runs.rerun(run, step, input, options),
+          );
     });
 }
 
 function skipCommand(): Command {
-  return withRun("skip", "Skips a step, as if it had succeeded without an output.")
+  return withRepair("skip", "Skips a step, as if it had succeeded without an output.")
     .argument("<step>", "name of the step")
-    .action(async (run: string, step: string, flags: ClientFlags) => {
-      await repair("skip", run, step, flags, (client) => client.runs.skip(run, step));
+    .action((run: string, step: string, flags: RepairFlags) => {
+      const options = { decisions: decisionsOf(flags) };
+      return flags.dryRun
+        ? showPlan("skip", flags, (client) => client.runs.planSkip(run, step, options))
+        : repair("skip", run, step, flags, (client) => client.runs.skip(run, step, options));
     });
 }
 

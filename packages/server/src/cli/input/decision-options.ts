@@ -1,4 +1,4 @@
-/** The flags with which an operator decides about steps in a retry. */
+/** The flags with which an operator decides about steps in a repair. */
 import type { RetryDecision } from "@baton/sdk";
 import type { Command } from "commander";
 
@@ -26,7 +26,7 @@ export function withDecisionOptions(command: Command): Command {
     .option("--result <json>", "what the step of the preceding --happened returns", collectResult)
     .option("--not-happened <step>", "it has no effect, or no longer, so it runs", collect)
     .option("--again <step>", "it runs, even if that repeats its effect", collect)
-    .option("--require-decisions", "refuse a retry that would only warn of undecided steps");
+    .option("--require-decisions", "refuse a repair that would only warn of undecided steps");
 }
 
 export function decisionsOf({

@@ -33,12 +33,17 @@ const PLAN_COLUMNS: readonly Column<PlannedStep>[] = [
   { head: "IDEMPOTENCY KEY", cell: ({ idempotencyKey }) => idempotencyKey ?? "" },
 ];
 
-export function retryPlanText({ steps, stepCount, isKnown, warnings }: RetryPlan): string {
-  if (!isKnown) return "A retry would be accepted. Executions of Conductor do not list its steps.";
+/** @param command retry, rerun or skip */
+export function retryPlanText(
+  { steps, stepCount, isKnown, warnings }: RetryPlan,
+  command = "retry",
+): string {
+  if (!isKnown)
+    return `A ${command} would be accepted. Executions of Conductor do not list its steps.`;
   const plan =
     stepCount === 0
-      ? "A retry would repeat no step."
-      : partText(PLAN_COLUMNS, steps, stepCount) + dangersText(steps);
+      ? `A ${command} would repeat no step.`
+      : partText(PLAN_COLUMNS, steps, stepCount) + dangersText(steps, command);
   return [plan, ...warnings.map((text) => `Warning: ${printable(text)}`)].join("\n\n");
 }
 
@@ -47,12 +52,12 @@ function actionText({ action, isNewKey, danger, hasSucceeded }: PlannedStep): st
   return `${action}: ${danger}${hasSucceeded === true || danger === "in_doubt" ? "" : ", in doubt"}`;
 }
 
-function dangersText(steps: readonly PlannedStep[]): string {
+function dangersText(steps: readonly PlannedStep[], command: string): string {
   const lines = DANGERS.filter((one) => steps.some(({ danger }) => danger === one)).map(
     (one) => `${one}: ${DANGER_TEXTS[one].fact}\n  ${DANGER_TEXTS[one].advice}\n`,
   );
   if (lines.length === 0) return "";
-  return `\n\n${lines.join("")}\nThe retry needs a decision about each: --happened STEP [--result JSON], --not-happened STEP or --again STEP`;
+  return `\n\n${lines.join("")}\nThe ${command} needs a decision about each: --happened STEP [--result JSON], --not-happened STEP or --again STEP`;
 }
 
 function partText<Step>(

@@ -68,6 +68,13 @@ const RULES = {
     remedy: "Read the run's warnings. Retry a failed run, or send the messages again with new ids.",
     needs: ["runs:read"],
   },
+  repair_warned: {
+    what: "Runs were repaired in spite of a warning, so an effect may be missing or repeated",
+    remedy:
+      "Read the run's warnings, and check the steps that they name. This entry ends after one day.",
+    needs: ["runs:read"],
+    isRoutine: true,
+  },
   webhook_failed: {
     what: "Webhook deliveries failed, and no retry has succeeded",
     remedy:

@@ -435,7 +435,7 @@ describe("a run", () => {
     const run = new Rehearsal({ steps, finally: { clean: task("clean") } }, { b }).start();
     assert.equal(run.end?.state, "failed");
     isBroken = false;
-    const retried = run.tell({ kind: "retried" }).work();
+    const retried = run.tell({ kind: "retried", isPlain: true }).work();
     assert.equal(retried.end?.state, "succeeded");
     assert.deepEqual(run.ran, ["a", "b", "clean", "b", "c", "clean"]);
   });

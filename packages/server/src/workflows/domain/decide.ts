@@ -10,11 +10,11 @@ import { advanceRun, close } from "./decider/advance-run.ts";
 import { advanceStep } from "./decider/advance-step.ts";
 import { attemptTimedOut, nextAttempt } from "./decider/attempts.ts";
 import { begin } from "./decider/begin.ts";
-import { cancel, repair, repeat, restart, retryForParent } from "./decider/commands.ts";
+import { cancel, repeat, restart } from "./decider/commands.ts";
 import { undoAll, withdrawEntry } from "./decider/compensate.ts";
 import { countRunning } from "./decider/count-running.ts";
+import { repairGraph, retryForParent } from "./decider/decided-repair.ts";
 import { prepareDoubt } from "./decider/doubts.ts";
-import { planRetry, warnOfCleanUp } from "./decider/plan-retry.ts";
 import { advanceResolving, resolve, showUnresolved } from "./decider/resolve.ts";
 import { NOT_YET, RunDraft } from "./decider/run-draft.ts";
 import { UnknownValue } from "./decider/run-values.ts";
@@ -150,12 +150,11 @@ function take(run: RunDraft, happening: Happening): void {
     case "undone":
       return undoAll(run);
     case "retried":
-      run.plan = planRetry(run, () => warnOfCleanUp(run, () => repair(run, happening)));
-      return;
     case "redriven":
     case "rerun":
     case "skipped":
-      return warnOfCleanUp(run, () => repair(run, happening));
+      run.plan = repairGraph(run, happening);
+      return;
     case "resolved":
       return resolve(run, happening);
     case "checkpointed":

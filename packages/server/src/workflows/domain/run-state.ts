@@ -3,7 +3,7 @@ import { readJson } from "../../base/json/exact-json.ts";
 import type { JobError } from "../../engine/domain/job.ts";
 import { unpackStep, type Program, type TakenRules } from "./program.ts";
 import type { FunctionState } from "./functions/function-state.ts";
-import type { OuterReaction, Retry } from "./repairs/retry-plan.ts";
+import type { RepairOptions, Retry, RetryDecision } from "./repairs/retry-plan.ts";
 import type { RunNotices, UnresolvedStep } from "./repairs/unresolved.ts";
 import type { Mailbox } from "./messages/mailbox.ts";
 import type { RunMapping } from "../../engine/domain/manifests/templates.ts";
@@ -126,7 +126,7 @@ export interface ChildEnd {
 }
 
 /** An operator's command that resets or continues steps. */
-export type Repair = RepairCommand & OuterReaction;
+export type Repair = RepairCommand & RepairOptions;
 
 type RepairCommand =
   | Retry
@@ -286,6 +286,10 @@ export interface RunState extends Inherited, RunNotices {
   requests?: Record<number, ApprovalRequest & { readonly execution: number }>;
   /** Steps that an operator has skipped. */
   skips?: number[];
+  /** Succeeded steps that an operator has kept while a step before them runs again. Later steps wait for that earlier step through them. */
+  kept?: number[];
+  /** Of a child graph: the decisions from the retry of a run above it, until that retry continues it. */
+  fromParent?: readonly RetryDecision[];
   /** The execution of the `set` step, see `packStep`, that wrote each variable. */
   setBy?: Record<string, number>;
   /** What `set` steps have replaced, when it is small. */

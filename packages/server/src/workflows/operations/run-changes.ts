@@ -15,8 +15,9 @@ import { approvedStep } from "../domain/approvals/approval-link.ts";
 import { decisionText } from "../domain/approvals/approvers.ts";
 import type { RetryPlanView } from "../domain/run-view.ts";
 import { readDecisions, type GivenDecision } from "../domain/repairs/decisions.ts";
-import type { Retry } from "../domain/repairs/retry-plan.ts";
+import type { RepairKind, RepairOptions, Retry } from "../domain/repairs/retry-plan.ts";
 import { unresolvedText } from "../domain/repairs/unresolved.ts";
+import type { Repair } from "../domain/run-state.ts";
 import { runRemove } from "../store/run-remove.ts";
 import {
   changeRun,
@@ -27,13 +28,14 @@ import {
 } from "../transactions/change-runs.ts";
 import {
   commandRuns,
-  planRetry,
+  planRepair,
   repairRun,
   resolveStep,
   type RunCommand,
 } from "../transactions/repairs/repair-run.ts";
 import { restartRun } from "../transactions/repairs/restart-run.ts";
 import { deciderOf } from "../transactions/deciders/choose-decider.ts";
+import type { LockedRun } from "../transactions/deciders/decider.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { requireRun } from "./run-reads.ts";
 
@@ -54,6 +56,17 @@ export interface RestartOptions {
   readonly isLatest?: boolean;
   /** Absent: its own. */
   readonly correlationId?: string | undefined;
+}
+
+/** A repair as a caller names it. */
+export interface GivenRepair {
+  readonly kind: RepairKind;
+  /** Of a rerun or a skip. */
+  readonly step?: string | undefined;
+  /** Of a rerun: a template in place of the step's own, as JSON text. */
+  readonly input?: string | undefined;
+  /** Absent: the caller cannot answer questions. */
+  readonly decisions?: readonly GivenDecision[] | undefined;
 }
 
 const PLANNED_STEPS_MAX = 1_000;
@@ -141,7 +154,14 @@ export const RUN_CHANGES = {
     ...CHANGES_RUN,
     isChange: false,
     run: async (context: WorkflowContext, runId: string, decisions?: readonly GivenDecision[]) =>
-      retryPlanOf(context, runId, await retryOf(context, decisions)),
+      planOf(context, runId, await repairOf(context, { kind: "retry", decisions })),
+  }),
+  /** The same for a retry, a rerun or a skip. @throws what that repair throws, but lists undecided steps */
+  runRepairPlan: operation({
+    ...CHANGES_RUN,
+    isChange: false,
+    run: async (context: WorkflowContext, runId: string, given: GivenRepair) =>
+      planOf(context, runId, await repairOf(context, given)),
   }),
   /** Compensates an unresolved step. @throws AppError step_not_found, change_refused */
   runUndo: resolution("undo"),
@@ -155,35 +175,24 @@ export const RUN_CHANGES = {
       runId: string,
       step: string,
       input: string | undefined,
+      decisions?: readonly GivenDecision[],
     ) => {
-      await requireValues(context.db, context, [input ?? ""]);
-      return apply(
-        context,
-        runId,
-        repairRun,
-        ({ row, program }) => ({
-          kind: "rerun",
-          ...deciderOf(row.state, program).placeOf(program, step),
-          input: input === undefined ? undefined : readJson(input),
-        }),
-        context.caller,
-      );
+      const repair = await repairOf(context, { kind: "rerun", step, input, decisions });
+      return apply(context, runId, repairRun, repair, context.caller);
     },
   }),
   /** Goes on as if a step had succeeded without an output. @throws AppError step_not_found */
   runSkip: operation({
     ...CHANGES_RUN,
-    run: (context: WorkflowContext, runId: string, step: string) =>
-      apply(
-        context,
-        runId,
-        repairRun,
-        ({ row, program }) => ({
-          kind: "skipped",
-          ...deciderOf(row.state, program).placeOf(program, step),
-        }),
-        context.caller,
-      ),
+    run: async (
+      context: WorkflowContext,
+      runId: string,
+      step: string,
+      decisions?: readonly GivenDecision[],
+    ) => {
+      const repair = await repairOf(context, { kind: "skip", step, decisions });
+      return apply(context, runId, repairRun, repair, context.caller);
+    },
   }),
   /** Gives a command to the interpreter of a run, which goes on if it has ended. @param above commands for its ancestors, applied first in the same transaction @throws AppError change_refused */
   runCommand: operation({
@@ -225,29 +234,51 @@ export async function retryOf(
   context: WorkflowContext,
   given: readonly GivenDecision[] | undefined,
 ): Promise<Retry> {
-  if (given === undefined) return { kind: "retried", isPlain: true };
-  if (given.length === 0) return { kind: "retried" };
+  return { kind: "retried", ...(await optionsOf(context, given)) };
+}
+
+/** @throws AppError invalid_argument, value_not_found */
+async function repairOf(
+  context: WorkflowContext,
+  { kind, step = "", input, decisions }: GivenRepair,
+): Promise<(locked: LockedRun) => Repair> {
+  const options = await optionsOf(context, decisions);
+  if (kind === "retry") return () => ({ kind: "retried", ...options });
+  await requireValues(context.db, context, [input ?? ""]);
+  return ({ row, program }) => {
+    const named = { ...options, ...deciderOf(row.state, program).placeOf(program, step) };
+    if (kind === "skip") return { kind: "skipped", ...named };
+    return { kind: "rerun", ...named, input: input === undefined ? undefined : readJson(input) };
+  };
+}
+
+async function optionsOf(
+  context: WorkflowContext,
+  given: readonly GivenDecision[] | undefined,
+): Promise<RepairOptions> {
+  if (given === undefined) return { isPlain: true };
+  if (given.length === 0) return {};
   const decisions = readDecisions(given);
   await requireValues(
     context.db,
     context,
     decisions.map(({ result = "" }) => result),
   );
-  return { kind: "retried", decisions };
+  return { decisions };
 }
 
 export function retryRun(context: WorkflowContext, runId: string, retry: Retry): Promise<void> {
   return apply(context, runId, repairRun, () => retry, context.caller);
 }
 
-export async function retryPlanOf(
+export async function planOf(
   { db, runs: parts, namespaceId, caller }: WorkflowContext,
   runId: string,
-  retry: Retry,
+  repair: (locked: LockedRun) => Repair,
 ): Promise<RetryPlanView> {
   if (!isUuid(runId)) throw runNotFound(runId);
   const { plan, warnings } = await withRetry(db, () =>
-    planRetry({ db, parts, namespaceId, runId }, retry, caller),
+    planRepair({ db, parts, namespaceId, runId }, repair, caller),
   );
   const steps = plan ?? [];
   return {

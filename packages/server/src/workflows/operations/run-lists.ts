@@ -31,7 +31,7 @@ import { lookUpByIndex, runCount, runList, type RunCountRow } from "../store/run
 import { runFull, toSummary } from "../store/run-read.ts";
 import { changeRun } from "../transactions/change-runs.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
-import { apply, retryOf, retryPlanOf, retryRun, RUN_CHANGES } from "./run-changes.ts";
+import { apply, planOf, retryOf, retryRun, RUN_CHANGES } from "./run-changes.ts";
 import { SUMMARY_PAYLOADS } from "./run-reads.ts";
 
 /** Of live runs, and of finished ones. */
@@ -82,7 +82,7 @@ export const RUN_LISTS = {
         refuse(retry.decisions && { field: "decisions", message: "Only a retry takes decisions." });
       const filter = selectionOf(kind, options.filter);
       const listed = await listRuns(context, { filter, limit, cursor });
-      const mayWarn = kind === "retry" && options.decisions === undefined;
+      const mayWarn = kind === "retry";
       const items = [];
       for (const { id: runId, workflow, correlationId, parentId } of listed.items) {
         // Alone, it could repeat work that its parent has done in another way since, and the parent would stay failed.
@@ -196,7 +196,7 @@ async function previewRetry(
   retry: Retry,
 ): Promise<{ readonly refusal?: string | undefined; readonly warnings?: readonly string[] }> {
   try {
-    const { steps, warnings } = await retryPlanOf(context, runId, retry);
+    const { steps, warnings } = await planOf(context, runId, () => retry);
     const questions = steps.filter(({ action }) => action === "decide");
     return questions.length === 0 ? { warnings } : { refusal: undecidedText(questions) };
   } catch (error) {

@@ -12,14 +12,17 @@ import { waitingApprovals } from "./approvals.ts";
 import type { WorkflowContext } from "./context.ts";
 
 export function runRisks(runs: WorkflowContext["runs"]): readonly RiskSource[] {
-  const unread = incidentSource({ messages_unread: (runId) => ({ runId }) });
+  const incidents = incidentSource({
+    messages_unread: (runId) => ({ runId }),
+    repair_warned: (runId) => ({ runId }),
+  });
   return [
     UNRESOLVED,
     MISSING_VERSIONS,
     PAUSED,
     FAILED,
     DEADLOCKED,
-    { ...unread, explains: ["run"] },
+    { ...incidents, explains: ["run"] },
     approvals(runs),
   ];
 }

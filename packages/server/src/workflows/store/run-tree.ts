@@ -311,3 +311,20 @@ export async function runTreePrune(db: Db, limit: number): Promise<number> {
     returning root_id`);
   return Math.max(waits.length, trees.length);
 }
+
+export interface FailedBelow extends Pick<FunctionBelow, "id" | "call_id" | "top_step"> {
+  readonly program_id: number;
+}
+
+/** The runs below a run that have not succeeded, nor have the runs between. The budget of descendants bounds them. */
+export function runsFailedBelow(db: Db, id: string): Promise<readonly FailedBelow[]> {
+  return db.query(sql`
+    with recursive below as (
+      select ${id}::uuid as id, null::integer as program_id, null::uuid as call_id, null::integer as top_step
+      union all
+      select child.id, child.program_id::integer, coalesce(call_id, child.id), coalesce(top_step, child.parent_step)
+        from below
+       cross join lateral (select id, program_id, parent_step from baton.run_finished where parent_id = below.id and outcome <> 'succeeded' offset 0) as child
+    )
+    select id, program_id, call_id, top_step from below where call_id is not null order by id`);
+}

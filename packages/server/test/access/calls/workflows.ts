@@ -377,6 +377,13 @@ export const WORKFLOW_CASES = {
     ].map((call) => ({ ...call, sign: () => "stepCount" })),
     renew: another("failed"),
   },
+  runRepairPlan: {
+    shows: [
+      rest("POST /api/v1/runs/{id}/repair-plan", { ...inRun("failed"), body: { kind: "retry" } }),
+      rpc(RunServiceService.planRepair, ofRun("failed", { kind: "retry", step: "", input: "" })),
+    ].map((call) => ({ ...call, sign: () => "stepCount" })),
+    renew: another("failed"),
+  },
   runUndo: {
     changes: [
       rest("POST /api/v1/runs/{id}/steps/{step}/undo", { ...inRun("unresolved"), step: "book" }),
@@ -395,6 +402,7 @@ export const WORKFLOW_CASES = {
     changes: [
       rest("POST /api/v1/runs/{id}/steps/{step}/rerun", { ...inRun("failed"), step: "end" }),
       rpc(RunServiceService.rerun, ofRun("failed", { step: "end", input: "" })),
+      rpc(RunServiceService.rerunDecided, ofRun("failed", { step: "end", input: "" })),
     ],
     renew: another("failed"),
   },
@@ -402,6 +410,7 @@ export const WORKFLOW_CASES = {
     changes: [
       rest("POST /api/v1/runs/{id}/steps/{step}/skip", { ...inRun("waiting"), step: "wait" }),
       rpc(RunServiceService.skip, ofRun("waiting", { step: "wait" })),
+      rpc(RunServiceService.skipDecided, ofRun("waiting", { step: "wait" })),
     ],
     renew: another("waiting"),
   },

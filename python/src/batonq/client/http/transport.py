@@ -45,6 +45,8 @@ class Request(NamedTuple):
     """Whole lines."""
     wait_seconds: float = 0
     """How long the server may hold it."""
+    is_repeatable: bool = True
+    """False: once a server may have received it, it is not sent again."""
 
 
 SUBSTITUTES: list[Callable[["Transport", Request], Awaitable[Response]]] = []
@@ -115,7 +117,7 @@ class Transport:
             if not goes_on and may_wait and _is_outage(error) and waits_out(error):
                 deadline = connect_deadline = time.monotonic() + self.settings.timeout_seconds
                 goes_on = True
-            if goes_on:
+            if goes_on and (request.is_repeatable or not is_in_doubt):
                 await self.driver.sleep(delay)
                 if abs(time.time() - started_at) < _REPEAT_SECONDS_MAX:
                     continue

@@ -636,6 +636,18 @@ export interface RerunStepRequest {
   step: string;
   /** JSON: a template in place of the step's own. Empty: its own. */
   input: string;
+  decisions?: RetryDecisions | undefined;
+}
+
+export interface PlanRepairRequest {
+  runId: string;
+  /** retry, rerun, skip. */
+  kind: string;
+  /** Of a rerun or a skip. */
+  step: string;
+  /** Of a rerun. */
+  input: string;
+  decisions?: RetryDecisions | undefined;
 }
 
 export interface RerunStepResponse {
@@ -644,6 +656,7 @@ export interface RerunStepResponse {
 export interface SkipStepRequest {
   runId: string;
   step: string;
+  decisions?: RetryDecisions | undefined;
 }
 
 export interface SkipStepResponse {
@@ -6319,7 +6332,7 @@ export const RestartRunResponse: MessageFns<RestartRunResponse> = {
 };
 
 function createBaseRerunStepRequest(): RerunStepRequest {
-  return { runId: "", step: "", input: "" };
+  return { runId: "", step: "", input: "", decisions: undefined };
 }
 
 export const RerunStepRequest: MessageFns<RerunStepRequest> = {
@@ -6332,6 +6345,9 @@ export const RerunStepRequest: MessageFns<RerunStepRequest> = {
     }
     if (message.input !== "") {
       writer.uint32(26).string(message.input);
+    }
+    if (message.decisions !== undefined) {
+      RetryDecisions.encode(message.decisions, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -6373,6 +6389,14 @@ export const RerunStepRequest: MessageFns<RerunStepRequest> = {
             message.input = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.decisions = RetryDecisions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6393,6 +6417,114 @@ export const RerunStepRequest: MessageFns<RerunStepRequest> = {
     message.runId = object.runId ?? "";
     message.step = object.step ?? "";
     message.input = object.input ?? "";
+    message.decisions = (object.decisions !== undefined && object.decisions !== null)
+      ? RetryDecisions.fromPartial(object.decisions)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePlanRepairRequest(): PlanRepairRequest {
+  return { runId: "", kind: "", step: "", input: "", decisions: undefined };
+}
+
+export const PlanRepairRequest: MessageFns<PlanRepairRequest> = {
+  encode(message: PlanRepairRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.kind !== "") {
+      writer.uint32(18).string(message.kind);
+    }
+    if (message.step !== "") {
+      writer.uint32(26).string(message.step);
+    }
+    if (message.input !== "") {
+      writer.uint32(34).string(message.input);
+    }
+    if (message.decisions !== undefined) {
+      RetryDecisions.encode(message.decisions, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanRepairRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanRepairRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.input = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.decisions = RetryDecisions.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PlanRepairRequest>, I>>(base?: I): PlanRepairRequest {
+    return PlanRepairRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlanRepairRequest>, I>>(object: I): PlanRepairRequest {
+    const message = createBasePlanRepairRequest();
+    message.runId = object.runId ?? "";
+    message.kind = object.kind ?? "";
+    message.step = object.step ?? "";
+    message.input = object.input ?? "";
+    message.decisions = (object.decisions !== undefined && object.decisions !== null)
+      ? RetryDecisions.fromPartial(object.decisions)
+      : undefined;
     return message;
   },
 };
@@ -6441,7 +6573,7 @@ export const RerunStepResponse: MessageFns<RerunStepResponse> = {
 };
 
 function createBaseSkipStepRequest(): SkipStepRequest {
-  return { runId: "", step: "" };
+  return { runId: "", step: "", decisions: undefined };
 }
 
 export const SkipStepRequest: MessageFns<SkipStepRequest> = {
@@ -6451,6 +6583,9 @@ export const SkipStepRequest: MessageFns<SkipStepRequest> = {
     }
     if (message.step !== "") {
       writer.uint32(18).string(message.step);
+    }
+    if (message.decisions !== undefined) {
+      RetryDecisions.encode(message.decisions, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -6484,6 +6619,14 @@ export const SkipStepRequest: MessageFns<SkipStepRequest> = {
             message.step = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.decisions = RetryDecisions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6503,6 +6646,9 @@ export const SkipStepRequest: MessageFns<SkipStepRequest> = {
     const message = createBaseSkipStepRequest();
     message.runId = object.runId ?? "";
     message.step = object.step ?? "";
+    message.decisions = (object.decisions !== undefined && object.decisions !== null)
+      ? RetryDecisions.fromPartial(object.decisions)
+      : undefined;
     return message;
   },
 };
@@ -10059,6 +10205,32 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** Rerun and Skip with decisions. A server that would ignore the decisions refuses these calls. */
+    rerunDecided: {
+      name: "RerunDecided",
+      requestType: RerunStepRequest as typeof RerunStepRequest,
+      requestStream: false,
+      responseType: RerunStepResponse as typeof RerunStepResponse,
+      responseStream: false,
+      options: {},
+    },
+    skipDecided: {
+      name: "SkipDecided",
+      requestType: SkipStepRequest as typeof SkipStepRequest,
+      requestStream: false,
+      responseType: SkipStepResponse as typeof SkipStepResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** As PlanRetry, for a retry, a rerun or a skip. */
+    planRepair: {
+      name: "PlanRepair",
+      requestType: PlanRepairRequest as typeof PlanRepairRequest,
+      requestStream: false,
+      responseType: RetryPlan as typeof RetryPlan,
+      responseStream: false,
+      options: {},
+    },
     /** Anyone with the link can approve or reject the step, once, within 30 days. */
     getApprovalLink: {
       name: "GetApprovalLink",
@@ -10431,6 +10603,35 @@ export const RunServiceService = {
     responseSerialize: (value: SkipStepResponse): Buffer => Buffer.from(SkipStepResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SkipStepResponse => SkipStepResponse.decode(value),
   },
+  /** Rerun and Skip with decisions. A server that would ignore the decisions refuses these calls. */
+  rerunDecided: {
+    path: "/baton.v1.RunService/RerunDecided" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RerunStepRequest): Buffer => Buffer.from(RerunStepRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RerunStepRequest => RerunStepRequest.decode(value),
+    responseSerialize: (value: RerunStepResponse): Buffer => Buffer.from(RerunStepResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RerunStepResponse => RerunStepResponse.decode(value),
+  },
+  skipDecided: {
+    path: "/baton.v1.RunService/SkipDecided" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SkipStepRequest): Buffer => Buffer.from(SkipStepRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SkipStepRequest => SkipStepRequest.decode(value),
+    responseSerialize: (value: SkipStepResponse): Buffer => Buffer.from(SkipStepResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SkipStepResponse => SkipStepResponse.decode(value),
+  },
+  /** As PlanRetry, for a retry, a rerun or a skip. */
+  planRepair: {
+    path: "/baton.v1.RunService/PlanRepair" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PlanRepairRequest): Buffer => Buffer.from(PlanRepairRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PlanRepairRequest => PlanRepairRequest.decode(value),
+    responseSerialize: (value: RetryPlan): Buffer => Buffer.from(RetryPlan.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RetryPlan => RetryPlan.decode(value),
+  },
   /** Anyone with the link can approve or reject the step, once, within 30 days. */
   getApprovalLink: {
     path: "/baton.v1.RunService/GetApprovalLink" as const,
@@ -10612,6 +10813,11 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   rerun: handleUnaryCall<RerunStepRequest, RerunStepResponse>;
   /** Goes on as if a step had succeeded without an output. */
   skip: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
+  /** Rerun and Skip with decisions. A server that would ignore the decisions refuses these calls. */
+  rerunDecided: handleUnaryCall<RerunStepRequest, RerunStepResponse>;
+  skipDecided: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
+  /** As PlanRetry, for a retry, a rerun or a skip. */
+  planRepair: handleUnaryCall<PlanRepairRequest, RetryPlan>;
   /** Anyone with the link can approve or reject the step, once, within 30 days. */
   getApprovalLink: handleUnaryCall<GetApprovalLinkRequest, GetApprovalLinkResponse>;
   /** A token with which a browser uses named streams, messages and state of a run. */
@@ -11037,6 +11243,53 @@ export interface RunServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SkipStepResponse) => void,
+  ): ClientUnaryCall;
+  /** Rerun and Skip with decisions. A server that would ignore the decisions refuses these calls. */
+  rerunDecided(
+    request: RerunStepRequest,
+    callback: (error: ServiceError | null, response: RerunStepResponse) => void,
+  ): ClientUnaryCall;
+  rerunDecided(
+    request: RerunStepRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RerunStepResponse) => void,
+  ): ClientUnaryCall;
+  rerunDecided(
+    request: RerunStepRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RerunStepResponse) => void,
+  ): ClientUnaryCall;
+  skipDecided(
+    request: SkipStepRequest,
+    callback: (error: ServiceError | null, response: SkipStepResponse) => void,
+  ): ClientUnaryCall;
+  skipDecided(
+    request: SkipStepRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SkipStepResponse) => void,
+  ): ClientUnaryCall;
+  skipDecided(
+    request: SkipStepRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SkipStepResponse) => void,
+  ): ClientUnaryCall;
+  /** As PlanRetry, for a retry, a rerun or a skip. */
+  planRepair(
+    request: PlanRepairRequest,
+    callback: (error: ServiceError | null, response: RetryPlan) => void,
+  ): ClientUnaryCall;
+  planRepair(
+    request: PlanRepairRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RetryPlan) => void,
+  ): ClientUnaryCall;
+  planRepair(
+    request: PlanRepairRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RetryPlan) => void,
   ): ClientUnaryCall;
   /** Anyone with the link can approve or reject the step, once, within 30 days. */
   getApprovalLink(

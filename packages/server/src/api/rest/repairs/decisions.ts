@@ -17,7 +17,7 @@ const Decision = closed({
 export const decisions = Type.Optional(
   Type.Array(Decision, {
     description:
-      "About the steps whose action in the plan of a retry is decide. Without this list, even an empty one, a retry only warns of some of these steps.",
+      "About the steps whose action in the plan of the repair is decide. Without this list, even an empty one, a repair only warns of some of these steps.",
   }),
 );
 

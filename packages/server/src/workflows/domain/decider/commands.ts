@@ -106,10 +106,10 @@ function keepDelay({ state, facts, timers }: RunDraft): void {
   timers.push({ step: 0, what: "wake", dueMs });
 }
 
-/** Takes a command now, or when the run has stopped its work. @throws RefusedChange, UnchangedRun */
-export function repair(run: RunDraft, command: Repair): void {
+/** Takes a command now, or when the run has stopped its work. @param decided see {@link refusalOf} @throws RefusedChange, UnchangedRun */
+export function repair(run: RunDraft, command: Repair, decided: ReadonlySet<number>): void {
   const { state } = run;
-  const refusal = refusalOf(run, command);
+  const refusal = refusalOf(run, command, decided);
   if (refusal !== undefined) throw new RefusedChange(refusal);
   if (isUnchanged(run, command)) throw new UnchangedRun();
   run.limitTime();
@@ -120,13 +120,6 @@ export function repair(run: RunDraft, command: Repair): void {
   if ((state.deferred ??= []).push(command) > DEFERRED_MAX) {
     throw new RefusedChange(`${DEFERRED_MAX} commands are already waiting for the run to stop.`);
   }
-}
-
-/** Retries a run for its parent. One that cannot go on ends again as it did. */
-export function retryForParent(run: RunDraft): void {
-  if (run.state.repeat !== undefined) return repeat(run);
-  const command = { kind: "retried" } as const;
-  if (refusalOf(run, command) === undefined && !isUnchanged(run, command)) repair(run, command);
 }
 
 /** Applies the first deferred command, unless the run has overtaken it. @returns whether there was one */
@@ -166,15 +159,7 @@ function apply(run: RunDraft, command: Repair): void {
     else retryCompensations(run, command);
     return resetSteps(run, { continued: stepsIn(run, true, ["cancelled"]) });
   }
-  const isFinally = step === undefined ? !hasMainWork(run) : run.isFinally(step);
-  const guards = guardsIn(run, isFinally);
-  const reset = isFinally ? guards : [...guards, ...undoneUnits(run)];
-  const unfinished = stepsIn(
-    run,
-    isFinally,
-    step === undefined ? ["failed", "cancelled"] : ["cancelled"],
-  );
-  const continued = unfinished.filter((one) => !isTolerated(run, one));
+  const { isFinally, reset: undone, continued } = scopeOf(run, command);
   if (!isFinally || step === undefined) delete state.ending;
   if (!isFinally) leaveEnd(run);
   if (!isFinally) keepDelay(run);
@@ -185,21 +170,48 @@ function apply(run: RunDraft, command: Repair): void {
       if (run.steps.get(one) === "pending") renew(run, "rerun", placeOf(run, one));
     }
   }
-  if (command.kind === "skipped") reset.push(command.step);
+  const reset = command.kind === "skipped" ? [...undone, command.step] : undone;
   const kept = command.kind === "redriven" ? { ...command, step: step ?? 0 } : undefined;
   if (kept !== undefined) freeKey(run, placeOf(run, kept.step, kept.branch));
-  resetSteps(run, { reset, continued: kept ? [...continued, kept.step] : continued, kept });
-  if (command.kind !== "rerun" && command.kind !== "skipped") return;
+  resetSteps(run, { reset, continued, kept });
+  if (command.kind === "skipped") skipStep(run, command.step);
+  if (command.kind !== "rerun") return;
   state.skips = (state.skips ?? []).filter((one) => one !== command.step);
-  if (command.kind === "rerun") {
-    if (command.input === undefined) delete state.inputs[command.step];
-    else state.inputs[command.step] = command.input;
-    return;
-  }
-  state.skips.push(command.step);
-  const { block } = run.stepAt(command.step);
-  if (block === undefined || run.steps.get(block) === "running")
-    run.change(command.step, "skipped");
+  if (command.input === undefined) delete state.inputs[command.step];
+  else state.inputs[command.step] = command.input;
+}
+
+export interface RepairScope {
+  /** Only steps in `finally` are concerned. */
+  readonly isFinally: boolean;
+  /** The `end` steps that have run, and the steps that were undone. */
+  readonly reset: readonly number[];
+  readonly continued: readonly number[];
+}
+
+/** The steps from which a repair starts, apart from the step that a rerun or skip names. */
+export function scopeOf(run: RunDraft, command: Repair): RepairScope {
+  const step = stepOf(command);
+  const isFinally = step === undefined ? !hasMainWork(run) : run.isFinally(step);
+  const guards = guardsIn(run, isFinally);
+  const unfinished = stepsIn(
+    run,
+    isFinally,
+    step === undefined ? ["failed", "cancelled"] : ["cancelled"],
+  ).filter((one) => !isTolerated(run, one));
+  return {
+    isFinally,
+    reset: isFinally ? guards : [...guards, ...undoneUnits(run)],
+    continued: command.kind === "redriven" ? [...unfinished, step ?? 0] : unfinished,
+  };
+}
+
+/** For a step that has been reset. */
+export function skipStep(run: RunDraft, step: number): void {
+  const { state } = run;
+  state.skips = [...(state.skips ?? []).filter((one) => one !== step), step];
+  const { block } = run.stepAt(step);
+  if (block === undefined || run.steps.get(block) === "running") run.change(step, "skipped");
 }
 
 /**

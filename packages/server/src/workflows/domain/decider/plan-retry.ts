@@ -1,6 +1,5 @@
-/** Says what a retry does, by comparing the run before and after it. */
+/** Says what a repair does, by comparing the run before and after it. */
 import type { PlannedStep } from "../repairs/retry-plan.ts";
-import { reversalText, warn } from "../repairs/unresolved.ts";
 import { StepStates } from "../run-state.ts";
 import { hasLeftovers } from "./compensate.ts";
 import { compensationKey, keyOf, nameOf, placeOf } from "./keys.ts";
@@ -11,17 +10,25 @@ import { entryAt, undoneName } from "./undo-log.ts";
 /** Of one `each`. With more, the step is listed as a whole. */
 const ITEMS_MAX = 100;
 
-/** A loop is listed with the iteration that runs next. */
-export function planRetry(run: RunDraft, retry: () => void): readonly PlannedStep[] {
+/** A loop is listed with the iteration that runs next. @param repeated the steps that the operator has given new keys */
+export function planRetry(
+  run: RunDraft,
+  repeated: ReadonlySet<number>,
+  retry: () => void,
+): readonly PlannedStep[] {
   const before = new StepStates(run.steps.toString());
   const { undone = [], renewed } = run.state.undo ?? {};
   retry();
   if (hasLeftovers(run.state)) return plannedCompensations(run);
-  const renewedSteps = new Set(undone.filter((step) => renewed?.[step] !== false));
+  const renewedSteps = new Set([
+    ...undone.filter((step) => renewed?.[step] !== false),
+    ...repeated,
+  ]);
   return run.program.steps.flatMap(({ action, compensates }, step): readonly PlannedStep[] => {
     const was = before.get(step);
     const hadRun = !["pending", "blocked", "skipped"].includes(was);
     if (!hadRun || was === run.steps.get(step) || compensates !== undefined) return [];
+    if (run.isSkippedByHand(step)) return [];
     if (action.kind === "wait") {
       const isReceived = was === "succeeded" && action.signal !== undefined;
       return [
@@ -50,27 +57,6 @@ export function planRetry(run: RunDraft, retry: () => void): readonly PlannedSte
       };
     });
   });
-}
-
-/** A repair keeps the steps that have succeeded, although `finally` may have released what they took. */
-export function warnOfCleanUp(run: RunDraft, repair: () => void): void {
-  const { steps, finallyFrom } = run.program;
-  const before = new StepStates(run.steps.toString());
-  repair();
-  const hasWorked = (step: number): boolean =>
-    before.get(step) === "succeeded" &&
-    run.stepAt(step).compensates === undefined &&
-    ["job", "run", "each"].includes(run.stepAt(step).action.kind);
-  const body = steps.slice(0, finallyFrom);
-  const cleanUp = steps.find((_, step) => step >= finallyFrom && hasWorked(step));
-  const kept = body.findLast((_, step) => hasWorked(step) && run.steps.get(step) === "succeeded");
-  if (
-    cleanUp &&
-    kept &&
-    !hasLeftovers(run.state) &&
-    body.some((_, step) => before.get(step) !== run.steps.get(step))
-  )
-    warn(run.state, reversalText(cleanUp.name, kept.name));
 }
 
 function plannedCompensations(run: RunDraft): readonly PlannedStep[] {

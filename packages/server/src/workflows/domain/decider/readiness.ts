@@ -25,6 +25,10 @@ export function readiness(run: RunDraft, step: number): Readiness {
 
 /** The state of a step for those that depend on it. One that was skipped ahead of its turn passes on what it waits for. */
 export function passedState(run: RunDraft, step: number): StepState {
+  if (run.isKept(step)) {
+    const passed = readiness(run, step);
+    return passed === "ready" || passed === "skipped" ? "succeeded" : passed;
+  }
   for (let at: number | undefined = step; at !== undefined; at = run.stepAt(at).block) {
     if (run.isPassedOver(at)) {
       const passed = readiness(run, at);

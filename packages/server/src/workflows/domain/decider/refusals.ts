@@ -8,7 +8,12 @@ import { isUnchosen } from "./reset-steps.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { spentRefusal, spentText } from "./spent-keys.ts";
 
-export function refusalOf(run: RunDraft, command: Repair): string | undefined {
+/** @param decided the steps about which the operator has decided, or is being asked */
+export function refusalOf(
+  run: RunDraft,
+  command: Repair,
+  decided?: ReadonlySet<number>,
+): string | undefined {
   const { state, facts } = run;
   if (state.isRestarting === true || state.repeat === "due") return "The run is restarting.";
   if (state.resolving !== undefined) return "The run is undoing a step. Wait for its end.";
@@ -16,7 +21,7 @@ export function refusalOf(run: RunDraft, command: Repair): string | undefined {
   if (step === undefined) {
     // Resetting the undone steps could replace that child, and repeat what it has not undone.
     const risky = hasUndone(run) && !hasLeftovers(state) ? stepWithLeftovers(run) : undefined;
-    if (risky === undefined) return doubtRefusal(run);
+    if (risky === undefined) return doubtRefusal(run, decided);
     return `A child run of step ${run.stepAt(risky).name} has unfinished compensations. Retry that run, then rerun the step.`;
   }
   const { name, action } = run.stepAt(step);
@@ -38,8 +43,8 @@ export function refusalOf(run: RunDraft, command: Repair): string | undefined {
   return placeRefusal(run, step);
 }
 
-/** A retry names no step, so it does not decide about one that is in doubt and not idempotent. */
-function doubtRefusal(run: RunDraft): string | undefined {
+/** A retry names no step, so it does not by itself decide about one that is in doubt and not idempotent. */
+function doubtRefusal(run: RunDraft, decided: ReadonlySet<number> | undefined): string | undefined {
   const { state, steps, program } = run;
   if (state.undo !== undefined && hasLeftovers(state)) {
     const { failed, doubted = {}, count, again } = state.undo;
@@ -51,6 +56,7 @@ function doubtRefusal(run: RunDraft): string | undefined {
   if (state.spent === undefined) return undefined;
   return [...program.steps.keys()]
     .filter((step) => ["failed", "cancelled"].includes(steps.get(step)) && !isTolerated(run, step))
+    .filter((step) => decided?.has(step) !== true || state.forks[step] !== undefined)
     .map((step) => spentRefusal(run, step))
     .find(Boolean);
 }

@@ -42,6 +42,7 @@ export function resetSteps(
   };
   const wipe = (step: number, isSameRequest = false): void => {
     wiped.add(step);
+    if (run.isKept(step)) return void changed.add(step);
     delete state.children?.[step];
     if (steps.get(step) === "pending") return;
     reopen(run.stepAt(step).block);

@@ -131,7 +131,7 @@ export class RunDraft {
       if (block !== undefined) this.touch(block);
       for (let inner = step; inner < this.endOf(step); inner += 1) {
         for (const next of this.graph.next[inner] ?? []) {
-          if (this.isPassedOver(next)) ended.add(next);
+          if (this.isPassedOver(next) || this.isKept(next)) ended.add(next);
           else this.touch(next);
         }
       }
@@ -142,6 +142,11 @@ export class RunDraft {
   isPassedOver(step: number): boolean {
     if (this.steps.get(step) !== "skipped") return false;
     return this.isSkippedByHand(step) || this.facts.dialect.isPassedOver(this.stepAt(step));
+  }
+
+  /** See `RunState.kept`. */
+  isKept(step: number): boolean {
+    return this.state.kept?.includes(step) === true && this.steps.get(step) === "succeeded";
   }
 
   isSkippedByHand(step: number): boolean {

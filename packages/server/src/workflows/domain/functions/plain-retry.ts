@@ -7,6 +7,7 @@
  */
 import type { Danger } from "@baton/sdk/internal";
 
+import { repetitionText } from "../repairs/dangers.ts";
 import { stepsText } from "../repairs/unresolved.ts";
 import type { Affected } from "./affected-steps.ts";
 import { isDone, isMarker, type RecordedStep } from "./history.ts";
@@ -45,7 +46,7 @@ export function tolerate(plan: PlanFacts, retry: PlainRetry): Tolerance | undefi
     return tolerateReactions(plan, retry);
   return {
     accepted: [],
-    warning: `These steps had succeeded, and run again under their old idempotency keys: ${namesOf(steps)}. If a service ignores the key, the effect is repeated. Declare such a step with idempotent: false, and a retry asks first.`,
+    warning: `${repetitionText(steps.map(({ name }) => name))} Declare such a step with idempotent: false, and a retry asks first.`,
   };
 }
 

@@ -1,13 +1,13 @@
 /**
- * The one rule of repairs: none silently discards or repeats an effect that was not undone, or gives its key to other work. Such a step
- * runs again under its key only where declarations make that harmless. Otherwise an operator decides, or a plain retry warns.
+ * Applies the rule of repairs (repairs/dangers.ts) to the records of a function: which records a repair discards, and about which steps
+ * an operator must decide.
  */
 import { baseOf, type Danger } from "@baton/sdk/internal";
 
 import { RefusedChange } from "../decision.ts";
+import { dangerOf, needsNewKey, requireReversible, reversalText } from "../repairs/dangers.ts";
 import type { DecisionFor } from "../repairs/decisions.ts";
 import type { RetryDecision } from "../repairs/retry-plan.ts";
-import { reversalText } from "../repairs/unresolved.ts";
 import {
   affectedSteps,
   causesOf,
@@ -40,6 +40,8 @@ export interface RepairRequest {
   readonly hasLostSignal?: (step: RecordedStep) => boolean;
   readonly decisionFor: DecisionFor;
   readonly plain?: PlainRetry | undefined;
+  /** The caller can answer questions about the steps that a rerun keeps. Otherwise the rerun only warns of them. */
+  readonly canAnswer?: boolean | undefined;
   /** The plan of one run lists even the questions that a plain retry would not ask: programs of 0.4 and the dashboard answer them. */
   readonly listsAll?: boolean | undefined;
 }
@@ -125,12 +127,12 @@ export class RepairPlan {
   hasNewKey(step: RecordedStep): boolean {
     const { answer } = this.decisions.get(step) ?? {};
     if (this.undone.has(step) || step === this.#request.rerun) return true;
-    if (isDone(step)) return this.isRerun(step) || (answer !== undefined && answer !== "happened");
+    if (isDone(step) && this.isRerun(step)) return true;
     if (answer === "happened") return false;
     const danger = this.dangers.get(step);
-    if (danger === "reaction" || this.#renewedNames.has(baseOf(step.name)))
+    if (!isDone(step) && (danger === "reaction" || this.#renewedNames.has(baseOf(step.name))))
       return answer !== undefined || !this.#isInDoubt(step);
-    return danger === "maybe_reversed" && answer === "not_happened";
+    return needsNewKey({ hasSucceeded: isDone(step), danger }, answer);
   }
 
   staysInDoubt(step: RecordedStep): boolean {
@@ -174,29 +176,31 @@ export class RepairPlan {
 
   #ask(): void {
     const { all, reactions, outdated, hasThrown } = this.#affected;
-    const { skipped, decisionFor } = this.#request;
+    const { skipped, rerun, canAnswer, decisionFor } = this.#request;
     const effects = this.steps.filter(
       (one) => this.#hasEffect(one) && !this.isRerun(one) && one !== skipped,
     );
     this.hasReaction = effects.some(
       (one, index) => reactions.has(one) || (hasThrown && index > 0 && outdated.has(one)),
     );
-    const hasReaction = this.hasReaction || this.#request.hasOuterReaction === true;
+    const isRerunReaction = (one: RecordedStep): boolean =>
+      reactions.has(one) && this.#hasEffect(one) && this.isRerun(one) && one !== rerun;
+    const hasReaction =
+      this.hasReaction ||
+      this.#request.hasOuterReaction === true ||
+      (canAnswer === true && this.steps.some(isRerunReaction));
     const laterEffect = this.#followerAmong(effects);
-    const dangerOf = (step: RecordedStep): Danger | undefined => {
-      if (reactions.has(step)) return "reaction";
-      if (hasReaction) return "maybe_reversed";
-      if (!all.has(step)) return undefined;
-      if (outdated.has(step) && this.#isNumbered(step)) return "numbered";
-      // The server itself recognises a message by its key, and continues a child run.
-      if (step.kind !== "step" && step.kind !== "task") return undefined;
-      if (!isDone(step)) return step.isIdempotent === false ? "in_doubt" : undefined;
-      // Another result, such as a shorter list, would give the keys of later steps to other work.
-      const isHarmless = step.isIdempotent === true && !(hasResult(step) && laterEffect(step));
-      return isHarmless ? undefined : "outdated";
-    };
     for (const step of effects) {
-      const danger = this.dangers.get(step) ?? dangerOf(step);
+      const effect = {
+        hasSucceeded: isDone(step),
+        isReaction: reactions.has(step),
+        isDiscarded: all.has(step),
+        isNumbered: outdated.has(step) && this.#isNumbered(step),
+        isDeduplicated: step.kind !== "step" && step.kind !== "task",
+        isIdempotent: step.isIdempotent,
+        feedsLaterEffect: hasResult(step) && laterEffect(step) !== undefined,
+      };
+      const danger = this.dangers.get(step) ?? dangerOf(effect, hasReaction);
       if (danger !== undefined) this.dangers.set(step, danger);
     }
     for (const step of this.steps.filter(isAction)) {
@@ -310,10 +314,10 @@ export class RepairPlan {
       throw new RefusedChange(
         `Steps such as ${numbered.name} have followed the failure, and only their positions identify them, so their results could go to other work. Start a new run for the work that is left.`,
       );
-    if (reversed && reactions.length > 0 && reactions.every((one) => this.#stays(one)))
-      throw new RefusedChange(
-        `Step ${reversed.name} takes effect again, but ${reactions[0]?.name} could never reverse it again. Run that step again too.`,
-      );
+    requireReversible(
+      reversed?.name,
+      reactions.map((one) => ({ name: one.name, isKept: this.#stays(one) })),
+    );
   }
 }
 

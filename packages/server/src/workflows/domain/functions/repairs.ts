@@ -55,7 +55,7 @@ export function repair(run: FunctionDraft, command: Repair): void {
     throw new RefusedChange(
       `The run ${isUndone ? "has undone its steps" : "was cancelled"}. Retry it instead.`,
     );
-  if (command.kind === "retried") requireNamedSteps(run, command);
+  requireNamedSteps(run, command);
   const { ending } = state;
   const leftovers = leftoversOf(run.facts);
   if (leftovers.length === 0) requireRepairable(run);
@@ -65,7 +65,7 @@ export function repair(run: FunctionDraft, command: Repair): void {
     planAndReset(
       run,
       { ...requestOf(command, named, run.own), hasSucceeded: ending === undefined },
-      command.kind === "retried" && command.isDryRun,
+      command.isDryRun,
     );
   if (command.kind === "retried") requireProgress(run, steps, ending?.error?.code);
   if (command.kind !== "skipped" || named === undefined) return;
@@ -85,7 +85,8 @@ export function requestOf(
   const canPause = retry.canPause === true && childId === undefined;
   return {
     ...(command.kind === "rerun" ? { rerun: named } : { skipped: named }),
-    decisionFor: decisionsOf(retry, childId),
+    decisionFor: decisionsOf(command, childId),
+    canAnswer: command.isPlain !== true,
     plain: retry.isPlain ? { canPause, isDurable: own?.isDurable === true } : undefined,
     listsAll: retry.isDryRun === true && retry.isBulk !== true,
     hasOuterReaction: command.hasOuterReaction,
@@ -192,7 +193,7 @@ function planAndReset(run: FunctionDraft, request: RepairRequest, isDryRun = fal
 }
 
 /** @throws AppError step_not_found */
-function requireNamedSteps({ facts }: FunctionDraft, { decisions = [], isBulk }: Retry): void {
+function requireNamedSteps({ facts }: FunctionDraft, { decisions = [], isBulk }: Repair): void {
   for (const { step: name } of isBulk === true ? [] : decisions) {
     const step = facts.steps.get(name);
     if (step === undefined ? namesOwnStep(name) : !isAction(step))
@@ -332,7 +333,7 @@ function finishCompensations(
   command: Repair,
   named: RecordedStep | undefined,
 ): void {
-  if (command.kind === "retried" && !command.isBulk && (command.decisions ?? []).length > 0)
+  if (!command.isBulk && (command.decisions ?? []).length > 0)
     throw new RefusedChange(
       "The run's compensations are not complete. Retry it without decisions first.",
     );

@@ -4,7 +4,8 @@ import { ACCEPTED } from "@baton/sdk/internal";
 import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { RefusedChange } from "../decision.ts";
 import type { PlannedStep } from "../repairs/retry-plan.ts";
-import { setUnresolved, warn } from "../repairs/unresolved.ts";
+import { warnOfRepair } from "../repairs/dangers.ts";
+import { setUnresolved } from "../repairs/unresolved.ts";
 import { causesOf } from "./affected-steps.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {
@@ -82,7 +83,7 @@ export function resetSteps(
     });
   }
   for (const { name } of plan.tolerance?.accepted ?? []) accept(run, name);
-  for (const text of plan.warnings()) warn(run.state, text);
+  for (const text of plan.warnings()) warnOfRepair(run.state, text);
   // They were undone before the function came back to them.
   for (const { name, compensates = "", state, isDismissed } of discarded) {
     const earlier = name === compensationOf(compensates) && run.facts.resets.get(compensates);
@@ -174,7 +175,10 @@ function carryDoubt(run: FunctionDraft, step: RecordedStep): void {
   if (!isInDoubt(step) || run.facts.steps.has(compensationOf(name))) return;
   if (isUndoable !== true) {
     if (step.isIdempotent === false)
-      warn(run.state, `Step ${name} was in doubt and is repeated, so it may take effect twice.`);
+      warnOfRepair(
+        run.state,
+        `Step ${name} was in doubt and is repeated, so it may take effect twice.`,
+      );
     return;
   }
   const idempotencyKey = jobKeyOf(step) ?? run.keyOf(name, round);

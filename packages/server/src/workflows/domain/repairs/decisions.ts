@@ -2,7 +2,7 @@
 import { ANSWERS, DANGER_TEXTS, type Answer } from "@baton/sdk/internal";
 
 import { refuse } from "../../../base/pages.ts";
-import type { PlannedStep, Retry, RetryDecision } from "./retry-plan.ts";
+import type { PlannedStep, RepairOptions, RetryDecision } from "./retry-plan.ts";
 import { stepsText } from "./unresolved.ts";
 
 /** A child run keeps them in its state until its parent comes back to it. */
@@ -16,7 +16,7 @@ export function undecidedText(steps: readonly PlannedStep[]): string {
   const reasons = [...Map.groupBy(steps, ({ danger = "in_doubt" }) => danger)].map(
     ([danger, own]) => `${stepsText(own)}: ${DANGER_TEXTS[danger].fact}`,
   );
-  return `This could repeat or lose an effect. ${reasons.join(" ")} Retry with a decision about each of these steps; a dry run of the retry explains them.`;
+  return `This could repeat or lose an effect. ${reasons.join(" ")} Retry with a decision about each of these steps; a dry run explains them.`;
 }
 
 /** @throws AppError invalid_argument */
@@ -61,7 +61,7 @@ export type DecisionFor = (step: {
 
 /** @param childId of a run below the one that is retried */
 export function decisionsOf(
-  { decisions = [], isBulk = false }: Omit<Retry, "kind">,
+  { decisions = [], isBulk = false }: RepairOptions,
   childId?: string,
 ): DecisionFor {
   const find = decisionFinder(decisions);

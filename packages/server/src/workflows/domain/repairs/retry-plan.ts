@@ -1,6 +1,9 @@
 /** What a retry does with the steps of a run. */
 import type { Answer, Danger } from "@baton/sdk/internal";
 
+export const REPAIR_KINDS = ["retry", "rerun", "skip"] as const;
+export type RepairKind = (typeof REPAIR_KINDS)[number];
+
 export const RETRY_ACTIONS = [
   /** The step runs again. */
   "run",
@@ -34,15 +37,12 @@ export interface RetryDecision {
   readonly result?: string | undefined;
 }
 
-export interface OuterReaction {
+/** What every kind of repair can have. */
+export interface RepairOptions {
   /** A run above or below it has reacted to the failure, which may have reversed its effects. */
   readonly hasOuterReaction?: boolean | undefined;
-}
-
-export interface Retry extends OuterReaction {
-  readonly kind: "retried";
   readonly decisions?: readonly RetryDecision[] | undefined;
-  /** It has no list of decisions, as the calls of 0.3. It then only warns of some dangers: see plain-retry.ts. */
+  /** It has no list of decisions, so its caller may be a released program that cannot answer. It then only warns of some dangers. */
   readonly isPlain?: boolean | undefined;
   /** Of a plain retry: the run has no parent, and its workers pause before new work that would pass a remaining effect. */
   readonly canPause?: boolean | undefined;
@@ -50,4 +50,8 @@ export interface Retry extends OuterReaction {
   readonly isBulk?: boolean | undefined;
   /** It lists undecided steps in place of a refusal. The caller discards the changes. */
   readonly isDryRun?: boolean | undefined;
+}
+
+export interface Retry extends RepairOptions {
+  readonly kind: "retried";
 }

@@ -31,6 +31,8 @@ export interface RunNotices {
   unresolvedCount?: number;
   /** They have names of steps, but no payloads. */
   warnings?: string[];
+  /** How often a repair has gone ahead with a warning. It grows also when the text is one that the run has already. */
+  repairWarningCount?: number;
 }
 
 const UNRESOLVED_MAX = 1_000;
@@ -61,10 +63,6 @@ export function stepsText(
 ): string {
   const names = steps.slice(0, 5).map(({ step }) => step);
   return names.join(", ") + (count > names.length ? ` and ${count - names.length} more` : "");
-}
-
-export function reversalText(reaction: string, kept: string): string {
-  return `Step ${reaction} had reacted to the end of the run. If it has reversed ${kept} or an earlier step, the run goes on without that effect.`;
 }
 
 /** Keeps the latest warnings, each once. */

@@ -15,15 +15,17 @@ import { questionsOf } from "../../domain/functions/reset-steps.ts";
 import { stepKeyOf, type FunctionFacts } from "../../domain/functions/function-draft.ts";
 import { nameInChild, namesOwnStep } from "../../domain/repairs/decisions.ts";
 import type { PlannedStep, Retry, RetryDecision } from "../../domain/repairs/retry-plan.ts";
-import { warn } from "../../domain/repairs/unresolved.ts";
+import { warnOfRepair } from "../../domain/repairs/dangers.ts";
 import { unpackStep } from "../../domain/program.ts";
 import { StepStates, type Repair } from "../../domain/run-state.ts";
 import { areEffectsGuarded, recordListForDecider } from "../../store/function-record.ts";
 import { runIsSuperseded } from "../../store/run-command.ts";
 import { runFull } from "../../store/run-read.ts";
-import { runFinishedStateSet, runFunctionsBelow } from "../../store/run-tree.ts";
+import { runFinishedStateSet, runFunctionsBelow, type FailedBelow } from "../../store/run-tree.ts";
 import type { RunRow } from "../../store/run.ts";
 import { isItem } from "../advance-runs.ts";
+import type { RunParts } from "../run-parts.ts";
+import { planChildGraphs, planOfGraph, type ChildGraphs } from "./plan-child-graphs.ts";
 
 /** Each takes a read of its history. */
 const CHILDREN_MAX = 1_000;
@@ -55,10 +57,12 @@ interface Relative extends Summary {
  */
 export async function planRelatives(
   tx: Transaction,
+  parts: RunParts,
   top: RunRow,
   given: Repair,
 ): Promise<{ readonly questions: readonly PlannedStep[]; readonly repair: Repair }> {
   const isGraph = top.state.function === undefined;
+  await guardGraphAbove(tx, parts, top, given);
   if (!(await continuesWork(tx, top, given))) return { questions: [], repair: given };
   // A child cannot pause before the next step of its parent.
   const repair =
@@ -70,13 +74,19 @@ export async function planRelatives(
   const reacted = [...runs.values()].filter((one) => one.hasReaction);
   const aboveReaction = new Set(reacted.flatMap((one) => one.callerIds));
   const child = reacted.find(({ row }) => row.id !== top.id);
-  if (child !== undefined && (isGraph || repair.kind === "rerun"))
-    warn(
+  const canAnswer = repair.isPlain !== true && repair.kind !== "redriven";
+  if (child !== undefined && !canAnswer && (isGraph || repair.kind === "rerun"))
+    warnOfRepair(
       top.state,
       `The child run ${child.row.id} has reacted to its failure. If it has reversed a step that is kept, this run goes on without that effect.`,
     );
-  if (repair.kind === "rerun") return { questions: [], repair };
-  const questions: (readonly PlannedStep[])[] = [];
+  if (repair.kind === "rerun")
+    return {
+      questions: [],
+      repair: { ...repair, hasOuterReaction: canAnswer && child !== undefined },
+    };
+  const graphs = await graphsBelow(tx, parts, top, repair);
+  const questions = [graphs.questions];
   for (const [id, one] of runs) {
     if (id === top.id || !one.isContinued) continue;
     const hasOuterReaction =
@@ -89,8 +99,11 @@ export async function planRelatives(
     questions.push(plan.questions);
     await handDown(tx, one.row, plan, hasOuterReaction);
   }
-  if (repair.kind === "retried") requireTaken(repair, runs);
-  const isExposed = !isGraph && (isBelowReaction || aboveReaction.has(top.id));
+  if (repair.kind === "retried") requireTaken(repair, [graphs, ...runs.values()]);
+  // Released programs have had no refusal because of a graph, or of a graph's children. Those that cannot answer are only warned.
+  const isExposed =
+    ((!isGraph || canAnswer) && (isBelowReaction || aboveReaction.has(top.id))) ||
+    (canAnswer && graphs.hasReaction);
   return {
     questions: questions.flat(),
     repair: isExposed ? { ...repair, hasOuterReaction: true } : repair,
@@ -99,9 +112,9 @@ export async function planRelatives(
 
 function requireTaken(
   { decisions = [], isBulk }: Retry,
-  runs: ReadonlyMap<string, Relative>,
+  runs: readonly Pick<Summary, "decisions">[],
 ): void {
-  const taken = new Set(runs.values().flatMap((one) => one.decisions));
+  const taken = new Set(runs.flatMap((one) => one.decisions));
   const left = decisions.find(
     (one) => !taken.has(one) && !one.step.endsWith("*") && !namesOwnStep(one.step),
   );
@@ -129,6 +142,48 @@ async function historyOf(
   return { steps: stepsOf(records), resets: resetsOf(records) };
 }
 
+/**
+ * A child is repaired by itself, although its parent, a graph, has reacted to its failure. The parent may have refunded its own steps or
+ * the child's, and only a retry of the parent can ask about both.
+ *
+ * @throws RefusedChange
+ */
+async function guardGraphAbove(
+  tx: Transaction,
+  parts: RunParts,
+  top: RunRow,
+  repair: Repair,
+): Promise<void> {
+  const { parent_id: parentId, is_parent_told: isTold } = top;
+  if (parentId === null || !isTold || hasLeftovers(top.state)) return;
+  const parent = await runFull(tx, top.namespace_id, parentId);
+  if (parent === undefined || parent.outcome === "succeeded") return;
+  const { reaction } =
+    (await planOfGraph(tx, parts, parent, { kind: "retried", isPlain: true })) ?? {};
+  if (reaction === undefined) return;
+  const text = `Its parent ${parentId} has reacted to the failure with the step ${reaction}, which may have reversed earlier effects.`;
+  // The repair of an item continues its parent too.
+  if (repair.isPlain !== true && repair.kind !== "redriven" && isItem(top))
+    throw new RefusedChange(`${text} Retry the parent instead.`);
+  warnOfRepair(top.state, text);
+}
+
+function graphsBelow(
+  tx: Transaction,
+  parts: RunParts,
+  top: RunRow,
+  repair: Repair,
+): Promise<ChildGraphs> {
+  const states = new StepStates(top.state.steps ?? "");
+  let own: Promise<Summary> | undefined;
+  const isContinued = async ({ call_id: callId, top_step: step }: FailedBelow): Promise<boolean> =>
+    top.state.function === undefined
+      ? ["failed", "cancelled"].includes(states.get(unpackStep(step).step))
+      : (await (own ??= summaryOf(tx, top, repair))).calls.get(callId) === true;
+  const retry = repair.kind === "retried" ? repair : ({ kind: "retried", isPlain: true } as const);
+  return planChildGraphs(tx, parts, top, { retry, isContinued });
+}
+
 /** Of a child that is repaired by itself. */
 async function hasReactionAbove(tx: Transaction, top: RunRow): Promise<boolean> {
   for (let id = top.is_parent_told && !isItem(top) ? top.parent_id : null; id !== null;) {
@@ -136,7 +191,7 @@ async function hasReactionAbove(tx: Transaction, top: RunRow): Promise<boolean> 
     if (row === undefined) break;
     const isFunction = row.state.function !== undefined;
     if (isFunction || row.state.undo?.undone !== undefined)
-      warn(
+      warnOfRepair(
         top.state,
         `Its parent ${top.parent_id} has already taken its failure. This run goes on alone, also if the runs above it have undone their steps.`,
       );
@@ -156,7 +211,7 @@ async function functionsBelow(
   const below = await runFunctionsBelow(tx, top.id, CHILDREN_MAX + 1);
   if (below.length === 0) return found;
   if (below.length > CHILDREN_MAX)
-    warn(
+    warnOfRepair(
       top.state,
       `Only ${CHILDREN_MAX} of its failed child runs were checked for effects that other runs have reversed.`,
     );

@@ -12,6 +12,7 @@ import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
+import { incidentNote } from "../../../engine/store/risk.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/transactions/effects.ts";
 import type { Approver } from "../../domain/approvals/approvers.ts";
 import {
@@ -27,8 +28,7 @@ import {
 } from "../../domain/decision.ts";
 import type { Program } from "../../domain/program.ts";
 import { StepStates, type Repair } from "../../domain/run-state.ts";
-import { decisionsText, namesOwnStep, undecidedText } from "../../domain/repairs/decisions.ts";
-import type { Retry } from "../../domain/repairs/retry-plan.ts";
+import { decisionsText, undecidedText } from "../../domain/repairs/decisions.ts";
 import { isAsListed, type ListedStep } from "../../domain/repairs/dismissal.ts";
 import { runsEndedWith } from "../../store/run-tree.ts";
 import * as store from "../../store/run.ts";
@@ -91,14 +91,18 @@ async function repairIn(
   const { parts, namespaceId, runId } = run;
   const { program, repair, ...admitted } = await admitRepair(tx, run, repairOf, by);
   const row = admitted.startsAgain ? await readmitTick(tx, parts, admitted.row) : admitted.row;
+  const { repairWarningCount: warnedCount } = row.state;
   const { questions = [], repair: planned = repair } =
-    repair.kind === "commanded" ? {} : await planRelatives(tx, row, repair);
+    repair.kind === "commanded" ? {} : await planRelatives(tx, parts, row, repair);
   if (questions.length > 0) throw new RefusedChange(undecidedText(questions));
   const failedSteps = failedStepsOf(row.state, program);
   await runCommandInsert(tx, [runId], commandOf(repair, by));
   const effects = await advanceRuns(tx, parts, [row], () => [planned]);
+  const { state: after = {} } = (await runFull(tx, namespaceId, runId)) ?? {};
+  if ((after.repairWarningCount ?? 0) > (warnedCount ?? 0))
+    await incidentNote(tx, { kind: "repair_warned", namespaceId, subjects: [runId] });
   if (repair.kind === "rerun" || repair.kind === "skipped") {
-    const still = failedStepsOf((await runFull(tx, namespaceId, runId))?.state ?? {}, program);
+    const still = failedStepsOf(after, program);
     await runCommandSupersede(tx, runId, [repair.step, ...failedSteps.difference(still)]);
   }
   return mergeEffects([effects, await reopenParent(tx, run, row, by)]);
@@ -117,15 +121,7 @@ async function admitRepair(
   const program = await parts.programs.get(tx, row.program_id);
   const repair = repairOf({ row, program });
   const guard = { tx, programs: parts.programs, row, by };
-  const { decisions = [], isBulk = false } = repair.kind === "retried" ? repair : {};
-  if (
-    !isBulk &&
-    row.state.function === undefined &&
-    decisions.some(({ step }) => namesOwnStep(step))
-  )
-    throw new RefusedChange(
-      "Only the steps of functions take decisions. Rerun or skip the step of a graph.",
-    );
+  const { decisions = [] } = repair.kind === "commanded" ? {} : repair;
   // A command or a decision can do as much as a restart with another input.
   await (repair.kind === "commanded" || decisions.length > 0
     ? guardRestart(guard, true)
@@ -154,14 +150,21 @@ interface DryRun {
   readonly warnings: readonly string[];
 }
 
-/** Decides about a retry, and rolls it back. */
-export async function planRetry(run: ChangedRun, retry: Retry, by: Approver): Promise<DryRun> {
+/** Decides about a repair, and rolls it back. */
+export async function planRepair(
+  run: ChangedRun,
+  repairOf: (locked: LockedRun) => Repair,
+  by: Approver,
+): Promise<DryRun> {
   const { parts } = run;
   let found: DryRun = { plan: [], warnings: [] };
   await refusable(run, async (tx) => {
-    const { row, program } = await admitRepair(tx, run, () => retry, by);
+    const { row, program } = await admitRepair(tx, run, repairOf, by);
     row.state.warnings = [];
-    const below = await planRelatives(tx, row, { ...retry, isDryRun: true });
+    const below = await planRelatives(tx, parts, row, {
+      ...repairOf({ row, program }),
+      isDryRun: true,
+    });
     const { plan, state } = await decideRun(
       tx,
       parts,

@@ -1,0 +1,118 @@
+/** Describes the steps of a graph as the effects that the rule of repairs judges. */
+import { stepsFrom } from "../program-graph.ts";
+import type { Program } from "../program.ts";
+import type { Effect } from "../repairs/dangers.ts";
+import type { Repair } from "../run-state.ts";
+import { scopeOf } from "./commands.ts";
+import { keyOf, placeOf } from "./keys.ts";
+import { isEnding } from "./refusals.ts";
+import type { RunDraft } from "./run-draft.ts";
+import { isKeySpent } from "./spent-keys.ts";
+
+export interface GraphEffect extends Effect {
+  readonly step: number;
+  /** An `each`, a loop or a child run that has not succeeded, but may have done part of its work. */
+  readonly isPartial: boolean;
+  /** It belongs to the steps that a rerun repeats on purpose. */
+  readonly isRerun: boolean;
+}
+
+/** Call it before the repair changes the run. */
+export function effectsOf(run: RunDraft, command: Repair): readonly GraphEffect[] {
+  const { isFinally, reset, continued } = scopeOf(run, command);
+  const named = command.kind === "rerun" || command.kind === "skipped" ? command.step : undefined;
+  const rerun = followersOf(run, command.kind === "rerun" ? [command.step] : []);
+  const discarded = new Set([
+    ...continued,
+    ...continued.flatMap((step) => [...followersOf(run, run.graph.next[step] ?? [])]),
+    ...followersOf(run, named === undefined ? reset : [...reset, named]),
+  ]);
+  const reactions = followersOf(
+    run,
+    [...discarded].filter((step) => step !== named && hasReacted(run, step)),
+  );
+  const undone = new Set(run.state.undo?.undone);
+  return run.program.steps.flatMap(({ action, compensates }, step): GraphEffect[] => {
+    const isUndone = [step, ...run.blocksAround(step)].some((one) => undone.has(one));
+    const isNamed = named !== undefined && step >= named && step < run.endOf(named);
+    if (compensates !== undefined || isUndone || isNamed || !isWork(run, step)) return [];
+    const isCleanUp = !isFinally && run.isFinally(step);
+    const isReaction = isCleanUp || reactions.has(step);
+    const progress = progressOf(run, step, isReaction);
+    if (progress === undefined) return [];
+    const isOnce = action.kind === "job" && isKeySpent(run, placeOf(run, step));
+    const job = action.kind === "each" ? action.action : action;
+    return [
+      {
+        ...{ step, isReaction, isRerun: rerun.has(step) },
+        hasSucceeded: progress === "succeeded",
+        isPartial: progress === "partial",
+        isDiscarded: isCleanUp || discarded.has(step),
+        isDeduplicated: progress === "partial" || action.kind === "run",
+        isIdempotent: isOnce ? false : job.kind === "job" ? job.job.idempotent : undefined,
+      },
+    ];
+  });
+}
+
+/** These steps, the steps in them, and all that depend on any of them. */
+export function followersOf(run: RunDraft, steps: readonly number[]): ReadonlySet<number> {
+  const found = new Set<number>();
+  for (const step of steps)
+    if (!found.has(step)) for (const one of stepsFrom(run.program, step)) found.add(one);
+  return found;
+}
+
+/** Whether a step has begun although, or because, a step before it has failed. */
+function hasReacted(run: RunDraft, step: number): boolean {
+  const { when, if: condition, action, reads = [] } = run.stepAt(step);
+  if (["pending", "skipped", "blocked"].includes(run.steps.get(step))) return false;
+  if (when === "failed" || when === "ended") return true;
+  const isConditional = condition !== undefined || action.kind === "switch";
+  return isConditional && reads.some((read) => run.steps.get(read) === "ignored");
+}
+
+/** A loop that has ended runs again only as a whole, so it counts in place of its steps. */
+function isWork(run: RunDraft, step: number): boolean {
+  const hasWork = (one: number): boolean =>
+    ["job", "run", "each"].includes(run.stepAt(one).action.kind) ||
+    run.childrenOf(one).some(hasWork);
+  const isLoop = (one: number): boolean => run.stepAt(one).action.kind === "loop";
+  const isInEndedLoop = run
+    .blocksAround(step)
+    .some((block) => isLoop(block) && run.state.loops[block] === undefined);
+  return !isInEndedLoop && (isLoop(step) || run.childrenOf(step).length === 0) && hasWork(step);
+}
+
+/** @returns undefined if the step has had no effect */
+function progressOf(
+  run: RunDraft,
+  step: number,
+  isReaction: boolean,
+): "succeeded" | "in_doubt" | "partial" | undefined {
+  const { forks, loops, children, jobIds = {} } = run.state;
+  const state = run.steps.get(step);
+  if (state === "succeeded") return "succeeded";
+  // A repair of a run that is ending waits for the end, so the remaining reactions will have run by then.
+  const willRun = state === "pending" && isEnding(run) && run.runningSteps().length > 0;
+  if (state === "running" || willRun) return isReaction ? "in_doubt" : undefined;
+  if (state !== "failed" && state !== "cancelled" && state !== "ignored") return undefined;
+  if (run.stepAt(step).action.kind === "job") {
+    const place = placeOf(run, step);
+    return keyOf(run, place) in jobIds || isKeySpent(run, place) ? "in_doubt" : undefined;
+  }
+  const hasBegun =
+    (forks[step]?.started ?? 0) > 0 ||
+    (loops[step]?.iteration ?? 0) > 1 ||
+    children?.[step] !== undefined;
+  return hasBegun ? "partial" : undefined;
+}
+
+/** Whether any run of a program can have a reaction. */
+export function hasReactions({ steps, finallyFrom }: Program): boolean {
+  return steps.some(
+    ({ when, isOptional, compensates }, step) =>
+      compensates === undefined &&
+      (step >= finallyFrom || when !== undefined || isOptional === true),
+  );
+}

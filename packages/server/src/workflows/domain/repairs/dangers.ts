@@ -1,0 +1,82 @@
+/**
+ * The rule of all repairs: which steps need an operator's decision, and which decisions contradict each other. Graphs and functions each
+ * describe their steps as {@link Effect}s, and carry the answers out in their own way. README.md in this folder explains the rule.
+ */
+import type { Answer, Danger } from "@baton/sdk/internal";
+
+import { RefusedChange } from "../decision.ts";
+import type { RunNotices } from "./unresolved.ts";
+import { stepsText, warn } from "./unresolved.ts";
+
+/** A step that has succeeded or is in doubt, and that no compensation has undone. The step that a rerun or skip names is none. */
+export interface Effect {
+  /** False: the step is in doubt. */
+  readonly hasSucceeded: boolean;
+  /** It ran because of a failure or at the end of the run, so it may be a refund or an unlock. */
+  readonly isReaction: boolean;
+  /** The repair makes it run again. */
+  readonly isDiscarded: boolean;
+  /** Only its position among steps of the same name identifies it, and an earlier step runs again. */
+  readonly isNumbered?: boolean;
+  /** Baton itself prevents a second effect: it recognises a message by its key, and continues a child run. */
+  readonly isDeduplicated?: boolean;
+  /** As the step declares it. */
+  readonly isIdempotent: boolean | undefined;
+  /** Another result, such as a shorter list, would give the keys of later effects to other work. */
+  readonly feedsLaterEffect?: boolean;
+}
+
+/** @param hasReaction the run has a reaction that the repair discards, or a run above or below it has one */
+export function dangerOf(effect: Effect, hasReaction: boolean): Danger | undefined {
+  if (effect.isReaction) return "reaction";
+  if (hasReaction) return "maybe_reversed";
+  if (!effect.isDiscarded) return undefined;
+  if (effect.isNumbered === true) return "numbered";
+  if (effect.isDeduplicated === true) return undefined;
+  if (!effect.hasSucceeded) return effect.isIdempotent === false ? "in_doubt" : undefined;
+  return effect.isIdempotent === true && effect.feedsLaterEffect !== true ? undefined : "outdated";
+}
+
+/**
+ * Whether a step takes effect again under a new idempotency key. Its service would answer the old key with the old result, also after a refund.
+ * A step in doubt otherwise keeps its key, so that its service can tell whether it has seen the step.
+ */
+export function needsNewKey(
+  { hasSucceeded, danger }: { readonly hasSucceeded: boolean; readonly danger: Danger | undefined },
+  answer: Answer | undefined,
+): boolean {
+  if (answer === undefined || answer === "happened") return false;
+  if (hasSucceeded || danger === "reaction") return true;
+  return danger === "maybe_reversed" && answer === "not_happened";
+}
+
+/**
+ * Refuses to take a lock again while its unlock is kept as done.
+ *
+ * @param repeated a step that may have been reversed, and takes effect again
+ * @throws RefusedChange
+ */
+export function requireReversible(
+  repeated: string | undefined,
+  reactions: readonly { readonly name: string; readonly isKept: boolean }[],
+): void {
+  const [first] = reactions;
+  if (repeated !== undefined && first !== undefined && reactions.every(({ isKept }) => isKept))
+    throw new RefusedChange(
+      `Step ${repeated} takes effect again, but ${first.name} could never reverse it again. Run that step again too.`,
+    );
+}
+
+/** A repair goes ahead in spite of a danger. Its run shows the text, and is listed as a risk. */
+export function warnOfRepair(state: RunNotices, text: string): void {
+  warn(state, text);
+  state.repairWarningCount = (state.repairWarningCount ?? 0) + 1;
+}
+
+export function reversalText(reaction: string, kept: string): string {
+  return `Step ${reaction} had reacted to the end of the run. If it has reversed ${kept} or an earlier step, the run goes on without that effect.`;
+}
+
+export function repetitionText(names: readonly string[]): string {
+  return `These steps had succeeded, and run again under their old idempotency keys: ${stepsText(names.map((step) => ({ step })))}. If a service ignores the key, the effect is repeated.`;
+}

@@ -1,0 +1,95 @@
+/** The graphs below a retried run. The retry continues them later, when no operator can be asked, so their questions are part of its plan. */
+import type { Transaction } from "../../../db/transaction.ts";
+import { planGraphRepair, type GraphPlan } from "../../domain/decider/decided-repair.ts";
+import { RunDraft } from "../../domain/decider/run-draft.ts";
+import { hasReactions } from "../../domain/decider/graph-effects.ts";
+import { warnOfRepair } from "../../domain/repairs/dangers.ts";
+import { nameInChild } from "../../domain/repairs/decisions.ts";
+import type { PlannedStep, Retry, RetryDecision } from "../../domain/repairs/retry-plan.ts";
+import { readState, type Repair } from "../../domain/run-state.ts";
+import { runIsSuperseded } from "../../store/run-command.ts";
+import { runFull } from "../../store/run-read.ts";
+import { runFinishedStateSet, runsFailedBelow, type FailedBelow } from "../../store/run-tree.ts";
+import type { RunRow } from "../../store/run.ts";
+import { deciderOf } from "../deciders/choose-decider.ts";
+import { GRAPH_DECIDER } from "../deciders/graph-decider.ts";
+import type { RunParts } from "../run-parts.ts";
+
+/** Each takes a read of its state. */
+const CHILDREN_MAX = 1_000;
+
+type GraphRow = Pick<RunRow, "id" | "program_id" | "state">;
+
+export interface ChildGraphs {
+  readonly hasReaction: boolean;
+  readonly questions: readonly PlannedStep[];
+  readonly decisions: readonly RetryDecision[];
+}
+
+/** Gives each graph its decisions, and the retried run their warnings. @throws RefusedChange */
+export async function planChildGraphs(
+  tx: Transaction,
+  parts: RunParts,
+  top: RunRow,
+  {
+    retry,
+    isContinued,
+  }: { readonly retry: Retry; readonly isContinued: (child: FailedBelow) => Promise<boolean> },
+): Promise<ChildGraphs> {
+  const candidates: FailedBelow[] = [];
+  for (const child of await runsFailedBelow(tx, top.id))
+    if (hasReactions(await parts.programs.get(tx, child.program_id))) candidates.push(child);
+  if (candidates.length > CHILDREN_MAX)
+    warnOfRepair(
+      top.state,
+      `Only ${CHILDREN_MAX} of its failed child graphs were checked for steps that have reacted to the failure.`,
+    );
+  const found = {
+    hasReaction: false,
+    questions: new Array<PlannedStep>(),
+    decisions: new Array<RetryDecision>(),
+  };
+  let hasWarned = false;
+  for (const child of candidates.slice(0, CHILDREN_MAX)) {
+    const { id } = child;
+    if (!(await isContinued(child)) || (await runIsSuperseded(tx, id))) continue;
+    const row = await runFull(tx, top.namespace_id, id);
+    const plan = row && (await planOfGraph(tx, parts, row, retry, id));
+    if (row === undefined || plan === undefined) continue;
+    const decisions = [...new Set(plan.questions.flatMap(({ decision }) => decision ?? []))];
+    found.hasReaction ||= plan.reaction !== undefined;
+    found.decisions.push(...decisions);
+    found.questions.push(
+      ...plan.undecided.map((one) => ({ ...one, step: nameInChild(one.step, id) })),
+    );
+    if (decisions.length > 0)
+      await runFinishedStateSet(tx, id, JSON.stringify({ ...row.state, fromParent: decisions }));
+    // Each child gets its own warnings when it goes on. One example is enough for their parent.
+    const [warning] = plan.warnings;
+    if (warning !== undefined && !hasWarned)
+      warnOfRepair(top.state, `In the child run ${id}: ${warning}`);
+    hasWarned ||= warning !== undefined;
+  }
+  return found;
+}
+
+/** Plans a repair without a lock, and changes nothing. @returns undefined if the run is no graph @throws RefusedChange */
+export async function planOfGraph(
+  tx: Transaction,
+  parts: RunParts,
+  { id, program_id: programId, state }: GraphRow,
+  repair: Repair,
+  childId?: string,
+): Promise<GraphPlan | undefined> {
+  const program = await parts.programs.get(tx, programId);
+  if (deciderOf(state, program) !== GRAPH_DECIDER) return undefined;
+  // A plan reads only the states of steps, and evaluates nothing.
+  const facts = {
+    ...{ id, input: undefined, correlationId: undefined, startedMs: 0, nowMs: 0 },
+    ...{ isPaused: false, isWaiting: false, payloadBytesMax: 0, approvalUrl: () => "" },
+    dialect: parts.dialectOf(program),
+    budget: { characters: 0, changes: 0 },
+  };
+  const run = new RunDraft(program, facts, readState(state, program), () => undefined);
+  return planGraphRepair(run, repair, childId);
+}

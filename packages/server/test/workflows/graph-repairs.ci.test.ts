@@ -1,0 +1,187 @@
+/**
+ * Generated graphs take resources, fail, release some of them in reactions, and are repaired. The judge knows only what the services would
+ * have done with each call and its idempotency key.
+ */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import fc from "fast-check";
+
+import { sql } from "../../src/db/sql.ts";
+import type { GivenDecision } from "../../src/workflows/domain/repairs/decisions.ts";
+import { SEED, sized } from "../seed.ts";
+import { job, RunBench } from "./a-run-bench.ts";
+
+const stories = fc.record({
+  /** Before `ship`: `take` is a charge or a lock, which a reaction can release. A `mail` must be sent once. */
+  earlier: fc.array(fc.constantFrom("take", "take", "mail"), { minLength: 1, maxLength: 3 }),
+  /** By the index of the earlier step: how its resource is released, or its failure is told. */
+  reactions: fc.array(fc.constantFrom("failed", "ended", "finally", "behind alert", "none"), {
+    minLength: 3,
+    maxLength: 3,
+  }),
+  place: fc.constantFrom("alone", "in a child", "in an item", "ship in a child"),
+  repairs: fc.array(fc.constantFrom("retry", "rerun"), { minLength: 1, maxLength: 2 }),
+});
+type Story = typeof stories extends fc.Arbitrary<infer Value> ? Value : never;
+
+function graphOf({ earlier, reactions, place }: Story) {
+  const steps: Record<string, object> = {};
+  const last: Record<string, object> = {};
+  const names = earlier.map((kind, index) => `${kind}${index}`);
+  for (const [index, name] of names.entries())
+    steps[name] = job(name, { needs: names.slice(0, index).slice(-1) });
+  const needs = names.slice(-1);
+  steps["ship"] =
+    place === "ship in a child" ? { workflow: "ship", needs } : job("ship", { needs });
+  for (const [index, kind] of earlier.entries()) {
+    const [name, how] = [`${kind === "take" ? "release" : "alert"}${index}`, reactions[index]];
+    if (how === "finally") last[name] = job(name);
+    if (how === "failed" || how === "ended") steps[name] = job(name, { needs: "ship", when: how });
+    if (how !== "behind alert") continue;
+    const alert = `alert${index}first`;
+    steps[alert] = job(alert, { needs: "ship", when: "failed" });
+    steps[name] = job(name, { needs: alert, if: `${alert}.state == 'succeeded'` });
+  }
+  return { steps, ...(Object.keys(last).length > 0 && { finally: last }) };
+}
+
+/** Replays the calls. A service ignores a key that it has seen. */
+function judge({ earlier, repairs }: Story, calls: RunBench["calls"]) {
+  const [seen, held, broken] = [new Set<unknown>(), new Set<string>(), new Array<string>()];
+  const wanted = earlier.flatMap((kind, index) => (kind === "take" ? String(index) : []));
+  let shipCount = 0;
+  for (const { input, key, id } of calls) {
+    const [, kind, index = ""] = /^([a-z]+)(\d?)/.exec(String(input)) ?? [];
+    const isShipped = kind === "ship" && (shipCount += 1) > repairs.length;
+    if (isShipped && !wanted.every((one) => held.has(one))) broken.push("shipped unpaid");
+    if (kind === "mail" && held.has(`mail${index}`)) broken.push(`mail${index} was sent twice`);
+    if (seen.has(key ?? id)) continue;
+    seen.add(key ?? id);
+    if (kind === "take" && held.has(index)) broken.push(`take${index} has happened twice`);
+    if (kind === "take" || kind === "mail") held.add(kind === "take" ? index : `mail${index}`);
+    if (kind === "release") held.delete(index);
+  }
+  return { held, broken };
+}
+
+describe("the repairs of graphs", () => {
+  const bench = new RunBench();
+
+  /** Knows the truth about each effect, and lets each reaction run again. */
+  function answerTo(step: string, story: Story, held: ReadonlySet<string>): GivenDecision {
+    const [, kind, index = ""] = /^([a-z]+)(\d?)/.exec(step) ?? [];
+    if (kind === "release" || kind === "alert") return { step, answer: "again" };
+    // An unfinished child run cannot be continued behind a step that runs again.
+    const hasLost = story.earlier.some((one, at) => one === "take" && !held.has(String(at)));
+    if (kind === "ship" && hasLost) return { step, answer: "again" };
+    return { step, answer: kind === "take" && !held.has(index) ? "not_happened" : "happened" };
+  }
+
+  async function play(story: Story, canAnswer: boolean) {
+    const { operations } = bench;
+    const graph = graphOf(story);
+    await operations.workflowPut({ name: "ship", steps: { ship: job("ship") } });
+    await operations.workflowPut({ name: "order", ...graph });
+    const inner =
+      story.place === "in an item" ? { each: [1], workflow: "order" } : { workflow: "order" };
+    const isOuter = story.place.startsWith("in ");
+    const failing = story.repairs.map(() => "ship");
+    const id = await bench.start(isOuter ? { steps: { inner } } : graph, null, failing);
+    for (const wish of story.repairs) {
+      await bench.over(id);
+      const kind = isOuter ? "retry" : wish;
+      const plan = await operations.runRepairPlan(id, { kind, step: "ship", decisions: [] });
+      const { held } = judge(story, bench.calls);
+      const asked = plan.steps.filter(({ action }) => action === "decide");
+      const decisions = canAnswer
+        ? asked.map(({ step }) => answerTo(step, story, held))
+        : undefined;
+      if (kind === "retry") await operations.runRetry(id, decisions);
+      else await operations.runRerun(id, "ship", undefined, decisions);
+    }
+    const run = await bench.over(id);
+    const report = `${JSON.stringify({ ...story, graph }, null, 1)}\ncalls: ${bench.ran.join(" ")}`;
+    return { run, report, ...judge(story, bench.calls) };
+  }
+
+  const sample = fc.sample(stories, { seed: SEED, numRuns: sized({ usual: 20, full: 500 }) });
+
+  it("neither lose nor repeat an effect when the operator answers truthfully", async () => {
+    for (const story of sample) {
+      const { run, broken, report } = await play(story, true);
+
+      assert.deepEqual([run.state, broken], ["succeeded", []], `${broken.join()}: ${report}`);
+    }
+  });
+
+  it("go through without decisions, and leave a warning and a risk wherever an effect is lost", async () => {
+    const silent = [];
+    let brokenCount = 0;
+    for (const story of sample) {
+      const { run, broken, report } = await play(story, false);
+      const risks = JSON.stringify(
+        await bench.database.query(sql`select kind from baton.incident where subject = ${run.id}`),
+      );
+
+      assert.equal(run.state, "succeeded", report);
+      brokenCount += broken.length;
+      const isTold = run.warnings.length > 0 && risks.includes("repair_warned");
+      if (broken.length > 0 && !isTold) silent.push(report);
+    }
+    assert.deepEqual(silent, []);
+    assert.ok(brokenCount > 0, "the judge has noticed no unpaid order");
+  });
+
+  const paid = {
+    steps: {
+      charge: job("charge"),
+      ship: job("ship", { needs: "charge" }),
+      refund: job("refund", { needs: "ship", when: "failed" }),
+    },
+  };
+
+  it("refuse a retry, a rerun and a skip behind a refund until the operator has decided", async () => {
+    const { operations } = bench;
+    const id = await bench.start(paid, null, ["ship"]);
+    await bench.over(id);
+    const refused = { code: "change_refused", message: /charge: A reaction/ };
+
+    await assert.rejects(operations.runRetry(id, []), refused);
+    await assert.rejects(operations.runRerun(id, "ship", undefined, []), refused);
+    await assert.rejects(operations.runSkip(id, "ship", []), refused);
+    const lopsided = [
+      { step: "charge", answer: "not_happened" },
+      { step: "refund", answer: "happened" },
+    ];
+    await assert.rejects(operations.runRetry(id, lopsided), { message: /could never reverse/ });
+    assert.deepEqual(bench.ran, ["charge", "ship", "refund"]);
+  });
+
+  it("do not repeat a reaction that has happened", async () => {
+    const id = await bench.start(paid, null, ["ship", "ship"]);
+    await bench.over(id);
+
+    await bench.operations.runRetry(id, [{ step: "*", answer: "happened" }]);
+
+    await bench.over(id);
+    assert.deepEqual(bench.ran, ["charge", "ship", "refund", "ship"]);
+  });
+
+  for (const [answer, expected] of [
+    ["happened", ["pay", "ship"]],
+    ["not_happened", ["pay", "pay", "ship"]],
+  ] as const)
+    it(`take the decision ${answer} about a step that is in doubt and not idempotent`, async () => {
+      const steps = { pay: job("pay", { idempotent: false }), ship: job("ship", { needs: "pay" }) };
+      bench.doubted = ["pay"];
+      const id = await bench.start({ steps });
+      await bench.over(id);
+      const plan = await bench.operations.runRepairPlan(id, { kind: "retry", decisions: [] });
+      assert.equal(plan.steps[0]?.danger, "in_doubt");
+
+      await bench.operations.runRetry(id, [{ step: "pay", answer }]);
+
+      assert.deepEqual([(await bench.over(id)).state, bench.ran], ["succeeded", expected]);
+    });
+});

@@ -1,0 +1,78 @@
+"""Retries of runs, and the decisions that they can need. See docs/troubleshooting.md#retry."""
+
+from collections.abc import Sequence
+from typing import Any, Literal, NamedTuple, get_args
+
+from ..defaults import checked_under, defaults_of
+from ..errors import refuse, shown
+from ..json_text import to_json
+from .api import Api, Payload, body_of
+from .http.transport import Request
+from .remote import Remote
+from .views import view_of
+
+Answer = Literal["happened", "not_happened", "again"]
+
+
+class Decision(NamedTuple):
+    """What an operator has found out about a step that a retry asks about."""
+
+    step: str
+    """As the plan names it, or a prefix and `*`."""
+    answer: Answer
+    result: Any = ...
+    """The JSON value that a step in doubt returns, if it has happened."""
+
+
+class PlannedStep(NamedTuple):
+    """What a retry does with a step. The action `decide` needs a `Decision`."""
+
+    step: str
+    action: Literal["run", "compensate", "redeliver", "decide", "keep"]
+    idempotency_key: str | None
+    is_new_key: bool
+    danger: str | None
+    has_succeeded: bool | None
+
+
+class RetryPlan(NamedTuple):
+    """The dry run of a retry. It lists the first 1,000 steps."""
+
+    steps: list[PlannedStep]
+    step_count: int
+    is_known: bool
+    warnings: list[str]
+
+
+async def retry(run: Remote, decisions: Sequence[Decision] | None) -> None:
+    await run.locate()
+    body = body_of({}, **await _members(run.api, decisions))
+    # If the run had failed again by then, a repeated request would retry it a second time.
+    await run.api.call(Request("POST", f"{run.path}/retry", body, is_repeatable=False))
+
+
+async def plan_retry(run: Remote, decisions: Sequence[Decision] | None) -> RetryPlan:
+    await run.locate()
+    body = body_of({"kind": "retry"}, **await _members(run.api, decisions))
+    return view_of(RetryPlan, await run.api.call(Request("POST", f"{run.path}/repair-plan", body)))
+
+
+async def _members(api: Api, decisions: Sequence[Decision] | None) -> dict[str, bytes]:
+    """Even an empty list tells the server that this caller can answer its questions."""
+    if decisions is None and not defaults_of(api.settings).asks_before_retry:
+        return {}
+    items = [await _item(api, one) for one in decisions or ()]
+    return {"decisions": b"[%b]" % b",".join(items)}
+
+
+async def _item(api: Api, decision: object) -> bytes:
+    if not isinstance(decision, Decision) or decision.answer not in get_args(Answer):
+        answers = ", ".join(get_args(Answer))
+        refuse(f"a decision must be a Decision with one of {answers}, got {shown(decision)}")
+    fields = {"step": decision.step, "answer": decision.answer}
+    if decision.result is ...:
+        return body_of(fields)
+    with checked_under(api.settings):
+        text = to_json("result", decision.result)
+    [sealed] = await api.seal(Payload("result", text))
+    return body_of(fields, result=sealed)
