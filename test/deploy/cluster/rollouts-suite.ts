@@ -154,8 +154,19 @@ async function underLoad(
   t.diagnostic(`${orders("ordered:").length} orders`);
   assert.deepEqual(ledger("error:"), []);
   assert.equal(ledger("load stopped").length, 1, "A call has not returned.");
-  assert.deepEqual(orders("paid:"), orders("ordered:"));
+  const paid = orders("paid:");
+  const repeated = paid.filter((order, index) => order === paid[index + 1]);
+  assert.deepEqual(repeated, [], `Orders were paid twice.\n${await failedAttempts(baton)}`);
+  assert.deepEqual(paid, orders("ordered:"));
   assert.equal(await shell(RESTARTS), "0 0 0 0 0");
+}
+
+/** The pods and their logs are gone by the end of a rollout, so the tables must say which stop has cost a job. */
+function failedAttempts({ shell, machine }: Installation): Promise<string> {
+  return shell(`psql -h ${machine.address} -U baton baton \
+    -c "select worker_id, started_at, finished_at, outcome, error from baton.attempt where outcome <> 'succeeded' limit 20" \
+    -c "select id, name, server_id, connection, connected_at, detached_at, renewed_at, gone_at, is_draining from baton.worker order by id" \
+    -c "select id, name, started_at, renewed_at, stopped_at from baton.server order by id"`);
 }
 
 function loadPod(image: string): object {
