@@ -158,6 +158,60 @@ describe("the repairs of graphs", () => {
     assert.deepEqual(bench.ran, ["charge", "ship", "refund"]);
   });
 
+  const after = (needs: string, name: string, more: object = {}) => job(name, { needs, ...more });
+  const examples = [
+    {
+      what: "a lock whose work is in doubt",
+      graph: {
+        steps: { lock: job("lock"), work: after("lock", "work") },
+        finally: { unlock: job("unlock") },
+      },
+      doubted: ["work"],
+      asked: ["lock: maybe_reversed", "work: maybe_reversed", "unlock: reaction"],
+    },
+    {
+      what: "a failure without a reaction",
+      graph: { steps: { fetch: job("fetch"), ship: after("fetch", "ship") } },
+      asked: [],
+    },
+    {
+      what: "a rerun that repeats an alert",
+      graph: {
+        steps: {
+          a: job("a"),
+          ship: after("a", "ship"),
+          alert: after("ship", "alert", { when: "failed" }),
+        },
+      },
+      kind: "rerun" as const,
+      asked: ["a: maybe_reversed"],
+    },
+    {
+      what: "a mail behind an undone step",
+      graph: {
+        steps: {
+          reserve: job("reserve", { compensate: job("release") }),
+          mail: after("reserve", "mail"),
+          ship: after("mail", "ship"),
+        },
+      },
+      asked: ["mail: outdated"],
+    },
+  ];
+  for (const { what, graph, doubted = [], kind = "retry", asked } of examples)
+    it(`ask about the right steps after ${what}`, async () => {
+      bench.doubted = doubted;
+      const id = await bench.start(graph, null, ["ship"]);
+      await bench.over(id);
+
+      const plan = await bench.operations.runRepairPlan(id, { kind, step: "ship", decisions: [] });
+
+      assert.deepEqual(
+        plan.steps.flatMap(({ step, danger }) => (danger ? `${step}: ${danger}` : [])),
+        asked,
+      );
+    });
+
   it("do not repeat a reaction that has happened", async () => {
     const id = await bench.start(paid, null, ["ship", "ship"]);
     await bench.over(id);

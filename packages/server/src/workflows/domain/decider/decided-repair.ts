@@ -173,13 +173,13 @@ function requireAsked({ decisions = [], isBulk }: Repair, questions: readonly Qu
 function requireConsistent(run: RunDraft, questions: readonly Question[]): void {
   if (questions.some(({ decision }) => decision === undefined)) return;
   const spared = sparedSteps(run, questions);
-  const restarted = restartedSteps(questions);
+  const behind = followersOf(run, restartedSteps(questions));
   for (const question of questions) {
     const { step, name, isPartial, decision } = question;
     if (decision?.result !== undefined)
       throw new RefusedChange(`Step ${name} is in a graph, and takes no result. Leave it out.`);
-    const isBehind = followersOf(run, restarted).has(step);
-    const losesProgress = isPartial && !runsAgain(question) && (isBehind || question.isReaction);
+    const losesProgress =
+      isPartial && !runsAgain(question) && (behind.has(step) || question.isReaction);
     if (losesProgress || (spared.includes(step) && run.blocksAround(step).length > 0))
       throw new RefusedChange(
         `Step ${name} cannot be kept: it is unfinished or inside a block, and a step before it runs again. Run it again too, or start a run for the work that is left.`,
