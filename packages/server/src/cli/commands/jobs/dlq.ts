@@ -15,6 +15,7 @@ import { countText } from "../../output/count-text.ts";
 import { hintText } from "../../output/hint-text.ts";
 import { deadJobsText, errorGroupsText } from "../../output/job-text.ts";
 import { note, writeJson, writeLine } from "../../output/output.ts";
+import { printable } from "../../output/terminal.ts";
 import { printJobs, withPageOptions, type PageFlags } from "./list.ts";
 
 /** `baton dlq` */
@@ -93,7 +94,13 @@ function redriveCommand(): Command {
 }
 
 async function redriveOne(client: Client, id: string, flags: RedriveFlags): Promise<void> {
+  // The redrive of a step repairs its run. A caller may be allowed to redrive jobs without reading jobs or runs.
+  const { runId } = (await client.getJob(id).catch(() => undefined)) ?? {};
+  const warnings = async (): Promise<ReadonlySet<string>> =>
+    new Set(runId ? (await client.runs.get(runId).catch(() => undefined))?.warnings : []);
+  const before = await warnings();
   await client.redrive(id);
+  for (const text of (await warnings()).difference(before)) note(`warning: ${printable(text)}`);
   await (flags.json
     ? writeJson({ redrivenCount: 1, hasMore: false })
     : writeLine(`Job ${id} is back in its queue.`));
