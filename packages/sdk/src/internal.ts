@@ -28,9 +28,11 @@ export {
   isFinal,
   isMarker,
   SECOND_STOP,
+  SHORT_KEYS,
   STOP,
   UNWIND,
 } from "./functions/core/fold-record.ts";
+export { formatKey, isShortKey } from "./functions/core/step-keys.ts";
 export {
   planCompensations,
   type PlannedUndo,

@@ -33,6 +33,8 @@ class Defaults(NamedTuple):
     """For a worker without `restart_grace`. None: older code takes over once it has drained."""
     protects_older_work: bool
     """A check fails for code that would harm unfinished work. Old callers keep their schema."""
+    shortens_all_keys: bool
+    """Every step's idempotency key fits an HTTP header, although older workers then pause its run."""
 
 
 V1 = Defaults(
@@ -47,6 +49,7 @@ V1 = Defaults(
     aborts_on_lease_expiry=True,
     restart_grace_ms=None,
     protects_older_work=False,
+    shortens_all_keys=False,
 )
 V2 = Defaults(
     version=2,
@@ -60,6 +63,7 @@ V2 = Defaults(
     aborts_on_lease_expiry=False,
     restart_grace_ms=30_000,
     protects_older_work=True,
+    shortens_all_keys=True,
 )
 
 

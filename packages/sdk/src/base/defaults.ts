@@ -24,6 +24,8 @@ export interface Defaults {
   readonly restartGraceMs: number | undefined;
   /** A check fails for code that would strand, kill or reorder unfinished work. During a rollout, old callers keep their input schema. */
   readonly protectsOlderWork: boolean;
+  /** Every step of a function gets an idempotency key that fits an HTTP header, although older workers then cannot continue its run. */
+  readonly shortensAllKeys: boolean;
 }
 
 export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
@@ -37,6 +39,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     abortsOnLeaseExpiry: true,
     restartGraceMs: undefined,
     protectsOlderWork: false,
+    shortensAllKeys: false,
   },
   v2: {
     version: 2,
@@ -49,6 +52,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     abortsOnLeaseExpiry: false,
     restartGraceMs: 30_000,
     protectsOlderWork: true,
+    shortensAllKeys: true,
   },
 };
 

@@ -12,10 +12,12 @@ import { Cancelled, LeaseLost } from "../jobs/control-errors.ts";
 import type { Activation } from "../worker/checkpoints.ts";
 import { mismatchOf, STRAY_MS } from "./check-function.ts";
 import { Scheduler, type Intent, type StepCommand } from "./core/scheduler.ts";
+import { keyOwner, StepKeys } from "./core/step-keys.ts";
 import { permitRelease } from "./core/step-permits.ts";
 import { isReceive, type Step } from "./core/step.ts";
 import type { FunctionEnd } from "./core/undoing.ts";
-import { keyOf, type Program, type ProgramOptions } from "./program.ts";
+import type { Program, ProgramOptions } from "./program.ts";
+import type { Defaults } from "../base/defaults.ts";
 import { OVERDUE_MS_MAX } from "../base/limits.ts";
 import { StepAttempt } from "./step-attempt.ts";
 import { neededMs } from "./core/needed-time.ts";
@@ -58,11 +60,14 @@ export interface ExecutionOptions extends Pick<ProgramOptions, "keyPrefix" | "wa
   readonly codeVersion: string | undefined;
   /** No step may start. */
   readonly isHeld: boolean;
+  /** Those of the function. */
+  readonly defaults: Defaults;
 }
 
 export class Execution {
   readonly program: Program;
   readonly scheduler: Scheduler;
+  readonly keys: StepKeys;
   /** Of the current job. */
   host: ExecutionHost;
   readonly #options: ExecutionOptions;
@@ -79,12 +84,18 @@ export class Execution {
       options,
       options.isHeld,
     ];
+    this.keys = new StepKeys(program.replay, {
+      prefix: options.keyPrefix,
+      mayMark: options.defaults.shortensAllKeys && program.rules === "durable",
+      isSupported: () => this.host.supports?.("short-keys") ?? true,
+    });
     this.scheduler = new Scheduler(program.replay, {
       rules: program.rules,
       codeVersion: options.codeVersion,
       supports: (feature) => this.host.supports?.(feature) ?? true,
       intentOf: (step) => this.#intentOf(step),
-      keyOf: (step) => this.#keyOf(step),
+      keyOf: (step) => this.keys.of(step),
+      beginKey: (step) => this.keys.begin(step),
     });
     options.waiter.onMove = () => {
       if (this.#suspendedAt === undefined) return;
@@ -93,8 +104,12 @@ export class Execution {
     };
   }
 
-  /** Runs the function until it ends or only waits. @param isKept from an earlier job @throws LeaseLost */
-  async activate(isKept = false): Promise<ActivationEnd> {
+  /**
+   * Runs the function until it ends or only waits.
+   *
+   * @param isKept from an earlier job @param isClean no earlier job or attempt has left a step unrecorded @throws LeaseLost
+   */
+  async activate(isKept = false, isClean = true): Promise<ActivationEnd> {
     const { signal, expiry } = this.host;
     const { waiter } = this.#options;
     const abort = (): void => {
@@ -106,6 +121,7 @@ export class Execution {
     this.#suspendedAt = undefined;
     try {
       if (isKept) await this.#exchange();
+      this.keys.startJob(isClean);
       return await this.#drive();
     } catch (error) {
       for (const attempt of this.#attempts.values()) attempt.abort(error);
@@ -194,10 +210,6 @@ export class Execution {
     return this.host.hasLease?.() ?? true;
   }
 
-  #keyOf(step: Step): string {
-    return keyOf(this.#options.keyPrefix, this.program.replay, keyOwner(step));
-  }
-
   /** @returns whether the code of a step has started */
   #perform(commands: readonly StepCommand[]): boolean {
     for (const command of commands) {
@@ -219,7 +231,7 @@ export class Execution {
       wasInDoubt: wasInDoubt || step.spec.isRecovery === true,
       hasTimedOut: timedOut.has(keyOwner(step)),
       attempt: state === "running" ? attempts : attempts + 1,
-      idempotencyKey: this.#keyOf(step),
+      idempotencyKey: this.keys.of(step),
       keepResult: (result) => program.keepResult?.(step, result),
       onEnd: (record) => {
         this.#attempts.delete(step);
@@ -291,11 +303,6 @@ export class Execution {
       if (planRequest !== undefined) program.planned?.(ack.plan);
     }
   }
-}
-
-/** A recovery is another attempt of the step that it recovers. */
-function keyOwner({ name, spec: { isRecovery, compensates = name } }: Step): string {
-  return isRecovery === true ? compensates : name;
 }
 
 function isLimited({ spec: { work } }: Step): boolean {

@@ -1,4 +1,5 @@
 /** The task whose jobs run a durable function. */
+import { defaultsOf } from "../base/defaults.ts";
 import { RETAINED_BYTES_MAX } from "../base/memory/heap.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 import type { HandlerContext } from "../jobs/context.ts";
@@ -33,6 +34,7 @@ interface JobInput {
   readonly lingerMs?: number;
   readonly isProbe?: boolean;
   readonly isEnding?: boolean;
+  readonly isClean?: boolean;
   readonly undo?: string;
 }
 
@@ -94,19 +96,21 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
     if (rules === "durable" && activation.supports?.("durable") === false)
       return { kind: "mismatch", value: OLD_SERVER };
     const own = (): Kept => ({ execution, messageBytes: messages.bytes });
+    const isClean = revision !== undefined || (job.attempt === 1 && given.isClean === true);
     const end = await (
-      given.isProbe === true ? execution.probe() : execution.activate(earlier !== undefined)
+      given.isProbe === true ? execution.probe() : execution.activate(earlier !== undefined, isClean)
     ).catch((error: unknown) => {
       abandon(own());
       throw error;
     });
+    const endsClean = execution.keys.isCleanAfter(end.kind);
     if (begun.size >= BEGUN_MAX) begun.clear();
     if (isOriginal && end.kind !== "returned") begun.add(runId);
     if (end.kind === "suspended" && isWorthKeeping(replay) && !execution.program.isSharing)
       cache.keep(key, own());
     else abandon(own());
     if (end.kind === "failed") throw fatalOf(end.error);
-    return { ...end, rules };
+    return { ...end, rules, ...(endsClean && { isClean: true }) };
   };
   const run = async (given: JobInput | null, context: HandlerContext): Promise<unknown> => {
     const messages = new MessageMemory();
@@ -171,6 +175,7 @@ export async function newExecution(
     waiter,
     codeVersion,
     isHeld,
+    defaults: defaultsOf(code),
   });
   return execution;
 }

@@ -76,10 +76,6 @@ export interface ProgramOptions {
   readonly intercept?: ((spec: StepSpec, name: string) => StepSpec) | undefined;
 }
 
-export function keyOf(keyPrefix: string, { history }: Replay, step: string): string {
-  return `${keyPrefix}:${history.roundOf(step)}:${step}`;
-}
-
 /** A branch of a race that was given as a function. */
 export interface Branch {
   readonly steps: Step[];

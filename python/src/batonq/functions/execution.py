@@ -8,6 +8,7 @@ import asyncio
 import math
 from functools import partial
 
+from ..defaults import Defaults
 from ..errors import Cancelled, LeaseLost
 from ..gen.wire import NewStepRecord
 from ..worker.activation import Activation
@@ -15,6 +16,7 @@ from ..worker.outcome import OVERDUE_S_MAX
 from .attempt import Attempt, AttemptFacts
 from .core.scheduler import Abort, Intent, Run, Scheduler, Scheduling
 from .core.step import Code, Step, Value
+from .core.step_keys import StepKeys, key_owner
 from .core.step_permits import permit_release
 from .core.undoing import End
 from .program import Program
@@ -31,11 +33,17 @@ class Execution:
     """`activation` is its current job. With `is_paused`, no step may start."""
 
     def __init__(
-        self, workflow: str, program: Program, activation: Activation, is_paused: bool
+        self, workflow: str, program: Program, activation: Activation, is_paused: bool, defaults: Defaults
     ) -> None:
         self.program = program
         self.replay = program.replay
         self.activation = activation
+        self.keys = StepKeys(
+            self.replay,
+            program.options.key_prefix,
+            defaults.shortens_all_keys and program.rules == "durable",
+            lambda: self.activation.supports("short-keys"),
+        )
         self.scheduler = Scheduler(
             self.replay,
             Scheduling(
@@ -43,7 +51,8 @@ class Execution:
                 activation.code_version,
                 lambda feature: self.activation.supports(feature),
                 self._intent_of,
-                self._key_of,
+                self.keys.of,
+                self.keys.begin,
             ),
         )
         self._workflow = workflow
@@ -54,14 +63,18 @@ class Execution:
         self._loop = asyncio.get_running_loop()
         self._waiter: asyncio.Future[bool] | None = None
 
-    async def activate(self, *, is_kept: bool = False) -> End:
-        """Runs the function until it ends or only waits. `is_kept`: from an earlier job."""
+    async def activate(self, *, is_kept: bool = False, is_clean: bool = True) -> End:
+        """Runs the function until it ends or only waits.
+
+        `is_kept`: from an earlier job. `is_clean`: no earlier job has left a step unrecorded.
+        """
         activation = self.activation
         activation.on_stop(lambda reason: self._abort(activation, reason))
         activation.on_expiry(self._expire)
         try:
             if is_kept:
                 await self._exchange()
+            self.keys.start_job(is_clean=is_clean)
             return await self._drive()
         except Exception as error:
             self._abort(activation, error)
@@ -140,9 +153,6 @@ class Execution:
         """Returns whether there may be more to deliver."""
         return all(self.program.advance() for _ in range(_RECORDS_PER_TURN))
 
-    def _key_of(self, step: Step) -> str:
-        return self.program.options.key_of(self.replay.history, _key_owner(step))
-
     def _perform(self, commands: list[Run | Abort]) -> None:
         for command in commands:
             step = command.step
@@ -155,9 +165,9 @@ class Execution:
                 recorded, keep = self.replay.history.of(step.name), self.program.keep_result
                 facts = AttemptFacts(
                     self._workflow,
-                    self._key_of(step),
+                    self.keys.of(step),
                     recorded,
-                    _key_owner(step) in self.replay.history.timed_out,
+                    key_owner(step) in self.replay.history.timed_out,
                     partial(keep, step),
                     self._ended,
                 )
@@ -240,8 +250,3 @@ class Execution:
             return False
         calls = [step for step in steps if step and step.spec.kind == "task"]
         return 0 < len(calls) == len(records) or any(step and step.is_receive for step in steps)
-
-
-def _key_owner(step: Step) -> str:
-    """A recovery is another attempt of the step that it recovers."""
-    return step.spec.compensates if step.spec.is_recovery else step.name

@@ -6,6 +6,7 @@ from contextvars import Context
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from ..defaults import defaults_of
 from ..gen import wire
 from ..job_error import job_error
 from ..worker.activation import Activation
@@ -80,9 +81,15 @@ class _Host:
         try:
             if rules == "durable" and not activation.supports("durable"):
                 return {"kind": "mismatch", "value": _OLD_SERVER}
-            is_probe = given.get("isProbe")
-            end = await (execution.probe() if is_probe else execution.activate(is_kept=bool(kept)))
+            if given.get("isProbe"):
+                end = await execution.probe()
+            else:
+                is_clean = revision is not None or (
+                    activation.info.attempt == 1 and given.get("isClean") is True
+                )
+                end = await execution.activate(is_kept=bool(kept), is_clean=is_clean)
             kind = end["kind"] if isinstance(end, dict) else "failed"
+            ends_clean = execution.keys.is_clean_after(kind)
         finally:
             if kind == "suspended" and _is_worth_keeping(execution.replay):
                 self._keep(key, execution)
@@ -94,6 +101,8 @@ class _Host:
             self._begun.add(run_id)
         if not isinstance(end, dict):
             raise failed(end)
+        if ends_clean:
+            end = {**end, "isClean": True}
         return {**end, "rules": rules}
 
     def _take(self, key: object) -> Execution:
@@ -157,7 +166,7 @@ async def new_execution(
     program = open_program(workflow, run, given.get("input"), history, options, write_log)
     if is_new:
         program.replay.cursor.use_new_names()
-    execution = Execution(workflow.name, program, activation, is_paused)
+    execution = Execution(workflow.name, program, activation, is_paused, defaults_of(workflow))
     return execution
 
 

@@ -9,6 +9,7 @@ from .core.history import History, IsCodeChanged
 from .core.replay import Replay
 from .core.scheduler import Intent
 from .core.step import Spec, Step
+from .core.step_keys import key_of
 from .core.undoing import End
 from .loop import ReplayLoop
 from .scope import Scope
@@ -69,8 +70,7 @@ class ProgramOptions(NamedTuple):
 
     def key_of(self, history: History, name: str) -> str:
         """The idempotency key of a step."""
-        reset = history.resets.get(name)
-        return f"{self.key_prefix}:{reset.round if reset else 0}:{name}"
+        return key_of(self.key_prefix, history, name)
 
 
 class Program(Protocol):

@@ -1,5 +1,5 @@
 /** The replay cursor, which tells how far a replay has come in its history: the names that it has given, the markers that it has set, and what it has not reached. */
-import { isMarker } from "./fold-record.ts";
+import { isMarker, SHORT_KEYS } from "./fold-record.ts";
 import { hasBegun, type History, type RecordedStep } from "./history.ts";
 
 /** What a function declares about its earlier versions. A name that ends with `*` is a prefix. */
@@ -99,7 +99,7 @@ export class Cursor {
   /** Tells of a step in the history. */
   expect(name: string): void {
     if (!this.#reached.has(name) && !isMarker(name)) this.#ahead.add(name);
-    else if (name.startsWith(PATCH) && !this.#markers.has(name)) this.#unasked.add(name);
+    else if (name.startsWith(PATCH) && name !== SHORT_KEYS && !this.#markers.has(name)) this.#unasked.add(name);
   }
 
   /** The recorded name of the next step that the code calls so; with -1, of the one before. */

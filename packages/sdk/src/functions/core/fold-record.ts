@@ -11,6 +11,16 @@ export const FAILURE = "(failure)";
 export const UNDOABLE = "(undoable) ";
 /** Before the name of a step: its effect stays, although the function may not come back to it. */
 export const ACCEPTED = "(accepted) ";
+/**
+ * All steps of the run whose names fit no header have short keys, see step-keys.ts. It has the form of a patch, because a worker
+ * that does not know it pauses the run, and shows this name.
+ */
+export const SHORT_KEYS = "(patch) (short keys: upgrade the SDK)";
+
+/** Whether an HTTP header that ends with this name arrives unchanged: it is printable ASCII, without a final space. */
+export function fitsHeader(name: string): boolean {
+  return /^[ -~]*[!-~]$/.test(name);
+}
 
 export function isMarker(name: string): boolean {
   return name.startsWith("(");

@@ -1,6 +1,6 @@
 /** A function's history as its worker knows it: always a prefix of what the server has. */
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
-import { ACCEPTED, FAILURE, foldDoubt, foldRecord, isMarker } from "./fold-record.ts";
+import { ACCEPTED, FAILURE, fitsHeader, foldDoubt, foldRecord, isMarker } from "./fold-record.ts";
 
 /** A step as its records leave it: what it is comes from the first, and the rest from the last. */
 export interface RecordedStep extends StepRecord {
@@ -28,6 +28,10 @@ export class History {
   codeVersion: string | undefined;
   /** Steps under whose current key an attempt has timed out. Its code may still run. */
   readonly timedOut = new Set<string>();
+  /** For the steps whose names fit no header, and whose keys may have been used: whether a call has recorded a short key. */
+  readonly hasShortKey = new Map<string, boolean>();
+  /** The number of the latest record. */
+  lastNumber = 0;
   /** The latest that a worker has recorded. */
   rules: string | undefined;
   revision = 0;
@@ -55,6 +59,8 @@ export class History {
     const before = this.steps.get(name);
     this.bytes += RECORD_BYTES + (record.output?.length ?? 0) + (record.error?.stack.length ?? 0);
     this.#noteVersion(record, before);
+    this.#noteKey(record);
+    this.lastNumber = record.number;
     this.rules = record.rules ?? this.rules;
     if (!foldRecord(this, record, merged)) return;
     if (before?.state === "waiting") this.waitingCount -= 1;
@@ -138,6 +144,13 @@ export class History {
     return (
       step.state === "succeeded" && !this.isCertain(step) && !this.steps.has(ACCEPTED + step.name)
     );
+  }
+
+  #noteKey({ name, kind, state, hasShortKey = false }: StepRecord): void {
+    if (fitsHeader(name) || isMarker(name)) return;
+    const isCall = kind === "task" && state === "waiting";
+    const hasOwnKey = kind === "step" || kind === "send" || kind === "ask";
+    if (isCall || (hasOwnKey && !this.hasShortKey.has(name))) this.hasShortKey.set(name, hasShortKey);
   }
 
   #noteList({ name, output }: StepRecord, firstEnd: number): void {

@@ -1,8 +1,9 @@
 /** Starts and cancels the open steps of a function: it decides which records to commit, and which code to run. It has no I/O or clock. */
 import { StepRecord, type CheckpointAck, type NewStepRecord } from "../../gen/baton/v1/function.ts";
 import { wireError } from "../../worker/job-error.ts";
-import { isFinal, isMarker } from "./fold-record.ts";
+import { isFinal, isMarker, SHORT_KEYS } from "./fold-record.ts";
 import type { Replay } from "./replay.ts";
+import { isShortKey } from "./step-keys.ts";
 import { permitRelease, permitRequest } from "./step-permits.ts";
 import { isOutgoing, isPost, type Step, type StepCode } from "./step.ts";
 
@@ -41,6 +42,8 @@ export interface Scheduling {
   readonly supports: (feature: string) => boolean;
   readonly intentOf: (step: Step) => Intent;
   readonly keyOf: (step: Step) => string;
+  /** See `StepKeys.begin`. */
+  readonly beginKey?: (step: Step) => boolean;
 }
 
 interface Entry {
@@ -84,6 +87,7 @@ export class Scheduler {
       const intent = step.state === "recording" ? "hold" : this.#rules.intentOf(step);
       if (intent === "hold") continue;
       if (owners.begin(step)) this.#noteMarkers();
+      if (this.#rules.beginKey?.(step) === true) this.#noteMarkers();
       const command = intent === "start" ? this.#start(step) : this.#stop(step, intent);
       if (command !== undefined) commands.push(command);
       if (command?.kind !== "run") changed.delete(step);
@@ -164,7 +168,8 @@ export class Scheduler {
       const output = Buffer.from(JSON.stringify(value));
       const record = StepRecord.fromPartial({
         name,
-        after,
+        // It holds for the whole run, also after a repair has discarded the records before it.
+        after: name === SHORT_KEYS ? 0 : after,
         kind: "step",
         state: "succeeded",
         output,
@@ -246,7 +251,8 @@ export class Scheduler {
       return this.#record(step, step.record({ state: "succeeded", output: work.request }));
     const idempotencyKey =
       kind === "task" || isOutgoing(kind) ? this.#rules.keyOf(step) : undefined;
-    return this.#queue(step, step.record({ state: "waiting" }, { ...work, idempotencyKey }));
+    const fields = { state: "waiting", ...(isShortKey(idempotencyKey) && { hasShortKey: true }) };
+    return this.#queue(step, step.record(fields, { ...work, idempotencyKey }));
   }
 
   /** Records the start of a step whose effect must be accounted for, whatever happens to this worker. @returns whether it does */

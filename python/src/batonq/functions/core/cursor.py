@@ -4,7 +4,7 @@ import re
 from collections import OrderedDict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
-from .history import History, Recorded, is_marker
+from .history import SHORT_KEYS, History, Recorded, is_marker
 
 PATCH = "(patch) "
 
@@ -83,7 +83,7 @@ class Cursor:
         """Notes a step of the history."""
         if name not in self.reached and not is_marker(name):
             self._ahead[name] = None
-        elif name.startswith(PATCH) and name not in self._asked:
+        elif name.startswith(PATCH) and name != SHORT_KEYS and name not in self._asked:
             self._unasked[name] = None
 
     def name_of(self, given: str, offset: int = 0) -> str:

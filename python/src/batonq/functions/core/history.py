@@ -18,6 +18,9 @@ FAILURE = "(failure)"
 UNDOABLE = "(undoable) "
 #: Before the name of a step: its effect stays, although the function may not come back to it.
 ACCEPTED = "(accepted) "
+#: All steps of the run whose names fit no header have short keys, see step_keys.py. It has the form
+#: of a patch, because a worker that does not know it pauses the run, and shows this name.
+SHORT_KEYS = "(patch) (short keys: upgrade the SDK)"
 
 _FINAL_STATES = frozenset({"succeeded", "failed", "cancelled", "skipped"})
 _RECORD_BYTES = 1024
@@ -26,6 +29,11 @@ _RECORD_BYTES = 1024
 def is_marker(name: str) -> bool:
     """Whether records of this name are no steps of the code."""
     return name.startswith("(")
+
+
+def fits_header(name: str) -> bool:
+    """Whether an HTTP header that ends with this name arrives unchanged."""
+    return name.isascii() and name.isprintable() and not name.endswith(" ")
 
 
 class IsCodeChanged(Protocol):
@@ -113,6 +121,11 @@ class History:
         self._known_to: dict[str, list[str]] = {}
         #: Steps under whose current key an attempt has timed out. Its code may still run.
         self.timed_out: set[str] = set()
+        #: For the steps whose names fit no header, and whose keys may have been used: whether a
+        #: call has recorded a short key.
+        self.has_short_key: dict[str, bool] = {}
+        #: The number of the latest record.
+        self.last_number = 0
         #: The latest that a worker has recorded.
         self.rules = ""
         self.revision = 0
@@ -144,6 +157,8 @@ class History:
                     f"{memory_bytes()} bytes. Give the worker more memory, or force a cancel."
                 )
         self._note_version(record, before)
+        self._note_key(record)
+        self.last_number = record.number
         self.rules = record.rules or self.rules
         if before and before.state == "waiting":
             self.waiting_count -= 1
@@ -178,6 +193,14 @@ class History:
         if step.after > self.reacted_to and (name == FAILURE or not is_marker(name)):
             self.reacted_to = step.after
         return True
+
+    def _note_key(self, record: StepRecord) -> None:
+        if fits_header(record.name) or is_marker(record.name):
+            return
+        if record.kind == "task" and record.state == "waiting":
+            self.has_short_key[record.name] = bool(record.has_short_key)
+        elif record.kind in ("step", "send", "ask"):
+            self.has_short_key.setdefault(record.name, bool(record.has_short_key))
 
     def _note_list(self, record: StepRecord, first_end: int) -> None:
         if self._lists.get(record.name) in (None, record.output):

@@ -6,9 +6,10 @@ from typing import Any, Literal, NamedTuple
 
 from ...gen.wire import CheckpointAck, JobError, NewStepRecord, StepRecord
 from ...job_error import job_error
-from .history import is_marker
+from .history import SHORT_KEYS, is_marker
 from .replay import Replay
 from .step import OUTGOING, POSTS, Code, Request, Step
+from .step_keys import is_short_key
 from .step_permits import RECOVERIES_MAX, permit_release, permit_request
 
 #: The server's limits. Further waits queue here.
@@ -48,6 +49,8 @@ class Scheduling(NamedTuple):
     supports: Callable[[str], bool]
     intent_of: Callable[[Any], Intent]
     key_of: Callable[[Step], str]
+    #: See `StepKeys.begin`.
+    begin_key: Callable[[Step], bool] = lambda _: False
 
 
 class _Entry(NamedTuple):
@@ -97,6 +100,8 @@ class Scheduler:
             if intent == "hold":
                 continue
             if replay.owners.begin(step):
+                self._note_markers()
+            if self._run.begin_key(step):
                 self._note_markers()
             command = self._start(step) if intent == "start" else self._stop(step, intent)
             if command:
@@ -173,7 +178,8 @@ class Scheduler:
         replay = self._replay
         for name, output in replay.cursor.unsent:
             marker = StepRecord(name=name, kind="step", state="succeeded", output=output)
-            marker.after = replay.after
+            # That marker holds for the whole run, also after a repair.
+            marker.after = 0 if name == SHORT_KEYS else replay.after
             self.note(NewStepRecord(record=marker))
         replay.cursor.unsent.clear()
 
@@ -272,6 +278,8 @@ class Scheduler:
             record.request, record.fills_secrets = work
             if kind == "task" or kind in OUTGOING:
                 record.idempotency_key = self._run.key_of(step)
+                if is_short_key(record.idempotency_key):
+                    record.record.has_short_key = True
             self._queue(step, record)
 
     def _announce(self, start: Run) -> bool:

@@ -93,6 +93,8 @@ export interface StepRecord {
     | undefined;
   /** Of a race: the losing steps that it has cancelled, or that have a compensation. */
   losers: string[];
+  /** Of the request of a task: its idempotency key has the short form. */
+  hasShortKey?: boolean | undefined;
 }
 
 export interface NewStepRecord {
@@ -233,6 +235,7 @@ function createBaseStepRecord(): StepRecord {
     isIdempotent: undefined,
     isUndoneByKey: undefined,
     losers: [],
+    hasShortKey: undefined,
   };
 }
 
@@ -315,6 +318,9 @@ export const StepRecord: MessageFns<StepRecord> = {
     }
     for (const v of message.losers ?? []) {
       writer.uint32(250).string(v!);
+    }
+    if (message.hasShortKey !== undefined) {
+      writer.uint32(256).bool(message.hasShortKey);
     }
     return writer;
   },
@@ -540,6 +546,14 @@ export const StepRecord: MessageFns<StepRecord> = {
             message.losers.push(reader.string());
             continue;
           }
+          case 32: {
+            if (tag !== 256) {
+              break;
+            }
+
+            message.hasShortKey = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -585,6 +599,7 @@ export const StepRecord: MessageFns<StepRecord> = {
     message.isIdempotent = object.isIdempotent ?? undefined;
     message.isUndoneByKey = object.isUndoneByKey ?? undefined;
     message.losers = object.losers?.map((e) => e) || [];
+    message.hasShortKey = object.hasShortKey ?? undefined;
     return message;
   },
 };

@@ -1,5 +1,6 @@
 /** The checkpoints and histories of durable functions as messages. */
 import * as wire from "@baton/sdk/contract";
+import { isShortKey } from "@baton/sdk/internal";
 
 import { AppError } from "../../../base/errors.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
@@ -140,6 +141,7 @@ export function recordMessage(record: StepRecord): wire.StepRecord {
     ...record,
     output,
     isKeyless,
+    hasShortKey: isShortKey(key) || undefined,
     isCleanUp: undefined,
     losers: undefined,
   });

@@ -109,6 +109,7 @@ function returned(run: FunctionDraft, given: unknown): void {
   const hasReadAll = closing.unread.length === 0 && !closing.isUnsure;
   if (typeof warning === "string") warn(state, warning);
   own.isDurable ||= result["rules"] === "durable" || undefined;
+  own.cleanJobId = result["isClean"] === true ? own.jobId : undefined;
   if (kind === "held") {
     // What the function has not seen yet may cancel that step.
     if (typeof revision === "number" && own.newsRevision <= revision)

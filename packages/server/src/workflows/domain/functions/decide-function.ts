@@ -117,6 +117,7 @@ export function activate(run: FunctionDraft, input: string, generation: number):
   const { action } = program.steps[FUNCTION_STEP] ?? {};
   if (action?.kind !== "job") throw new Error("the program of a function has no job");
   const isFirst = own.jobId === undefined && run.records.length === 0;
+  const isClean = own.jobId !== undefined && own.jobId === own.cleanJobId;
   const nextStep = run.records.length === 0 ? run.nextStep : undefined;
   const job = {
     id: facts.newId(),
@@ -133,6 +134,7 @@ export function activate(run: FunctionDraft, input: string, generation: number):
     epoch: own.epoch,
     revision: isFirst ? facts.revision : undefined,
     isProbe: job.isProbe,
+    isClean: isClean || undefined,
     undo: own.undoing,
     lingerMs: own.lingerMs,
     isEnding: state.ending !== undefined || undefined,

@@ -1,4 +1,6 @@
 /** The run of a durable function during one decision: its state, and what must be written. */
+import { formatKey, isShortKey, SHORT_KEYS } from "@baton/sdk/internal";
+
 import type { NextStep } from "../../../engine/domain/workers/time-fit.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { RunEnd, RunFacts, StartedJob, StartedRun, StartedTimer } from "../decision.ts";
@@ -39,11 +41,17 @@ export interface Closing {
   readonly isUnsure?: boolean;
 }
 
-/** Further calls keep their idempotency keys too, but not the ids of their jobs. */
+/** Further calls keep their idempotency keys too, but not the ids of their jobs. Short keys have no limit: older workers cannot compute them. */
 const CONTINUED_JOBS_MAX = 1_000;
 
-export function stepKeyOf(runId: string, generation: number, name: string, round = 0): string {
-  return `${runId}:${generation}:${round}:${name}`;
+/** The idempotency key that a worker gives a step in this round. The `steps` of the run's history tell its form. */
+export function stepKeyOf(
+  { id, generation, steps }: Pick<FunctionFacts, "id" | "generation" | "steps">,
+  name: string,
+  round = 0,
+): string {
+  const isShort = steps.has(SHORT_KEYS) || isShortKey(steps.get(name)?.key);
+  return formatKey(`${id}:${generation}`, round, name, isShort);
 }
 
 export class FunctionDraft {
@@ -98,8 +106,9 @@ export class FunctionDraft {
     this.generation = this.own.restarted?.generation ?? facts.generation;
   }
 
-  keyOf(name: string, round = 0): string {
-    return stepKeyOf(this.facts.id, this.generation, name, round);
+  /** @param steps the history, in a decision whose facts lack it */
+  keyOf(name: string, round = 0, steps = this.facts.steps): string {
+    return stepKeyOf({ id: this.facts.id, generation: this.generation, steps }, name, round);
   }
 
   /** Lets the next call of a step go on with this job or child run. */
@@ -108,7 +117,7 @@ export class FunctionDraft {
     if (workId === undefined) return;
     if (kind === "workflow") (own.continued ??= []).push([name, workId]);
     else if (key === undefined) (own.continuedJobs ??= []).push([name, workId]);
-    else if ((own.continuedJobs ??= []).length < CONTINUED_JOBS_MAX)
+    else if ((own.continuedJobs ??= []).length < CONTINUED_JOBS_MAX || isShortKey(key))
       own.continuedJobs.push([name, workId, key]);
   }
 

@@ -22,6 +22,8 @@ export interface FunctionState {
   job?: Activation | undefined;
   /** Of the latest such job. */
   jobId?: string | undefined;
+  /** That of the latest job whose result had `isClean`, see docs/protocol.md. */
+  cleanJobId?: string | undefined;
   /** The function must run if the server has added records since the revision at which it was suspended. */
   newsRevision: number;
   seenRevision: number;

@@ -146,7 +146,7 @@ function unresolvedIn(
       {
         step: name,
         reason: undo?.state === "failed" ? "compensation_failed" : reason,
-        idempotencyKey: jobKeyOf(step) ?? run.keyOf(name, round),
+        idempotencyKey: jobKeyOf(step) ?? run.keyOf(name, round, steps),
         message: (undo?.error ?? recovery?.error ?? step.error)?.message,
         advice:
           step.isIdempotent === undefined

@@ -1,0 +1,104 @@
+/**
+ * The idempotency keys of steps. The cases of test/conformance/step-keys.json specify them.
+ *
+ * A key ends with the name of its step. If an HTTP header cannot carry that name, the key can take a short form, which ends with a hash.
+ * Workers of release 0.4 and earlier know only the long form, and can take a run over at any time. So a step gets a short key only where
+ * no worker has used its long key, and none will:
+ *
+ * - A task gets the key of its call from the server, which keeps that key for retries. So a call can always begin with a short key,
+ *   unless a compensation by key makes a worker compute it again.
+ * - Workers compute all other keys. These are short only after {@link SHORT_KEYS}, at which an older worker pauses the run.
+ */
+import { createHash } from "node:crypto";
+
+import { fitsHeader, SHORT_KEYS } from "./fold-record.ts";
+import type { Replay } from "./replay.ts";
+import type { Step } from "./step.ts";
+
+/** 132 bits. With a run id and one-digit numbers, a key has 63 characters, within the 64 that strict payment APIs accept. */
+const HASH_CHARACTERS = 22;
+
+/** @param prefix `<run id>:<generation>` @param mayBeShort a name that fits a header stays in its key all the same */
+export function formatKey(prefix: string, round: number, name: string, mayBeShort: boolean): string {
+  if (!mayBeShort || fitsHeader(name)) return `${prefix}:${round}:${name}`;
+  const hash = createHash("sha256").update(name).digest("base64url");
+  return `${prefix}:${round}-${hash.slice(0, HASH_CHARACTERS)}`;
+}
+
+export function isShortKey(key: string | undefined): boolean {
+  return key !== undefined && /^[^:]+:\d+:\d+-/.test(key);
+}
+
+/** @param mayBeginShort the step takes the short form unless its history shows the long one */
+export function keyOf(
+  prefix: string,
+  { history, cursor }: Replay,
+  name: string,
+  mayBeginShort = false,
+): string {
+  const isShort =
+    cursor.marker(SHORT_KEYS) === true || (history.hasShortKey.get(name) ?? mayBeginShort);
+  return formatKey(prefix, history.roundOf(name), name, isShort);
+}
+
+export interface KeyRules {
+  /** `<run id>:<generation>` */
+  readonly prefix: string;
+  /** The function's defaults allow {@link SHORT_KEYS}. */
+  readonly mayMark: boolean;
+  /** Whether the server knows short keys. */
+  readonly isSupported: () => boolean;
+}
+
+/** Chooses the form of the keys in one execution. */
+export class StepKeys {
+  readonly #replay: Replay;
+  readonly #rules: KeyRules;
+  /** An earlier job may have run the steps that follow from the records up to this number, without recording them. */
+  #doubtedTo = -1;
+  /** A step whose name fits no header may have begun under its long key, even if it has no record yet. */
+  #hasLongKey = false;
+
+  constructor(replay: Replay, rules: KeyRules) {
+    [this.#replay, this.#rules] = [replay, rules];
+  }
+
+  /** Whether a job that ends so has left no step unrecorded. See `isClean` in docs/protocol.md. */
+  isCleanAfter(kind: string): boolean {
+    if (!this.#rules.mayMark || this.#hasLongKey) return false;
+    return kind === "suspended" || (kind === "held" && this.#replay.after > this.#doubtedTo);
+  }
+
+  /** Call it when a job has read the history. @param isClean no earlier job or attempt has left a step unrecorded */
+  startJob(isClean: boolean): void {
+    this.#doubtedTo = isClean ? -1 : this.#replay.history.lastNumber;
+  }
+
+  /** The step is about to start, or to be cancelled. @returns whether the marker must precede that */
+  begin(step: Step): boolean {
+    const { cursor, history } = this.#replay;
+    const { mayMark, isSupported } = this.#rules;
+    const { kind } = step.spec;
+    if (!mayMark || fitsHeader(step.name) || (kind !== "step" && kind !== "task")) return false;
+    if (cursor.marker(SHORT_KEYS) === true) return false;
+    const isDoubted = step.after <= this.#doubtedTo;
+    if (isDoubted && isKeptByServer(step) && isSupported()) return false;
+    this.#hasLongKey ||= isDoubted || !isSupported() || [...history.hasShortKey.values()].includes(false);
+    return !this.#hasLongKey && cursor.mark(SHORT_KEYS);
+  }
+
+  of(step: Step): string {
+    const { prefix, isSupported } = this.#rules;
+    return keyOf(prefix, this.#replay, keyOwner(step), isKeptByServer(step) && isSupported());
+  }
+}
+
+/** Whether no worker has to compute the key of this step again. */
+function isKeptByServer({ spec: { kind, undo, isRecovery } }: Step): boolean {
+  return kind === "task" && undo?.by !== "key" && isRecovery !== true;
+}
+
+/** A recovery is another attempt of the step that it recovers. */
+export function keyOwner({ name, spec: { isRecovery, compensates = name } }: Step): string {
+  return isRecovery === true ? compensates : name;
+}

@@ -1,0 +1,109 @@
+"""The idempotency keys of steps. The cases of test/conformance/step-keys.json specify them.
+
+A key ends with the name of its step. If an HTTP header cannot carry that name, the key can take a
+short form, which ends with a hash. Workers of release 0.4 and earlier know only the long form, and
+can take a run over at any time. So a step gets a short key only where no worker has used its long
+key, and none will:
+
+- A task gets the key of its call from the server, which keeps that key for retries. So a call can
+  always begin with a short key, unless a compensation by key makes a worker compute it again.
+- Workers compute all other keys. These are short only after the marker `SHORT_KEYS`, at which an
+  older worker pauses the run.
+"""
+
+import re
+from base64 import urlsafe_b64encode
+from collections.abc import Callable
+from hashlib import sha256
+from typing import Any
+
+from .history import SHORT_KEYS, History, fits_header
+from .replay import Replay
+from .step import Step
+
+#: 132 bits. With a run id and one-digit numbers, a key has 63 characters, within the 64 that strict
+#: payment APIs accept.
+_HASH_CHARACTERS = 22
+
+
+def format_key(prefix: str, round: int, name: str, *, may_be_short: bool) -> str:
+    """`prefix` is `<run id>:<generation>`. A name that fits a header always stays in its key."""
+    if not may_be_short or fits_header(name):
+        return f"{prefix}:{round}:{name}"
+    digest = urlsafe_b64encode(sha256(name.encode()).digest()).decode()
+    return f"{prefix}:{round}-{digest[:_HASH_CHARACTERS]}"
+
+
+def is_short_key(key: str) -> bool:
+    """Whether it ends with a hash."""
+    return re.match(r"[^:]+:\d+:\d+-", key) is not None
+
+
+def key_of(prefix: str, history: History, name: str, *, may_begin_short: bool = False) -> str:
+    """With `may_begin_short`, the step takes the short form unless its history has the long one."""
+    is_short = SHORT_KEYS in history.steps or history.has_short_key.get(name, may_begin_short)
+    reset = history.resets.get(name)
+    return format_key(prefix, reset.round if reset else 0, name, may_be_short=is_short)
+
+
+def key_owner(step: Step) -> str:
+    """A recovery is another attempt of the step that it recovers."""
+    return step.spec.compensates if step.spec.is_recovery else step.name
+
+
+class StepKeys:
+    """Chooses the form of the keys in one execution.
+
+    `may_mark`: the function's defaults allow the marker. `is_supported`: the server knows short keys.
+    """
+
+    def __init__(
+        self, replay: Replay[Any], prefix: str, may_mark: bool, is_supported: Callable[[], bool]
+    ) -> None:
+        self._replay = replay
+        self._prefix = prefix
+        self._may_mark = may_mark
+        self._is_supported = is_supported
+        #: An earlier job may have run the steps that follow from the records up to this number,
+        #: without recording them.
+        self._doubted_to = -1
+        #: A step whose name fits no header may have begun under its long key, even without a record.
+        self._has_long_key = False
+
+    def is_clean_after(self, kind: str) -> bool:
+        """Whether a job that ends so has left no step unrecorded: `isClean` in docs/protocol.md."""
+        if not self._may_mark or self._has_long_key:
+            return False
+        return kind == "suspended" or (kind == "held" and self._replay.after > self._doubted_to)
+
+    def start_job(self, *, is_clean: bool) -> None:
+        """Call it when a job has read the history. `is_clean`: no step was left unrecorded."""
+        self._doubted_to = -1 if is_clean else self._replay.history.last_number
+
+    def begin(self, step: Step) -> bool:
+        """The step is about to start or be cancelled. Returns whether the marker must precede it."""
+        cursor, history = self._replay.cursor, self._replay.history
+        if not self._may_mark or fits_header(step.name) or step.spec.kind not in ("step", "task"):
+            return False
+        is_doubted, is_supported = step.after <= self._doubted_to, self._is_supported()
+        if cursor.marker(SHORT_KEYS) or (is_doubted and is_supported and _is_kept_by_server(step)):
+            return False
+        if self._has_long_key or is_doubted or not (is_supported and all(history.has_short_key.values())):
+            self._has_long_key = True
+            return False
+        cursor.mark(SHORT_KEYS)
+        return True
+
+    def of(self, step: Step) -> str:
+        """The key of a step that starts."""
+        replay = self._replay
+        # A call can be requested in the checkpoint that commits the marker.
+        is_short = bool(replay.cursor.marker(SHORT_KEYS)) or (
+            _is_kept_by_server(step) and self._is_supported()
+        )
+        return key_of(self._prefix, replay.history, key_owner(step), may_begin_short=is_short)
+
+
+def _is_kept_by_server(step: Step) -> bool:
+    """Whether no worker has to compute the key of this step again."""
+    return step.spec.kind == "task" and not (step.spec.is_undone_by_key or step.spec.is_recovery)
