@@ -21,7 +21,7 @@ describe("generated functions keep the bank's books right", { skip: lacksPython(
   ] as const) {
     it(name, { timeout: 120_000 + 500 * CASES }, async (t) => {
       const python = new PythonSimulator(t);
-      const [faults, unseen] = [new Array<string>(), new Set(EVENTS)];
+      const [reports, unseen] = [new Array<string>(), new Set(EVENTS)];
 
       for (let number = 0; number < CASES; number += 1) {
         const random = randomOf(SEED, number);
@@ -40,14 +40,17 @@ describe("generated functions keep the bank's books right", { skip: lacksPython(
           },
         ).play();
         for (const event of story.events) unseen.delete(event);
-        for (const fault of story.faults)
-          faults.push(`${number}: ${fault}, after ${story.events.join()}`);
+        if (story.faults.length > 0)
+          reports.push(`${story.report()}\nSeed ${SEED}, story ${number}.`);
       }
 
-      assert.deepEqual(
-        { faults, errors: python.errors, unseen: [...unseen] },
-        { faults: [], errors: "", unseen: [] },
+      // These stories do not shrink, so the shortest report is shown.
+      const [shortest] = reports.toSorted((a, b) => a.length - b.length);
+      assert.ok(
+        shortest === undefined,
+        `${shortest} ${reports.length} stories have failed.\n${python.errors}`,
       );
+      assert.deepEqual({ errors: python.errors, unseen: [...unseen] }, { errors: "", unseen: [] });
     });
   }
 });

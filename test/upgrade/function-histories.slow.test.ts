@@ -30,7 +30,6 @@ it(
   { skip: await missingHistory(TODAY, "3ab34cf7") },
   async (t) => {
     const { sdk } = await Release.build(aStage(t), "3ab34cf7");
-    const faults: string[] = [];
 
     for (let number = 0; number < sized({ usual: 500, full: 3_000 }); number += 1) {
       const random = randomOf(SEED, number);
@@ -46,9 +45,7 @@ it(
       const own = story.faults.filter(
         (fault) => !/^(effect not accounted|finally|undo had|failed compensation not)/.test(fault),
       );
-      faults.push(...own.map((fault) => `${number}: ${fault}`));
+      assert.ok(own.length === 0, `${story.report(own)}\nSeed ${SEED}, story ${number}.`);
     }
-
-    assert.deepEqual(faults, []);
   },
 );

@@ -7,6 +7,7 @@ import { nameInChild } from "../../src/workflows/domain/repairs/decisions.ts";
 import { Deployments } from "./deployments.ts";
 import type { MemoryRun } from "./memory-server.ts";
 import { MemorySite, type Foreign, type Sdks } from "./memory-site.ts";
+import { storyReport } from "./story-report.ts";
 
 const TURNS_MAX = 20_000;
 const RETRIES_MAX = 4;
@@ -18,6 +19,8 @@ export class Story {
   readonly events: string[] = [];
   readonly #draw: plans.Draw;
   readonly #plan: plans.OrderPlan;
+  /** All code that has been in force. */
+  readonly #deployed = new Set<plans.OrderPlan>();
   readonly #sent = new Map<string, number>();
   readonly #deployments: Deployments | undefined;
   #isEdited: boolean;
@@ -54,6 +57,13 @@ export class Story {
     }
     site.deploy();
     return this;
+  }
+
+  /** Explains its faults, or some of them. */
+  report(faults: readonly string[] = this.faults): string {
+    const { events, site } = this;
+    const edits = [...this.#deployed].filter((plan) => plan !== this.#plan);
+    return storyReport({ plan: this.#plan, edits, faults, events, entries: site.entries });
   }
 
   #retry(): boolean {
@@ -105,6 +115,7 @@ export class Story {
       if (faults.length > 0) return;
       if (turn === TURNS_MAX) return void faults.push(`stuck: ${site.root.pause}`);
       if (moments.includes(turn) && site.root.end === undefined) this.#incident();
+      this.#deployed.add(site.plan);
       if (turn % 16 === 15) site.runs.forEach((run) => this.#answer(run));
       site.runs.forEach((run) => this.#acceptBypassed(run));
       const { pause } = site.runs.find((run) => run.pause !== undefined) ?? {};

@@ -1,6 +1,7 @@
 /** The laws of docs/function-reference.md, over generated stories. See "Judge of effects" in test/README.md. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
+import { inspect } from "node:util";
 
 import fc from "fast-check";
 
@@ -25,18 +26,24 @@ describe("generated functions under commands, kills and deployments", () => {
         const draw = (count: number) => (rest.pop() ?? Math.floor(random() * count)) % count;
         const plan = generatePlan(draw, draw(2) === 1);
 
-        const story = await new Story(
-          draw,
-          form === "durable" ? asDurable(draw, plan) : plan,
-        ).play();
+        const story = new Story(draw, form === "durable" ? asDurable(draw, plan) : plan);
 
-        const { faults, events: own, site } = story;
-        for (const event of own) events.add(`${form} ${event}`);
-        if (faults.length > 0) throw new Error(JSON.stringify({ faults, own, plan: site.plan }));
+        await story.play().catch((error: unknown) => story.faults.push(`threw: ${inspect(error)}`));
+
+        for (const event of story.events) events.add(`${form} ${event}`);
+        if (story.faults.length > 0) throw new Error(story.report());
       });
 
-      await fc.assert(property, { seed: SEED, numRuns: CASES, includeErrorInReport: true });
+      // `fc.assert` would begin its report with the draws, which tell a reader nothing.
+      const { failed, errorInstance, numRuns } = await fc.check(property, {
+        seed: SEED,
+        numRuns: CASES,
+      });
 
+      const report =
+        errorInstance instanceof Error ? errorInstance.message : inspect(errorInstance);
+      const command = `BATON_TEST_SEED=${SEED} BATON_TEST_CASES=${numRuns} npm test -- functions/effects --name ${form}`;
+      assert.ok(!failed, `${report}\nRepeat it:\n  ${command}`);
       const wanted = ["succeeded", "failed", "cancelled", "retried", "resolved", "paused", "kill"];
       assert.deepEqual(
         wanted.filter((event) => !events.has(`${form} ${event}`)),

@@ -11,7 +11,7 @@ import { runCli, startCli } from "../cli.ts";
 import { SEED, sized } from "../seed.ts";
 import { until } from "../until.ts";
 import { TestedBaton } from "./a-baton.ts";
-import { expected, programs } from "./generated-functions.ts";
+import { expected, programReport, programs } from "./generated-functions.ts";
 
 const MODULE = path.join(import.meta.dirname, "dying-program.ts");
 
@@ -89,7 +89,7 @@ describe("generated functions in real processes", () => {
           effects: [...effects].toSorted(),
         },
         { end: wanted.end, effects: wanted.effects },
-        `seed ${SEED}, point ${point} of ${JSON.stringify(program)}`,
+        programReport(program, `The worker was killed at await ${point}, with seed ${SEED}.`),
       );
     }
     const repeated = new Set(after.map(([id, , name]) => `${id} ${name}`)).intersection(

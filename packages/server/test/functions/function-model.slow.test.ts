@@ -13,6 +13,7 @@ import { TestedBaton } from "./a-baton.ts";
 import {
   child,
   expected,
+  programReport,
   interpret,
   mixer,
   programs,
@@ -101,7 +102,7 @@ describe("generated functions", () => {
       assert.deepEqual(
         got,
         { end: wanted.end, effects: wanted.effects },
-        `seed ${SEED}: ${JSON.stringify(input)}`,
+        programReport(input.program, `Workers were killed, with seed ${SEED}.`),
       );
     }
     assert.deepEqual(ranAgain, []);

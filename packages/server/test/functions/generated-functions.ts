@@ -62,6 +62,35 @@ export const programs: fc.Arbitrary<Statement[]> = fc.letrec<{
   ),
 })).block;
 
+/** The report of a program whose run differs from plain JavaScript. @param fault what was done to the run */
+export function programReport(program: readonly Statement[], fault: string): string {
+  const law = "A function ends as plain JavaScript does, and has the same effects.";
+  return `Broken law:\n  ${law}\nFault:\n  ${fault}\nProgram:\n${linesOf(program).join("\n")}\n`;
+}
+
+function linesOf(block: readonly Statement[]): string[] {
+  return block.flatMap((one) => statementLines(one).map((line) => `  ${line}`));
+}
+
+function statementLines(one: Statement): string[] {
+  if (one.kind === "race") return [`await race({ winner: "${one.winner}" });`];
+  if (one.kind === "loop")
+    return [`for (let n = 0; n < ${one.count}; n += 1) {`, ...linesOf(one.body), "}"];
+  if (one.kind === "if")
+    return ["if (condition) {", ...linesOf(one.yes), "} else {", ...linesOf(one.no), "}"];
+  if (one.kind === "all") {
+    const branches = one.branches.flatMap((block) => [
+      "(async () => {",
+      ...linesOf(block),
+      "})(),",
+    ]);
+    return ["await all([", ...branches.map((line) => `  ${line}`), "]);"];
+  }
+  if (one.kind !== "try") return [`await ${one.kind}();`];
+  const handler = one.handler === null ? [] : ["} catch {", ...linesOf(one.handler)];
+  return ["try {", ...linesOf(one.body), ...handler, "} finally {", ...linesOf(one.last), "}"];
+}
+
 export interface Hooks {
   /** The code of a step runs. @param key its idempotency key */
   effect(key: string): unknown;
