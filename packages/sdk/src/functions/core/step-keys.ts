@@ -17,9 +17,16 @@ import type { Step } from "./step.ts";
 
 /** 132 bits. With a run id and one-digit numbers, a key has 63 characters, within the 64 that strict payment APIs accept. */
 const HASH_CHARACTERS = 22;
+/** The key of a `send` or `ask` is the default id of its message. */
+const KEYED_KINDS: ReadonlySet<string> = new Set(["step", "task", "send", "ask"]);
 
 /** @param prefix `<run id>:<generation>` @param mayBeShort a name that fits a header stays in its key all the same */
-export function formatKey(prefix: string, round: number, name: string, mayBeShort: boolean): string {
+export function formatKey(
+  prefix: string,
+  round: number,
+  name: string,
+  mayBeShort: boolean,
+): string {
   if (!mayBeShort || fitsHeader(name)) return `${prefix}:${round}:${name}`;
   const hash = createHash("sha256").update(name).digest("base64url");
   return `${prefix}:${round}-${hash.slice(0, HASH_CHARACTERS)}`;
@@ -79,11 +86,12 @@ export class StepKeys {
     const { cursor, history } = this.#replay;
     const { mayMark, isSupported } = this.#rules;
     const { kind } = step.spec;
-    if (!mayMark || fitsHeader(step.name) || (kind !== "step" && kind !== "task")) return false;
+    if (!mayMark || fitsHeader(step.name) || !KEYED_KINDS.has(kind)) return false;
     if (cursor.marker(SHORT_KEYS) === true) return false;
     const isDoubted = step.after <= this.#doubtedTo;
     if (isDoubted && isKeptByServer(step) && isSupported()) return false;
-    this.#hasLongKey ||= isDoubted || !isSupported() || [...history.hasShortKey.values()].includes(false);
+    this.#hasLongKey ||=
+      isDoubted || !isSupported() || [...history.hasShortKey.values()].includes(false);
     return !this.#hasLongKey && cursor.mark(SHORT_KEYS);
   }
 

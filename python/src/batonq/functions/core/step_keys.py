@@ -24,6 +24,8 @@ from .step import Step
 #: 132 bits. With a run id and one-digit numbers, a key has 63 characters, within the 64 that strict
 #: payment APIs accept.
 _HASH_CHARACTERS = 22
+#: The key of a `send` or `ask` is the default id of its message.
+_KEYED_KINDS = ("step", "task", "send", "ask")
 
 
 def format_key(prefix: str, round: int, name: str, *, may_be_short: bool) -> str:
@@ -54,7 +56,7 @@ def key_owner(step: Step) -> str:
 class StepKeys:
     """Chooses the form of the keys in one execution.
 
-    `may_mark`: the function's defaults allow the marker. `is_supported`: the server knows short keys.
+    `may_mark`: the function's defaults allow the marker. `is_supported`: the server has short keys.
     """
 
     def __init__(
@@ -67,7 +69,7 @@ class StepKeys:
         #: An earlier job may have run the steps that follow from the records up to this number,
         #: without recording them.
         self._doubted_to = -1
-        #: A step whose name fits no header may have begun under its long key, even without a record.
+        #: A step whose name fits no header may have begun under its long key, even unrecorded.
         self._has_long_key = False
 
     def is_clean_after(self, kind: str) -> bool:
@@ -81,14 +83,18 @@ class StepKeys:
         self._doubted_to = -1 if is_clean else self._replay.history.last_number
 
     def begin(self, step: Step) -> bool:
-        """The step is about to start or be cancelled. Returns whether the marker must precede it."""
+        """The step is about to start or be cancelled. Returns whether the marker goes first."""
         cursor, history = self._replay.cursor, self._replay.history
-        if not self._may_mark or fits_header(step.name) or step.spec.kind not in ("step", "task"):
+        if not self._may_mark or fits_header(step.name) or step.spec.kind not in _KEYED_KINDS:
             return False
         is_doubted, is_supported = step.after <= self._doubted_to, self._is_supported()
         if cursor.marker(SHORT_KEYS) or (is_doubted and is_supported and _is_kept_by_server(step)):
             return False
-        if self._has_long_key or is_doubted or not (is_supported and all(history.has_short_key.values())):
+        if (
+            self._has_long_key
+            or is_doubted
+            or not (is_supported and all(history.has_short_key.values()))
+        ):
             self._has_long_key = True
             return False
         cursor.mark(SHORT_KEYS)
