@@ -1185,6 +1185,7 @@ create table baton.job_turn (
   holder_id uuid,
   holder_step integer,
   passed_by uuid,
+  is_lent boolean default false not null,
   constraint job_turn_pkey PRIMARY KEY (job_id, key)
 ) with (autovacuum_vacuum_scale_factor=0.02);
 CREATE INDEX job_turn_dead ON baton.job_turn USING btree (key) WHERE is_dead;

@@ -34,7 +34,9 @@ class Defaults(NamedTuple):
     protects_older_work: bool
     """A check fails for code that would harm unfinished work. Old callers keep their schema."""
     shortens_all_keys: bool
-    """Every step's idempotency key fits an HTTP header, although older workers then pause its run."""
+    """Each step's idempotency key fits an HTTP header, although older workers pause its run."""
+    keeps_ordered_keys: bool
+    """A function that has caught the failure of an ordered job keeps that key while it waits."""
 
 
 V1 = Defaults(
@@ -50,6 +52,7 @@ V1 = Defaults(
     restart_grace_ms=None,
     protects_older_work=False,
     shortens_all_keys=False,
+    keeps_ordered_keys=False,
 )
 V2 = Defaults(
     version=2,
@@ -64,6 +67,7 @@ V2 = Defaults(
     restart_grace_ms=30_000,
     protects_older_work=True,
     shortens_all_keys=True,
+    keeps_ordered_keys=True,
 )
 
 

@@ -4,6 +4,7 @@ import { z } from "zod";
 
 import { aSeaweedfs, BUCKET, REGION } from "../../../packages/server/test/values/a-seaweedfs.ts";
 import { embed } from "./embed.ts";
+import { play } from "./functions.ts";
 import { same } from "./jobs.ts";
 import type { HarmlessPrograms } from "./program.ts";
 import { aToken } from "./token.ts";
@@ -236,6 +237,47 @@ export const SCHEMA_0177: HarmlessPrograms = {
       const job = await site.client.enqueue("same", "text");
       await site.work({ tasks: [same(site, { input: z.number() })] });
       return site.endOfJob(job);
+    },
+  },
+  "a compensation by key gets the key of its call, whose name is not ASCII": {
+    rows: ["The idempotency key of a call"],
+    outcome: { count: 2, distinctCount: 1 },
+    async run(site) {
+      const keys: string[] = [];
+      const note = (key: string) => void keys.push(key);
+      const charge = site.sdk.task({
+        name: "charge",
+        run: (_: null, ctx) => note(ctx.idempotencyKey),
+      });
+      await site.work({ tasks: [charge] });
+      await play(site, async (ctx) => {
+        await ctx.call("charge Łukasz", charge, null, { compensate: { byKey: note } });
+        throw new site.sdk.Fatal("out of stock");
+      });
+      return { count: keys.length, distinctCount: new Set(keys).size };
+    },
+  },
+  "a run that has caught a failure books its note before the next job of that ordered key": {
+    rows: ["Runs wait for each other's dead jobs"],
+    outcome: ["note", "next"],
+    async run(site) {
+      const booked: string[] = [];
+      let next = { id: "" };
+      const book = site.sdk.task({
+        name: "book",
+        limits: [{ ordered: true }],
+        async run(entry: string) {
+          if (entry !== "debit") return void booked.push(entry);
+          next = await site.client.enqueue("book", "next");
+          throw new site.sdk.Fatal("no funds");
+        },
+      });
+      await site.work({ tasks: [book] });
+      await play(site, (ctx) =>
+        ctx.call("debit", book, "debit").catch(() => ctx.call("note", book, "note")),
+      );
+      await site.endOfJob(next);
+      return booked;
     },
   },
 };

@@ -26,6 +26,8 @@ export interface Defaults {
   readonly protectsOlderWork: boolean;
   /** Every step of a function gets an idempotency key that fits an HTTP header, although older workers then cannot continue its run. */
   readonly shortensAllKeys: boolean;
+  /** A function that has caught the failure of an ordered job keeps that key while it sleeps or waits. */
+  readonly keepsOrderedKeys: boolean;
 }
 
 export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
@@ -40,6 +42,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     restartGraceMs: undefined,
     protectsOlderWork: false,
     shortensAllKeys: false,
+    keepsOrderedKeys: false,
   },
   v2: {
     version: 2,
@@ -53,6 +56,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     restartGraceMs: 30_000,
     protectsOlderWork: true,
     shortensAllKeys: true,
+    keepsOrderedKeys: true,
   },
 };
 

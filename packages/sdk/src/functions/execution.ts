@@ -46,6 +46,7 @@ export type ActivationEnd =
       readonly revision: number;
       readonly isUnwinding?: true;
       readonly hasCaught?: true;
+      readonly keepsKeys?: true;
     };
 
 export interface ExecutionHost extends Activation {
@@ -172,6 +173,7 @@ export class Execution {
           revision,
           ...(program.isEnding && { isUnwinding: true }),
           ...(program.hasCaught && { hasCaught: true }),
+          ...(program.hasCaught && this.#options.defaults.keepsOrderedKeys && { keepsKeys: true }),
         };
       }
     }

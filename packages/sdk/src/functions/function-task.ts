@@ -98,7 +98,9 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
     const own = (): Kept => ({ execution, messageBytes: messages.bytes });
     const isClean = revision !== undefined || (job.attempt === 1 && given.isClean === true);
     const end = await (
-      given.isProbe === true ? execution.probe() : execution.activate(earlier !== undefined, isClean)
+      given.isProbe === true
+        ? execution.probe()
+        : execution.activate(earlier !== undefined, isClean)
     ).catch((error: unknown) => {
       abandon(own());
       throw error;

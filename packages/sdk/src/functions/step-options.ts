@@ -51,6 +51,7 @@ const CALL_OPTIONS = optionNames<FunctionCallOptions<never>>({
   ...optionsAt("call"),
   compensate: true,
   fillSecrets: true,
+  keyOnFailure: true,
 });
 const LIMIT_OPTIONS = optionNames<StepLimit>({
   name: true,
@@ -112,11 +113,13 @@ function idempotentOf(given: unknown, canBeInDoubt: boolean): boolean | undefine
 function callOf(
   target: Target,
   input: unknown,
-  { fillSecrets = false, ...options }: CallOptions,
+  { fillSecrets = false, keyOnFailure, ...options }: CallOptions,
 ): Unnamed {
+  if (![undefined, "release", "keep"].includes(keyOnFailure))
+    refuse(`keyOnFailure must be release or keep, got ${shown(keyOnFailure)}`);
   if (typeof target === "string" || isTask(target)) {
     const task = typeof target === "string" ? target : target.name;
-    const request = { ...options, retry: readRetryPolicy(options.retry), task };
+    const request = { ...options, retry: readRetryPolicy(options.retry), task, keyOnFailure };
     return {
       kind: "task",
       target: checkedName(task),
@@ -138,7 +141,7 @@ function callOf(
   return {
     kind: "workflow",
     target: checkedName(workflow),
-    work: asking({ workflow, workflowVersion: version, input }),
+    work: asking({ workflow, workflowVersion: version, input, keyOnFailure }),
   };
 }
 

@@ -267,6 +267,11 @@ export interface FunctionCallOptions<Result, UndoInput = unknown>
   extends StepJobOptions, Undoable<Result, UndoInput> {
   /** Also fills in the text `${secret.name}` in the input of a task, even if a user has typed it. `secret(name)` needs no option. @default false */
   readonly fillSecrets?: boolean | undefined;
+  /**
+   * If the call fails and its dead job blocks an ordered key: `release` frees the key as soon as the function has caught the failure, and
+   * `keep` holds it until the run succeeds. Also for child runs. See docs/job-reference.md for the default.
+   */
+  readonly keyOnFailure?: "release" | "keep" | undefined;
 }
 
 export interface CallStep {

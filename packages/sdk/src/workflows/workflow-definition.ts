@@ -57,6 +57,11 @@ export interface StepOrder extends Durations<"delay"> {
   readonly when?: "succeeded" | "ended" | "failed" | undefined;
   /** Its failure does not fail the run. */
   readonly optional?: boolean | undefined;
+  /**
+   * If its dead job, or one of its child run, blocks an ordered key: `release` frees the key at once, and `keep` holds it until the run
+   * succeeds. @default "release" for an optional step
+   */
+  readonly keyOnFailure?: "release" | "keep" | undefined;
   /** Time from the moment when it could run until its job may start. */
   readonly delayMs?: number | undefined;
 }

@@ -50,6 +50,7 @@ import { ValueCache } from "./transactions/read-values.ts";
 import { runOwner } from "./transactions/run-owner.ts";
 import type { ReadEnvironment, RunParts } from "./transactions/run-parts.ts";
 import { withScheduledRuns } from "./transactions/start-scheduled-runs.ts";
+import { endKeyDeadlocks } from "./transactions/end-key-deadlocks.ts";
 import { wakeAfterRollout } from "./transactions/wake-for-code.ts";
 import { clockMs } from "../db/clock.ts";
 import { Checkpoints } from "./dispatch/checkpoints.ts";
@@ -177,6 +178,9 @@ export async function workflowModule(
     declares: { workflow: workflowPart({ ...engine, ...parts }) },
     loops: {
       end_rollouts: unlessIdle(ROLLOUT_POLL_MS, async () => lease.isLeader && rollouts.passOnce()),
+      end_key_deadlocks: unlessIdle(DEADLOCK_POLL_MS, async () => {
+        if (lease.isLeader) announce(await endKeyDeadlocks(db, runs));
+      }),
     },
     due: {
       timers: async () => Math.min(await timers.passOnce(), stepLines.startIfDue()),
@@ -197,6 +201,9 @@ const DAY_MS = 86_400_000;
 
 /** The longest that a run stays in a removed step after the last old worker has left. */
 const ROLLOUT_POLL_MS = 5_000;
+
+/** The longest that runs wait for each other's ordered keys. */
+const DEADLOCK_POLL_MS = 5_000;
 
 /** Each takes a transaction. */
 const RELAYED_BATCH_MAX = 50;

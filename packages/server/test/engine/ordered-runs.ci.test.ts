@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 
 import { durable, Fatal, task, type WorkflowContext } from "@baton/sdk";
+import * as v2 from "@baton/sdk/v2";
 
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
@@ -35,9 +36,14 @@ describe("an ordered key whose job of a run has died", () => {
 
   type Code = (ctx: WorkflowContext, callChild: () => Promise<unknown>) => Promise<unknown>;
 
-  async function ended({ book }: ReturnType<typeof anAccount>, parent: Code, child = parent) {
+  async function ended(
+    { book }: ReturnType<typeof anAccount>,
+    parent: Code,
+    child = parent,
+    define = durable,
+  ) {
     const workflows = Object.entries({ parent, child }).map(([name, code]) =>
-      durable({
+      define({
         name: `${name}-${book.name}`,
         run: (_: unknown, ctx) =>
           code(ctx, () => ctx.call("child", { workflow: `child-${book.name}` }, null)),
@@ -95,6 +101,96 @@ describe("an ordered key whose job of a run has died", () => {
     await end;
   });
 
+  for (const where of ["task", "child"]) {
+    it(`is free during further work after a caught failure of a ${where} with release`, async () => {
+      const account = anAccount();
+      const { book } = account;
+      const options = { keyOnFailure: "release" } as const;
+      const child = { workflow: `child-${book.name}` };
+      let runId = "";
+      const end = ended(
+        account,
+        async (ctx) => {
+          runId = ctx.run.id;
+          await ctx
+            .call("fee", where === "task" ? book.name : child, "fee", options)
+            .catch(() => null);
+          await ctx.call("later", book, "later", { queue: "without-workers" });
+        },
+        (ctx) => account.call(ctx, "fee"),
+      );
+
+      assert.equal(await account.all(), "stranger");
+      await baton.client.runs.cancel(runId);
+      await end;
+    });
+  }
+
+  it("stays blocked if a failure with release is not caught", async () => {
+    const account = anAccount();
+
+    await ended(account, (ctx) =>
+      ctx.call("fee", account.book, "fee", { keyOnFailure: "release" }),
+    );
+
+    assert.equal((await account.holdOfStranger())?.kind, "key_blocked");
+  });
+
+  for (const [why, define, options] of [
+    ["keep", durable, { keyOnFailure: "keep" }],
+    ["the current defaults", v2.durable, {}],
+  ] as const) {
+    it(`waits for a run that sleeps and tries again, with ${why}`, async () => {
+      const account = anAccount();
+      let runId = "";
+      const code: Code = async (ctx) => {
+        runId = ctx.run.id;
+        await ctx.call("fee", account.book, "fee", options).catch(async () => {
+          await ctx.waitFor("funded");
+          await account.call(ctx, "fee");
+        });
+      };
+      const end = ended(account, code, code, define);
+      await until(() => runId !== "");
+      await baton.suspendedAt(runId, "signal:funded");
+      account.isFunded = true;
+
+      await baton.client.runs.signal(runId, { name: "funded" });
+
+      await end;
+      assert.equal(await account.all(), "fee,stranger");
+    });
+  }
+
+  async function graphOf({ book }: ReturnType<typeof anAccount>, steps: object) {
+    await baton.worker({ tasks: [book] });
+    const definition = JSON.parse(JSON.stringify({ name: `graph-${book.name}`, steps }));
+    await baton.client.workflows.put(definition);
+    return (await baton.client.runs.start(`graph-${book.name}`, null)).id;
+  }
+
+  it("is free after a step of a graph with release has failed its run", async () => {
+    const account = anAccount();
+
+    await graphOf(account, {
+      fee: { task: account.book.name, input: "fee", keyOnFailure: "release" },
+    });
+
+    assert.equal(await account.all(), "stranger");
+  });
+
+  it("waits for the end of a graph whose optional step has keep", async () => {
+    const account = anAccount();
+    const { name } = account.book;
+
+    await graphOf(account, {
+      fee: { task: name, input: "fee", optional: true, keyOnFailure: "keep" },
+      notice: { needs: "fee", task: name, input: "notice" },
+    });
+
+    assert.equal(await account.all(), "notice,stranger");
+  });
+
   for (const where of ["a step", "a branch", "a finally"]) {
     it(`stays blocked while the failure is still in ${where}`, async (t) => {
       // The test runner would take the rejection of a branch that is awaited later for its own.
@@ -137,5 +233,57 @@ describe("an ordered key whose job of a run has died", () => {
       Promise.all([account.call(ctx, "fee"), account.call(ctx, "next")]),
     );
     assert.deepEqual([account.booked, (await account.holdOfStranger())?.kind], [[], "key_blocked"]);
+  });
+});
+
+describe("runs that react to their dead jobs on each other's ordered keys", () => {
+  const baton = new TestedBaton();
+
+  /** Transfers between A and B are declined together. Each then books a note on the other account, one through a child run. */
+  async function declinedTransfers(keptFrom: string) {
+    const name = randomUUID();
+    const notes = new Array<string>();
+    let debitCount = 0;
+    const book = task({
+      name,
+      limits: [{ key: "${input.account}", ordered: true }],
+      async run({ account, isDebit }: { account: string; isDebit: boolean }) {
+        if (!isDebit) return void notes.push(account);
+        debitCount += 1;
+        await until(() => debitCount === 2);
+        throw new Fatal("no funds");
+      },
+    });
+    const note = durable({
+      name: `note-${name}`,
+      run: (account: string, ctx) => ctx.call("note", book, { account, isDebit: false }),
+    });
+    const transfer = durable({
+      name: `transfer-${name}`,
+      async run(from: string, ctx) {
+        const keyOnFailure = from === keptFrom ? "keep" : undefined;
+        try {
+          await ctx.call("debit", book, { account: from, isDebit: true }, { keyOnFailure });
+        } catch {
+          if (from === "A") await ctx.call("note", note, "B");
+          else await ctx.call("note", book, { account: "A", isDebit: false });
+        }
+      },
+    });
+    await baton.worker({ tasks: [book], workflows: [note, transfer] });
+    const runs = await baton.client.runs.startMany(transfer, ["A", "B"]);
+    return { notes, ends: await Promise.all(runs.map(({ id }) => baton.client.runs.wait(id))) };
+  }
+
+  it("both end with a warning, and pass only the key that is not kept", async () => {
+    const [plain, keptA, keptB] = await Promise.all(["", "A", "B"].map(declinedTransfers));
+
+    assert.deepEqual(plain?.notes.toSorted(), ["A", "B"]);
+    assert.deepEqual(keptA?.notes, ["B", "A"]);
+    assert.deepEqual(keptB?.notes, ["A", "B"]);
+    for (const { state, warnings } of plain?.ends ?? []) {
+      assert.equal(state, "succeeded");
+      assert.match(String(warnings), /To end the deadlock, run \S+ has passed the dead job/);
+    }
   });
 });

@@ -27,6 +27,7 @@ const STEPS = [
     optionsFrom: "${item}",
     permissive: true,
     ...options,
+    keyOnFailure: "keep",
   },
   { needs: "first", compensate: { task: "undo", input: 1, delayMs: 1, ...options }, script: "1" },
   { jq: ".", input: 1, retry: { ...retry, isTimeoutFatal: true } },

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from functools import cached_property
 from inspect import isawaitable, iscoroutinefunction
-from typing import Any, Generic, NamedTuple, NoReturn, overload
+from typing import Any, Generic, Literal, NamedTuple, NoReturn, overload
 from uuid import UUID, uuid4
 
 from typing_extensions import TypeVar, TypeVarTuple, Unpack, is_typeddict
@@ -188,11 +188,14 @@ class WorkflowContext:
         compensate: Compensation[R] | None = None,
         idempotent: bool | None = None,
         fill_secrets: bool = False,
+        key_on_failure: Literal["release", "keep"] | None = None,
         **options: Unpack[CallOptions],
     ) -> StepFuture[R]:
         """Runs a task as a job, or a workflow as a child run: `ctx.call("x", ship.prepare(7))`.
 
         A target that is not prepared takes its JSON `input`. A string is the name of a task.
+        If the call fails and blocks an ordered key, `key_on_failure="release"` frees the key once
+        the function has caught the failure, and `"keep"` holds it until the run succeeds.
         """
         if isinstance(target, Call | RunCall):
             if input is not None:
@@ -206,6 +209,7 @@ class WorkflowContext:
             fills_secrets=fill_secrets,
             is_durable=self._steps.is_durable,
             idempotent=idempotent,
+            key_on_failure=key_on_failure,
         )
         spec.result = specs.result_of_target(target) if returns is None else result_type(returns)
         if returns is None and not self._steps.is_durable:

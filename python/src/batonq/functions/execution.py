@@ -33,7 +33,12 @@ class Execution:
     """`activation` is its current job. With `is_paused`, no step may start."""
 
     def __init__(
-        self, workflow: str, program: Program, activation: Activation, is_paused: bool, defaults: Defaults
+        self,
+        workflow: str,
+        program: Program,
+        activation: Activation,
+        is_paused: bool,
+        defaults: Defaults,
     ) -> None:
         self.program = program
         self.replay = program.replay
@@ -56,6 +61,7 @@ class Execution:
             ),
         )
         self._workflow = workflow
+        self._defaults = defaults
         self._attempts: dict[Step, Attempt] = {}
         self._is_paused = is_paused
         #: The timeouts of the steps that the scheduler has just left out for lack of time.
@@ -124,6 +130,8 @@ class Execution:
                 return {"kind": "mismatch", "value": program.departure}
             else:
                 end = {"kind": "suspended", "revision": self.replay.history.revision}
+                if program.has_caught and self._defaults.keeps_ordered_keys:
+                    end["keepsKeys"] = True
                 if program.has_caught:
                     return {**end, "hasCaught": True}
                 return {**end, "isUnwinding": True} if program.is_ending else end

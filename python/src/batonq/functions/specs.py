@@ -222,8 +222,11 @@ def call_of(
     fills_secrets: bool = False,
     is_durable: bool = False,
     idempotent: bool | None = None,
+    key_on_failure: str | None = None,
 ) -> Spec:
     """The call of a task or workflow with this input."""
+    if key_on_failure not in (None, "release", "keep"):
+        refuse(f"key_on_failure must be release or keep, got {shown(key_on_failure)}")
     if isinstance(target, Task | Workflow):
         options = {**target.options, **options}
     if isinstance(target, Task | str):
@@ -246,6 +249,8 @@ def call_of(
         refuse(
             f"call needs a task, a workflow, a task's name or a WorkflowName, got {shown(target)}"
         )
+    if key_on_failure:
+        request["keyOnFailure"] = key_on_failure
     head = to_json("step", {**request, kind: checked_name(name)})
     plain = with_references(text, secrets_in_text=True)
     if kind == "task" and plain != text and not fills_secrets:

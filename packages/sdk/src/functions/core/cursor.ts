@@ -99,7 +99,8 @@ export class Cursor {
   /** Tells of a step in the history. */
   expect(name: string): void {
     if (!this.#reached.has(name) && !isMarker(name)) this.#ahead.add(name);
-    else if (name.startsWith(PATCH) && name !== SHORT_KEYS && !this.#markers.has(name)) this.#unasked.add(name);
+    else if (name.startsWith(PATCH) && name !== SHORT_KEYS && !this.#markers.has(name))
+      this.#unasked.add(name);
   }
 
   /** The recorded name of the next step that the code calls so; with -1, of the one before. */

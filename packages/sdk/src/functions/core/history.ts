@@ -150,7 +150,8 @@ export class History {
     if (fitsHeader(name) || isMarker(name)) return;
     const isCall = kind === "task" && state === "waiting";
     const hasOwnKey = kind === "step" || kind === "send" || kind === "ask";
-    if (isCall || (hasOwnKey && !this.hasShortKey.has(name))) this.hasShortKey.set(name, hasShortKey);
+    if (isCall || (hasOwnKey && !this.hasShortKey.has(name)))
+      this.hasShortKey.set(name, hasShortKey);
   }
 
   #noteList({ name, output }: StepRecord, firstEnd: number): void {

@@ -245,6 +245,7 @@ class Compiler {
       ...(definition.when !== undefined && { when: definition.when }),
       ...(definition.if !== undefined && { if: definition.if }),
       ...(definition.optional === true && { isOptional: true }),
+      ...(definition.keyOnFailure && { keyOnFailure: definition.keyOnFailure }),
       ...(definition.outputAs && { outputAs: definition.outputAs }),
       ...(definition.attempts && action.kind !== "each" && { attempts: definition.attempts }),
       ...(definition.permissive === true && { isPermissive: true }),

@@ -12,7 +12,7 @@ import * as shape from "../../base/shape/shapes.ts";
 import { INSTANT_EXAMPLES } from "../../base/time/instant.ts";
 import { optionShapes } from "../../engine/domain/option-shapes.ts";
 import { WHEN_FULL } from "../../engine/domain/when-full.ts";
-import { COMPUTATION_NAMES, STEP_CONDITIONS, SYSTEM_TYPES } from "./program.ts";
+import { COMPUTATION_NAMES, KEY_ON_FAILURE, STEP_CONDITIONS, SYSTEM_TYPES } from "./program.ts";
 import { readUntil } from "./read-until.ts";
 
 const { anyObject, anything, fields, flag, integer, needsOneOf, oneOf, optional, text } = shape;
@@ -182,6 +182,9 @@ export const STEP_FIELDS = {
   permissive: translated(flag),
   ...jobOptions,
   retry: Retry,
+  keyOnFailure: oneOf(KEY_ON_FAILURE).describe(
+    "Whether its failure frees an ordered key at once, or keeps it until the run succeeds.",
+  ),
 };
 
 const Limit = fields({

@@ -105,6 +105,7 @@ export interface Step {
   readonly if?: string | undefined;
   /** Its failure does not fail the run, and the steps behind it run. */
   readonly isOptional?: boolean | undefined;
+  readonly keyOnFailure?: KeyOnFailure | undefined;
   /** See `StepDefinition`. */
   readonly outputAs?: SystemType | undefined;
   /** See `StepDefinition`. */
@@ -120,6 +121,10 @@ export interface Step {
   /** Steps whose outputs it refers to only `onDemand`: it does not wait for them. */
   readonly mayRead?: readonly number[] | undefined;
 }
+
+/** What the failure of a step does with the ordered keys that its dead job blocks. See transactions/dead-turns.ts. */
+export const KEY_ON_FAILURE = ["release", "keep"] as const;
+export type KeyOnFailure = (typeof KEY_ON_FAILURE)[number];
 
 /** How often a step that is no job is tried, and for how long. */
 export interface StepAttempts {

@@ -69,6 +69,7 @@ const BELONGS_TO: Readonly<Record<string, readonly string[]>> = {
   queues: ["workflow"],
   optionsFrom: ["each"],
   cases: ["switch"],
+  keyOnFailure: [...JOB_ACTIONS, "workflow"],
 };
 
 const GRAPH_FIELDS = ["finally", "output", "variables", "failFast", "dialect"] as const;

@@ -86,7 +86,13 @@ export async function advanceRuns(
   const continuedIds: string[] = [];
   const budget = batchBudget();
   const byRun = new Map(rows.map((row) => [row.id, happeningsOf(row)]));
-  const holderIds = await adoptDeadTurns(tx, byRun);
+  const holderIds = await adoptDeadTurns(
+    tx,
+    rows.map(({ id, state, program_id: programId }) => ({
+      ...{ id, state, program: programOf(programs, programId) },
+      happenings: byRun.get(id) ?? [],
+    })),
+  );
   for (const read of rows) {
     let own = holderIds?.has(read.id)
       ? { ...read, state: { ...read.state, hasDeadTurns: true } }

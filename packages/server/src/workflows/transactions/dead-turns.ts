@@ -2,36 +2,63 @@
  * What runs do with the ordered keys that their dead jobs block. A run that waited behind its own failure could neither undo nor end.
  *
  * The turn of a dead job follows its failure: its run holds it, and when that fails, the parent. Once the holder has reacted, its jobs and
- * those of its descendants pass. All others wait until the failure is known to be handled.
+ * those of its descendants pass. All others wait until the failure is known to be handled, which a step can declare with `keyOnFailure`.
+ * If that makes runs wait for each other, end-key-deadlocks.ts lets one of them pass.
  */
 import type { Db } from "../../db/db.ts";
-import { deadTurnAdopt, deadTurnPass } from "../../engine/store/limits/dead-turn.ts";
+import {
+  deadTurnAdopt,
+  deadTurnPass,
+  DECLARED_STEPS,
+  type Handled,
+} from "../../engine/store/limits/dead-turn.ts";
 import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
 import { wakeFirst } from "../../engine/transactions/turns.ts";
 import type { Happening } from "../domain/decision.ts";
 import { isRepair } from "../domain/functions/decide-function.ts";
 import { waitsOf } from "../domain/functions/function-state.ts";
+import { unpackStep, type KeyOnFailure, type Program } from "../domain/program.ts";
+import type { RunState } from "../domain/run-state.ts";
 import type { DecidedRun } from "./run-parts.ts";
 
-/** @param happenings by the ids of locked runs @returns those that get turns */
+interface UndecidedRun {
+  readonly id: string;
+  readonly state: Partial<RunState>;
+  readonly program: Program;
+  readonly happenings: readonly Happening[];
+}
+
+/** @param runs locked @returns the ids of those that get turns */
 export async function adoptDeadTurns(
   tx: Db,
-  happenings: ReadonlyMap<string, readonly Happening[]>,
+  runs: readonly UndecidedRun[],
 ): Promise<ReadonlySet<string> | undefined> {
-  const failed = [...happenings].filter(([, own]) => own.some(mayBringTurns));
+  const failed = runs.filter(({ happenings }) => happenings.some(mayBringTurns));
   if (failed.length === 0) return undefined;
-  const children = failed.flatMap(([runId, own]) =>
-    own.flatMap((one) =>
+  const children = failed.flatMap(({ id: runId, happenings }) =>
+    happenings.flatMap((one) =>
       one.kind === "ended" && one.childId !== undefined
         ? { runId, step: one.step, childId: one.childId }
         : [],
     ),
   );
-  return deadTurnAdopt(
-    tx,
-    failed.map(([runId]) => runId),
-    children,
+  const declared = failed.flatMap((run) =>
+    run.happenings.flatMap((one) => {
+      if (one.kind !== "ended") return [];
+      const keyOnFailure = declaredAt(run, one.step);
+      return keyOnFailure === undefined ? [] : { runId: run.id, step: one.step, keyOnFailure };
+    }),
   );
+  const ids = failed.map(({ id }) => id);
+  return deadTurnAdopt(tx, ids, children, declared);
+}
+
+function declaredAt({ state, program }: UndecidedRun, place: number): KeyOnFailure | undefined {
+  const step =
+    state.function === undefined
+      ? program.steps[unpackStep(place).step]
+      : state.function.waits[place];
+  return step?.keyOnFailure;
 }
 
 /** A repair takes turns back from the parent, and finds those of jobs that an older server has ended. */
@@ -56,23 +83,27 @@ function hasReacted({ state: { function: own }, end, isContinuedAsNew }: Decided
   return own.job === undefined && own.seenRevision >= own.newsRevision;
 }
 
+function hasCaught({ state: { function: own, ending }, end }: DecidedRun): boolean {
+  return own?.hasCaught === true && (ending ?? end) === undefined;
+}
+
 /** Further work does not show that: it can be the clean-up of a `finally`, or of a `catch` that throws again. */
-function hasMovedOn({ state: { function: own, ending }, end }: DecidedRun): boolean {
-  if (own?.hasCaught !== true || (ending ?? end) !== undefined) return false;
+function hasMovedOn(run: DecidedRun): boolean {
+  const own = run.state.function;
+  if (!hasCaught(run) || own?.keepsKeys === true) return false;
   return waitsOf(own).every(([, { kind }]) => !["step", "task", "workflow"].includes(kind));
 }
 
-function handledBy(run: DecidedRun) {
-  const {
-    row: { id: runId },
-    end,
-    isContinuedAsNew,
-    decided,
-  } = run;
-  if (hasMovedOn(run) || end?.state === "succeeded" || isContinuedAsNew === true)
-    return [{ runId }];
-  return decided
+function handledBy(run: DecidedRun): readonly Handled[] {
+  const { row, state, end, isContinuedAsNew, decided } = run;
+  const runId = row.id;
+  if (end?.state === "succeeded" || isContinuedAsNew === true) return [{ runId }];
+  if (hasMovedOn(run)) return [{ runId, sparesKept: true }];
+  const steps = decided
     .flatMap(({ changes }) => changes)
-    .filter(({ state }) => state === "ignored" || state === "succeeded")
+    .filter((change) => change.state === "ignored" || change.state === "succeeded")
     .map(({ step }) => ({ runId, step }));
+  // A graph cannot catch a failure, so its declaration is all that counts.
+  const isReleased = state.function === undefined || hasCaught(run);
+  return isReleased ? [...steps, { runId, step: DECLARED_STEPS.release }] : steps;
 }

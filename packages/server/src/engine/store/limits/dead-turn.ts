@@ -15,11 +15,33 @@ interface RunStep {
   readonly step: number;
 }
 
-/** Makes runs the holders of the turns of their dead jobs, and of those that these children held. @returns the runs that got any */
+/** Of a row of `job_turn`: it is lent to a run that still has a job in its key. Taking it back could start a second job beside that one. */
+const isBorrowed = sql`
+  case when is_lent then exists (select from baton.job_turn as other
+                                  where other.job_id = baton.turn_passer(job_turn.key, job_turn.passed_by) and not other.is_dead)
+       else false end`;
+
+export interface Handled {
+  readonly runId: string;
+  readonly step?: number;
+  readonly sparesKept?: boolean;
+}
+
+/** The `holder_step` of a turn whose step has `keyOnFailure`. No step has such a number. */
+export const DECLARED_STEPS = { release: -1, keep: -2 } as const;
+
+/**
+ * Makes runs the holders of the turns of their dead jobs, and of those that these children held. A key that a child has kept stays
+ * kept, unless the step of its parent says otherwise.
+ *
+ * @param declared the steps that have just failed and have `keyOnFailure`
+ * @returns the runs that got any
+ */
 export async function deadTurnAdopt(
   tx: Db,
   runIds: readonly string[],
   children: readonly (RunStep & { readonly childId: string })[],
+  declared: readonly (RunStep & { readonly keyOnFailure: keyof typeof DECLARED_STEPS })[],
 ): Promise<ReadonlySet<string>> {
   const rows = await tx.query<{ readonly holder_id: string }>(
     sql`
@@ -33,9 +55,19 @@ export async function deadTurnAdopt(
                     ${uuidArray(children.map(({ runId }) => runId))}::uuid[],
                     ${integerArray(children.map(({ step }) => step))}::integer[]) as child(id, run_id, step)
        cross join lateral (select job_id from baton.job_turn where holder_id = child.id offset 0) as turn
+    ),
+    declared(run_id, step, mark) as (
+      select * from unnest(${uuidArray(declared.map(({ runId }) => runId))}::uuid[],
+                           ${integerArray(declared.map(({ step }) => step))}::integer[],
+                           ${integerArray(declared.map(({ keyOnFailure }) => DECLARED_STEPS[keyOnFailure]))}::integer[])
     )
     update baton.job_turn
-       set holder_id = found.run_id, holder_step = found.step % ${STEP_NUMBERS}::integer
+       set holder_id = found.run_id,
+           holder_step = coalesce(
+             (select min(mark) from declared where declared.run_id = found.run_id and declared.step = found.step),
+             case when holder_id = found.run_id and holder_step < 0
+                    or holder_id is not null and holder_step = ${DECLARED_STEPS.keep}::integer then holder_step end,
+             found.step % ${STEP_NUMBERS}::integer)
       from found
      where job_id = any(array(select id from found)) and job_id = found.id and is_dead
     returning holder_id`,
@@ -47,34 +79,121 @@ export async function deadTurnAdopt(
 /**
  * Lets the jobs of runs pass the turns that these hold, and ends the turns of failures that are handled.
  *
- * @param handled of these runs; without a step, all of its run
+ * @param handled of these runs; without a step, all of its run, or with `sparesKept` all but those that their steps keep
  * @returns the keys of all these turns
  */
 export async function deadTurnPass(
   tx: Db,
   runIds: readonly string[],
-  handled: readonly { readonly runId: string; readonly step?: number }[],
+  handled: readonly Handled[],
 ): Promise<readonly string[]> {
+  const isHandled = (step: Statement): Statement => sql`
+    exists (select from handled
+             where run_id = holder_id and coalesce(step = ${step}, true)
+               and not (spares_kept and ${step} is not distinct from ${DECLARED_STEPS.keep}::integer))`;
   const isHeld = sql`holder_id = any(${uuidArray(runIds)}::uuid[]) and is_dead`;
   const rows = await tx.query<{ readonly key: string }>(sql`
-    with handled(run_id, step) as (
-      select * from unnest(${handled.map(({ runId }) => runId)}::uuid[], ${handled.map(({ step }) => step ?? null)}::integer[])
+    with handled(run_id, step, spares_kept) as (
+      select * from unnest(${handled.map(({ runId }) => runId)}::uuid[], ${handled.map(({ step }) => step ?? null)}::integer[],
+                           ${handled.map(({ sparesKept }) => sparesKept === true)}::boolean[])
     ),
     gone as (
       delete from baton.job_turn
-       where ${isHeld} and exists (select from handled where run_id = holder_id and coalesce(step = holder_step, true))
+       where ${isHeld} and ${isHandled(sql`holder_step`)}
       returning job_id
     ),
     saved as (
       delete from baton.inactive_limit_state
        where holder_id = any(${uuidArray(runIds)}::uuid[])
-         and exists (select from handled where run_id = holder_id and coalesce(step = (state->>'holder_step')::integer, true))
+         and ${isHandled(sql`(state->>'holder_step')::integer`)}
     ),
     passed as (
-      update baton.job_turn set passed_by = holder_id
-       where ${isHeld} and passed_by is distinct from holder_id and job_id not in (select job_id from gone)
+      update baton.job_turn set passed_by = holder_id, is_lent = false
+       where ${isHeld} and passed_by is distinct from holder_id and not ${isBorrowed} and job_id not in (select job_id from gone)
     )
     select distinct key from baton.job_turn where ${isHeld}`);
+  return rows.map(({ key }) => key);
+}
+
+/** In one sweep for deadlocks. */
+const WAITS_MAX = 1_000;
+
+/** Of a row called `turn`: selects the jobs that wait behind it, as `job_id`, with each run at or above them as `run_id`. */
+const jobsBehind = sql`
+  with recursive above as (
+    select job.id as job_id, job.run_id
+      from baton.job_turn as later
+     cross join lateral (select id, run_id from baton.job where id = later.job_id offset 0) as job
+     where later.key = turn.key and not later.is_dead and job.run_id is not null
+     union all
+    select above.job_id, run.parent_id
+      from above
+     cross join lateral (select parent_id from baton.run where id = above.run_id offset 0) as run
+     where run.parent_id is not null
+  )
+  select job_id, run_id from above`;
+
+/**
+ * The live runs that hold dead turns, and wait behind the dead turn of another such run. It leaves out a wait that can end by itself: the
+ * job has a deadline, or the run has a timer, as in a race against a sleep.
+ */
+export function deadTurnWaits(db: Db): Promise<
+  readonly {
+    readonly runId: string;
+    readonly holderId: string;
+    /** The dead job. */
+    readonly jobId: string;
+    readonly key: string;
+    readonly isKept: boolean;
+  }[]
+> {
+  return db.query(sql`
+    with held as materialized (
+      select job_id, key, position, holder_id, holder_step, passed_by
+        from baton.job_turn
+       where holder_id is not null and is_dead and exists (select from baton.run where id = holder_id offset 0)
+    )
+    select distinct behind.run_id as "runId", turn.holder_id as "holderId", turn.job_id as "jobId", turn.key,
+           turn.holder_step = ${DECLARED_STEPS.keep}::integer as "isKept"
+      from (select * from held
+             where passed_by = holder_id and (select count(distinct holder_id) from held) > 1
+               and not exists (select from baton.job_turn as earlier where earlier.key = held.key and earlier.position < held.position)
+            offset 0) as turn
+     cross join lateral (${jobsBehind}) as behind
+     cross join lateral (select run_id, waits_for, start_by, finish_by from baton.job where id = behind.job_id offset 0) as job
+     where behind.run_id <> turn.holder_id and behind.run_id in (select holder_id from held)
+       and job.waits_for is not null and job.start_by is null and job.finish_by is null
+       and not exists (select from baton.timer where timer.run_id in (behind.run_id, job.run_id) and what <> 'run_timeout' offset 0)
+     order by 1, 3, 4
+     limit ${WAITS_MAX}`);
+}
+
+/**
+ * Lets the jobs of a run pass the dead turn of another run, unless a job of that key is running.
+ *
+ * @param tx has locked the key @returns whether it has
+ */
+export async function deadTurnLend(
+  tx: Db,
+  { runId, jobId, key }: { readonly runId: string; readonly jobId: string; readonly key: string },
+): Promise<boolean> {
+  const rows = await tx.query(sql`
+    update baton.job_turn
+       set passed_by = ${runId}, is_lent = true
+     where job_id = ${jobId} and key = ${key} and is_dead
+       and not exists (select from baton.job
+                        where id = baton.turn_passer(job_turn.key, job_turn.passed_by) and state = 'running')
+    returning key`);
+  return rows.length > 0;
+}
+
+/** Gives lent turns back to their holders, once the run that has passed has no job left in their keys. @returns these keys */
+export async function deadTurnReclaim(db: Db): Promise<readonly string[]> {
+  const rows = await db.query<{ readonly key: string }>(sql`
+    update baton.job_turn
+       set passed_by = holder_id, is_lent = false
+     where holder_id is not null and is_lent and not ${isBorrowed}
+    returning key`);
   return rows.map(({ key }) => key);
 }
 

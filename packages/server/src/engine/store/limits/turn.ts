@@ -148,7 +148,7 @@ export async function turnEnd(
     sql`
     with kept as (
       update baton.job_turn
-         set is_dead = ${blocks}, holder_id = null, passed_by = null,
+         set is_dead = ${blocks}, holder_id = null, passed_by = null, is_lent = false,
              position = case when ${hasRun} and position > 0 then position - ${FRONT} else position end
        where ${isGiven} and ${stays}
     )

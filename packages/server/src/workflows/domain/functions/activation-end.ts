@@ -119,6 +119,7 @@ function returned(run: FunctionDraft, given: unknown): void {
   if (kind === "suspended" && typeof revision === "number" && revision < run.facts.revision) {
     [own.seenRevision, own.probe] = [revision, undefined];
     own.hasCaught = result["hasCaught"] === true || undefined;
+    own.keepsKeys = result["keepsKeys"] === true || undefined;
     if (own.newsRevision > revision) return;
     const waits = waitsOf(own);
     // A worker that does not know the second stop would go on for ever.

@@ -2,6 +2,7 @@
 import type { JobTarget } from "../../../engine/domain/job-target.ts";
 import type { JobRate } from "../../../engine/domain/views/limit-view.ts";
 import type { NewRecord, RecordHead } from "./history.ts";
+import type { KeyOnFailure } from "../program.ts";
 import type { Outgoing } from "../messages/message.ts";
 
 export interface CheckedRecord {
@@ -46,6 +47,7 @@ export interface Request extends Pick<RecordHead, "target" | "approvers" | "titl
   readonly outgoing?: Outgoing | undefined;
   readonly job?: JobTarget | undefined;
   readonly delayMs?: number | undefined;
+  readonly keyOnFailure?: KeyOnFailure | undefined;
   readonly waitsFor?: string | undefined;
   readonly run?:
     | {

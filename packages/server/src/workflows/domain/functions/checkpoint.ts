@@ -112,21 +112,22 @@ function requestOf(sent: SentRecord, caller: Caller, payloadBytesMax: number): R
     return readOutgoing(kind, sent, caller, payloadBytesMax);
   const { step, problems } = readLoneStep(sent.request);
   refuse(problems[0]);
-  const { task, workflow, wait, approval } = step;
+  const { task, workflow, wait, approval, keyOnFailure } = step;
   if (kind === "task" && task !== undefined) {
     refuse(checkWorkName("task", task) ?? checkTags(step.tags));
     if (!isPermitted(caller, "jobs:submit") || caller.tasks?.has(task) === false)
       throw denied(caller, `jobs:submit for the task ${JSON.stringify(task)}`);
     const text = inputOf(step, payloadBytesMax);
     const input = sent.fillsSecrets === true ? step.input : withoutReferences(step.input, text);
-    return { target: task, job: jobOf({ ...step, input }), delayMs: step.delayMs };
+    return { target: task, job: jobOf({ ...step, input }), delayMs: step.delayMs, keyOnFailure };
   }
   if (kind === "workflow" && workflow !== undefined) {
     refuse(checkWorkName("workflow", workflow));
     if (!isPermitted(caller, "runs:start") || caller.tasks !== undefined)
       throw denied(caller, "runs:start without a restriction to tasks");
     const called = { name: workflow, version: step.workflowVersion };
-    return { target: workflow, run: { workflow: called, input: inputOf(step, payloadBytesMax) } };
+    const input = inputOf(step, payloadBytesMax);
+    return { target: workflow, run: { workflow: called, input }, keyOnFailure };
   }
   if (kind === "approval" && approval !== undefined) return approvalOf(approval);
   const isWait =

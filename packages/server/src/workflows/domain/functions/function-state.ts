@@ -1,5 +1,6 @@
 /** What the run of a durable function keeps in its state. Finished steps are only in its history. */
 import type { JobError } from "../../../engine/domain/job.ts";
+import type { KeyOnFailure } from "../program.ts";
 import type { Retry } from "../repairs/retry-plan.ts";
 import type { UnresolvedStep } from "../repairs/unresolved.ts";
 import type { RecordHead } from "./history.ts";
@@ -29,6 +30,8 @@ export interface FunctionState {
   seenRevision: number;
   /** At that revision, its code had received each failure of a step, and went on. */
   hasCaught?: true | undefined;
+  /** By the defaults of that code, a wait after a caught failure frees no ordered key. */
+  keepsKeys?: true | undefined;
   /** By their place, see `packStep`. */
   waits: Record<number, Wait>;
   /** Child runs that go on when the function calls them again, as pairs of step name and run id. */
@@ -137,6 +140,7 @@ export interface Wait extends Pick<
   | "details"
 > {
   readonly sinceMs: number;
+  readonly keyOnFailure?: KeyOnFailure | undefined;
   /** Of a step that sends to, asks or joins another run. */
   readonly outgoingId?: string | undefined;
   /** It continues an earlier job or child run. */

@@ -55,7 +55,7 @@ function openWait(
 ): number {
   const { own, state, facts } = run;
   const { name, kind, attempts, isUndoable, isIdempotent, isUndoneByKey, compensates } = record;
-  const { job, delayMs, run: child, outgoing, forMs, untilMs, ...shown } = request;
+  const { job, delayMs, run: child, outgoing, forMs, untilMs, keyOnFailure, ...shown } = request;
   const isCleanUp = state.ending !== undefined || compensates !== undefined || record.isCleanUp;
   const step = run.nextPlace(isCleanUp ? CLEAN_UP_STEP : FUNCTION_STEP);
   const dueMs = record.dueMs ?? (forMs === undefined ? untilMs : facts.nowMs + forMs);
@@ -81,6 +81,7 @@ function openWait(
     isAgain: earlierId !== undefined || undefined,
     sinceMs: facts.nowMs,
     outgoingId,
+    keyOnFailure,
     ...shown,
   };
   run.append({ ...record, ...shown, dueMs, workId, key });

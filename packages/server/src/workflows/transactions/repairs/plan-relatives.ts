@@ -215,7 +215,9 @@ async function summaryOf(
     const isSettled = step === named || plan.decisions.get(step)?.answer === "happened";
     if (step.kind === "workflow") calls.set(step.workId, !isSettled && !plan.hasNewKey(step));
   }
-  const asked = questionsOf(plan, (name, round) => stepKeyOf({ id, generation, steps: history.steps }, name, round));
+  const asked = questionsOf(plan, (name, round) =>
+    stepKeyOf({ id, generation, steps: history.steps }, name, round),
+  );
   return {
     hasReaction: plan.hasReaction,
     isPlain: plan.tolerance !== undefined,
