@@ -35,6 +35,10 @@ class Defaults(NamedTuple):
     """A check fails for code that would harm unfinished work. Old callers keep their schema."""
     asks_before_retry: bool
     """A retry needs a decision about each step in its plan, also where the server could warn."""
+    shortens_all_keys: bool
+    """Each step's idempotency key fits an HTTP header, although older workers pause its run."""
+    keeps_ordered_keys: bool
+    """A function that has caught the failure of an ordered job keeps that key while it waits."""
 
 
 V1 = Defaults(
@@ -50,6 +54,8 @@ V1 = Defaults(
     restart_grace_ms=None,
     protects_older_work=False,
     asks_before_retry=False,
+    shortens_all_keys=False,
+    keeps_ordered_keys=False,
 )
 V2 = Defaults(
     version=2,
@@ -64,6 +70,8 @@ V2 = Defaults(
     restart_grace_ms=30_000,
     protects_older_work=True,
     asks_before_retry=True,
+    shortens_all_keys=True,
+    keeps_ordered_keys=True,
 )
 
 

@@ -17,7 +17,6 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from ..errors import BatonError
-from ..job_error import job_error
 from ..json_text import to_json
 from ..marks import NAME
 from ..signature import Signature

@@ -109,6 +109,7 @@ function returned(run: FunctionDraft, given: unknown): void {
   const hasReadAll = closing.unread.length === 0 && !closing.isUnsure;
   if (typeof warning === "string") warn(state, warning);
   own.isDurable ||= result["rules"] === "durable" || undefined;
+  own.cleanJobId = result["isClean"] === true ? own.jobId : undefined;
   if (kind === "held") {
     // What the function has not seen yet may cancel that step.
     if (typeof revision === "number" && own.newsRevision <= revision)
@@ -118,6 +119,7 @@ function returned(run: FunctionDraft, given: unknown): void {
   if (kind === "suspended" && typeof revision === "number" && revision < run.facts.revision) {
     [own.seenRevision, own.probe] = [revision, undefined];
     own.hasCaught = result["hasCaught"] === true || undefined;
+    own.keepsKeys = result["keepsKeys"] === true || undefined;
     if (own.newsRevision > revision) return;
     const waits = waitsOf(own);
     // A worker that does not know the second stop would go on for ever.
