@@ -36,6 +36,15 @@ export {
   type PlannedUndo,
   type PlanRequest,
 } from "./portable/plan-compensations.ts";
+export {
+  compensationOf,
+  isDone,
+  isInDoubt,
+  isUnsettled,
+  LOST_RESULTS,
+  owedCompensations,
+  unresolvedSteps,
+} from "./portable/step-effects.ts";
 export { RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";
 export { issueText } from "./base/issue-text.ts";
 export { BatonError } from "./base/errors.ts";

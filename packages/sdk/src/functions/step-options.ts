@@ -120,6 +120,7 @@ function callOf(
     return {
       kind: "task",
       target: checkedName(task),
+      task: typeof target === "string" ? undefined : target,
       work: askingForTask(request, input, fillSecrets),
     };
   }

@@ -1,4 +1,5 @@
 /** Which steps of a durable function are undone, and in which order. Servers plan it for all SDKs, and `testFunction` for itself. */
+import { compensationOf, isDone, isInDoubt, type StepFacts } from "./step-effects.ts";
 
 export interface PlanRequest {
   /** The function has succeeded. */
@@ -12,20 +13,15 @@ export interface PlannedUndo {
   readonly isRecovery: boolean;
 }
 
-interface Recorded {
-  readonly name: string;
+interface Recorded extends StepFacts {
   readonly number: number;
-  readonly state: string;
-  readonly isUndoable?: boolean | undefined;
-  readonly isUndoneByKey?: boolean | undefined;
   readonly isIdempotent?: boolean | undefined;
   readonly losers?: readonly string[] | undefined;
 }
 
 /** In the reverse order of their effects. @param steps by name, with those that a repair has discarded */
-export function planCompensations<Step extends Recorded>(
-  steps: ReadonlyMap<string, Step>,
-  isInDoubt: (step: Step) => boolean,
+export function planCompensations(
+  steps: ReadonlyMap<string, Recorded>,
   { isKept, undo }: PlanRequest,
 ): PlannedUndo[] {
   const all = [...steps.values()].sort((a, b) => b.number - a.number);
@@ -33,9 +29,8 @@ export function planCompensations<Step extends Recorded>(
   return all.flatMap((one) => {
     const { name: step, state } = one;
     const isUnwanted = undo === undefined ? !isKept || losers.has(step) : step === undo;
-    const { state: undone } = steps.get(`${step}.compensate`) ?? {};
-    if (one.isUndoable !== true || !isUnwanted || undone === "succeeded" || undone === "skipped")
-      return [];
+    const undone = steps.get(compensationOf(step));
+    if (one.isUndoable !== true || !isUnwanted || (undone && isDone(undone))) return [];
     const compensation = { step, isRecovery: false };
     if (state === "succeeded") return compensation;
     if (!isInDoubt(one)) return [];

@@ -201,7 +201,7 @@ class DurableProgram(Program):
                 elif recorded.state == "failed":
                     step.future.set_result(*step.spec.fallback)
                 elif mismatch := step.resolve(recorded):
-                    self.replay.reject(mismatch)
+                    self.replay.reject(mismatch, is_steady=True)
             case Cancel(steps):
                 for one in steps:
                     self._cancel(one)

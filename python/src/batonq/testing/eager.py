@@ -26,7 +26,7 @@ from ..secret_text import replace_references
 from ..tasks import DEFINED, Task
 from ..values import escape, open_payload
 from ..worker.handler import JSON_TYPES, arguments_of, result_json
-from ..worker.outcome import outcome_of_error
+from ..worker.outcome import is_refusal, outcome_of_error
 from .eager_job import EagerJob
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -229,7 +229,7 @@ def _failed(task: Task[..., Any], context: EagerJob, error: BaseException) -> wi
 
 def _leaves_doubt(outcome: wire.Outcome) -> bool:
     if outcome.kind == "failed":
-        return outcome.is_in_doubt or outcome.error.code in ("invalid_result", "payload_too_large")
+        return not is_refusal(outcome)
     return outcome.kind != "succeeded" and not outcome.HasField("delay_ms")
 
 

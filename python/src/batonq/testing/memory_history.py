@@ -11,6 +11,7 @@ from ..functions.core.step import OUTGOING
 from ..gen import wire
 from ..job_error import job_error
 from ..marks import read_marked
+from .step_effects import plan_compensations
 
 #: Runs a task or workflow, or stands for another run. Returns fields of the final record.
 Callee = Callable[[wire.StepRecord, Any], Awaitable[dict[str, Any]]]
@@ -46,7 +47,7 @@ class MemoryHistory:
         for new in sent:
             await self._take(new)
         self.end_ready_waits()
-        plan = self._plan(request.is_kept) if request else ()
+        plan = plan_compensations(self.history, is_kept=request.is_kept) if request else ()
         return wire.CheckpointAck(
             revision=len(self.records), records=self.records[known:], plan=plan
         )
@@ -108,23 +109,6 @@ class MemoryHistory:
                 message = f"Timed out waiting for {wait.name}."
                 self.end(wait, "failed", error=job_error("signal_timed_out", message))
 
-    def unresolved(self, *, has_succeeded: bool) -> list[str]:
-        """Of a run that has ended."""
-        history = self.history
-
-        def is_unresolved(step: Recorded) -> bool:
-            if undo := history.steps.get(f"{step.name}.compensate"):
-                is_unsettled = undo.first.is_undone_by_key and undo.is_in_doubt
-                return undo.state != "succeeded" or bool(is_unsettled)
-            if history.of(f"{step.name}.recover").is_in_doubt is False:
-                return False
-            is_unwanted = step.state == "succeeded" and not has_succeeded
-            return history.is_undoable(step.name) and (
-                is_unwanted or history.is_in_doubt(step.name)
-            )
-
-        return [name for name, step in history.steps.items() if is_unresolved(step)]
-
     async def _take(self, new: wire.NewStepRecord) -> None:
         record = new.record
         self._signals += new.returned
@@ -165,22 +149,6 @@ class MemoryHistory:
             if other == name:
                 return is_free
         return False
-
-    def _plan(self, is_kept: bool) -> list[wire.PlannedUndo]:
-        """As in the TypeScript SDK's plan-compensations.ts, which servers use."""
-        history, plan = self.history, []
-        losers = {name for step in history.steps.values() for name in step.last.losers}
-        for step in sorted(history.steps.values(), key=lambda step: -step.number):
-            name, first = step.name, step.first
-            is_undone = history.of(f"{name}.compensate").state == "succeeded"
-            if not history.is_undoable(name) or is_undone or (is_kept and name not in losers):
-                continue
-            has_result = "succeeded" in (step.state, history.of(f"{name}.recover").state)
-            if has_result or (history.is_in_doubt(name) and first.is_undone_by_key):
-                plan.append(wire.PlannedUndo(step=name))
-            elif history.is_in_doubt(name) and first.is_idempotent:
-                plan += [wire.PlannedUndo(step=name, is_recovery=True), wire.PlannedUndo(step=name)]
-        return plan
 
 
 def _due_of(wait: Recorded) -> float:

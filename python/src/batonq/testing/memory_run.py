@@ -31,17 +31,16 @@ from ..typed.earlier import results_like
 from ..typed.messages import with_classes
 from ..typed.restoring import without_marks
 from ..worker.activation import Activation
-from ..worker.outcome import Ended, outcome_of_error
+from ..worker.outcome import Ended, failed, is_refusal, outcome_of_error
 from .memory_history import MemoryHistory
 from .memory_job import MemoryJob
+from .step_effects import unresolved_steps
 
 R = TypeVar("R")
 Mock = Callable[..., Any]
 
 #: Without a wait between them.
 _GENERATIONS_MAX = 2_000
-#: These pause a run also if its code is deterministic and unchanged.
-_STEADY_MISMATCHES = ("The code fails", "The recorded result")
 _NONDETERMINISTIC = (
     "The function is not deterministic. Move clocks, random numbers and I/O into steps."
 )
@@ -223,7 +222,7 @@ class MemoryRun(Generic[R]):
             if end["kind"] != "continued":
                 return self._take(end)
             self._value, self._seen, self._workflow = end["value"], {}, self._deployed
-            self.unresolved += self._server.unresolved(has_succeeded=True)
+            self.unresolved += unresolved_steps(self._server.history, is_kept=True)
             self._server.begin_again(end.get("unread", ()))
             self._job.generation += 1
             self._timeout_at_ms = self._server.now_ms + self._timeout_ms
@@ -239,7 +238,7 @@ class MemoryRun(Generic[R]):
             self._end("cancelled" if stop.code == "run_cancelled" else "failed", stop)
         elif end["kind"] != "mismatch":
             return
-        elif self._is_original and not end["value"].startswith(_STEADY_MISMATCHES):
+        elif self._is_original and not end.get("isSteady"):
             _nondeterministic(end["value"])
         elif stop.code and history.rules != "durable":
             self._end("failed", job_error("history_mismatch", end["value"]))
@@ -249,7 +248,7 @@ class MemoryRun(Generic[R]):
     def _end(self, state: Any, error: wire.JobError | None) -> None:
         for wait in self._server.waits:
             self._server.end(wait, "cancelled")
-        self.unresolved += self._server.unresolved(has_succeeded=state == "succeeded")
+        self.unresolved += unresolved_steps(self._server.history, is_kept=state == "succeeded")
         self.state, self.error = state, RunError(error.code, error.message) if error else None
 
     async def _replay(self) -> End:
@@ -316,24 +315,28 @@ class MemoryRun(Generic[R]):
                 args, kwargs = [given], {}
             result = await self._job.call(lambda: mock and mock(*args, **kwargs))
             result = {"runId": str(uuid4())} if kind == "send" else result
-            if result is None:
-                output = None
-            elif isinstance(target, Task | Workflow):
-                shape = target.signature.result
-                output = shape.encode_result(
-                    result,
-                    is_exact=bool(shape.nodes()) or results_like() != "0.2",
-                    keeps_subclasses=self._workflow._rules == "durable",
-                )
-            else:
-                output = to_json("result", with_classes(result))
-            return {"state": "succeeded", "output": output}
+            return {"state": "succeeded", "output": self._output_of(target, result)}
         except Exception as error:
             outcome = outcome_of_error(error, (*getattr(target, "_fatal", ()), *self._job.fatal))
             # A child run accounts for its own steps.
-            is_in_doubt = kind == "task" and (outcome.kind != "failed" or outcome.is_in_doubt)
+            is_in_doubt = kind == "task" and not is_refusal(outcome)
             failure = outcome.error if outcome.HasField("error") else error_of(error)
             return {"state": "failed", "error": failure, "is_in_doubt": is_in_doubt}
+
+    def _output_of(self, target: object, result: object) -> bytes | None:
+        if result is None:
+            return None
+        try:
+            if not isinstance(target, Task | Workflow):
+                return to_json("result", with_classes(result))
+            shape = target.signature.result
+            return shape.encode_result(
+                result,
+                is_exact=bool(shape.nodes()) or results_like() != "0.2",
+                keeps_subclasses=self._workflow._rules == "durable",
+            )
+        except BatonError as error:
+            raise failed(job_error("invalid_result", error.message)) from None
 
 
 def _nondeterministic(difference: str) -> NoReturn:

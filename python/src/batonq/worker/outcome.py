@@ -13,6 +13,9 @@ OVERDUE_S_MAX = 3_600
 """How long code that was told to stop keeps its permits. It may never end."""
 LEASE_EXPIRED = "no server has confirmed the worker's lease in time"
 
+#: After fatal errors with these codes, a handler has done its work, and only its result is lost.
+LOST_RESULTS = ("invalid_result", "outcome_missing", "result_undeliverable", "payload_too_large")
+
 
 class Ended(Exception):
     """Ends an attempt with exactly this outcome. The worker adds the fence."""
@@ -30,6 +33,12 @@ def refused_input(message: str) -> Ended:
     """No handler has seen the job, so the server may give it to a worker of another version."""
     error = job_error("invalid_input", message)
     return Ended(Outcome(kind="failed", error=error, is_unstarted=True))
+
+
+def is_refusal(outcome: Outcome) -> bool:
+    """Whether an attempt has ended with a fatal error which says that it had no effect."""
+    is_fatal_error = outcome.kind == "failed" and not outcome.is_in_doubt
+    return is_fatal_error and outcome.error.code not in LOST_RESULTS
 
 
 def outcome_of_error(raised: BaseException, fatal: Sequence[Any] = ()) -> Outcome:

@@ -28,11 +28,21 @@ interface Head {
   readonly state: string;
 }
 
-/** What a step's records say of its doubt. A statement that it had no effect holds until it runs again. */
+interface Doubted {
+  readonly isInDoubt?: boolean | undefined;
+}
+
+/**
+ * What a step's records say of its doubt. A statement that it had no effect holds until it runs again.
+ *
+ * @param reset the latest one of this step. If the discarded attempts may have had their effect, the step begins in doubt.
+ */
 export function foldDoubt(
-  record: Head & { readonly isInDoubt?: boolean | undefined },
-  before: { readonly isInDoubt?: boolean | undefined } | undefined,
+  record: Head & Doubted,
+  before: Doubted | undefined,
+  reset: Doubted | undefined,
 ): boolean | undefined {
+  if (before === undefined && reset?.isInDoubt === true) return true;
   const isOutdated = record.state === "running" && before?.isInDoubt === false;
   return record.isInDoubt ?? (isOutdated ? undefined : before?.isInDoubt);
 }

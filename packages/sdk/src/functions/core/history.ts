@@ -1,5 +1,6 @@
 /** A function's history as its worker knows it: always a prefix of what the server has. */
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
+import { isInDoubt } from "../../portable/step-effects.ts";
 import { ACCEPTED, FAILURE, foldDoubt, foldRecord, isMarker } from "./fold-record.ts";
 
 /** A step as its records leave it: what it is comes from the first, and the rest from the last. */
@@ -9,6 +10,8 @@ export interface RecordedStep extends StepRecord {
   readonly failures: number;
   /** Attempts of a limited step after which it had to ask for permits again, without an outcome. */
   readonly losses: number;
+  /** A record since the step's latest reset has stated the doubt. `isInDoubt` also carries the doubt of that reset. */
+  readonly hasOwnDoubt: boolean;
 }
 
 const RECORD_BYTES = 512;
@@ -49,6 +52,8 @@ export class History {
   readonly #lists = new Map<string, Buffer>();
   /** By the numbers of the records since the first repair. See `passedAt`. */
   readonly #passed = new Map<number, number>();
+  readonly #merge = (record: StepRecord, before: RecordedStep | undefined): RecordedStep =>
+    merged(record, before, this.resets.get(record.name));
 
   add(record: StepRecord): void {
     const { name, state } = record;
@@ -56,7 +61,7 @@ export class History {
     this.bytes += RECORD_BYTES + (record.output?.length ?? 0) + (record.error?.stack.length ?? 0);
     this.#noteVersion(record, before);
     this.rules = record.rules ?? this.rules;
-    if (!foldRecord(this, record, merged)) return;
+    if (!foldRecord(this, record, this.#merge)) return;
     if (before?.state === "waiting") this.waitingCount -= 1;
     if (state === "waiting") this.waitingCount += 1;
     if (record.error?.code === "timed_out") this.timedOut.add(keyOwner(before ?? record));
@@ -112,9 +117,8 @@ export class History {
 
   /** Whether a step may have had its effect, although it has not succeeded. */
   isInDoubt(name: string): boolean {
-    const { state, attempts = 0, isInDoubt } = this.steps.get(name) ?? {};
-    if (state === "succeeded") return false;
-    return isInDoubt ?? this.resets.get(name)?.isInDoubt ?? (attempts > 0 && state !== "failed");
+    const step = this.steps.get(name) ?? this.resets.get(name);
+    return step !== undefined && isInDoubt(step);
   }
 
   /** The number of the latest record of a repair, or 0. */
@@ -171,7 +175,7 @@ export class History {
 /** Whether its code or its job may have run. */
 export function hasBegun(step: RecordedStep | undefined): boolean {
   if (step === undefined) return false;
-  return !["due", "cancelled"].includes(step.state) || step.attempts > 0 || step.isInDoubt === true;
+  return !["due", "cancelled"].includes(step.state) || step.attempts > 0 || step.hasOwnDoubt;
 }
 
 /** A recovery is another attempt of the step that it recovers. */
@@ -179,21 +183,26 @@ function keyOwner({ name, compensates }: StepRecord): string {
   return name === `${compensates}.recover` ? compensates : name;
 }
 
-function merged(record: StepRecord, before: RecordedStep | undefined): RecordedStep {
+function merged(
+  record: StepRecord,
+  before: RecordedStep | undefined,
+  reset: StepRecord | undefined,
+): RecordedStep {
   const failures = (before?.failures ?? 0) + (record.error === undefined ? 0 : 1);
-  const isInDoubt = foldDoubt(record, before);
+  const doubt = foldDoubt(record, before, reset);
+  const hasOwnDoubt = record.isInDoubt ?? before?.hasOwnDoubt ?? false;
   // Most steps have one record, and V8 copies an object fastest if nothing follows the spread.
   if (before === undefined)
     return Object.assign(
       { ...record },
-      { firstNumber: record.number, losses: 0, failures, isInDoubt },
+      { firstNumber: record.number, losses: 0, failures, isInDoubt: doubt, hasOwnDoubt },
     );
   const { target, after, isUndoable, compensates, isAdded, isKeyless, firstNumber } = before;
   const isAnswer = record.state === "running" || record.waitsFor !== undefined;
   return {
     ...record,
     ...{ target, after, isUndoable, compensates, isAdded, isKeyless, firstNumber },
-    ...{ failures, isInDoubt },
+    ...{ failures, isInDoubt: doubt, hasOwnDoubt },
     isUndoneByKey: record.isUndoneByKey ?? before.isUndoneByKey,
     isIdempotent: record.isIdempotent ?? before.isIdempotent,
     dueMs: before.dueMs ?? record.dueMs,

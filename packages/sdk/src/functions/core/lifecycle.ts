@@ -77,8 +77,9 @@ export class Lifecycle<Own extends Step> {
   }
 
   get end(): FunctionEnd | undefined {
-    const { mismatch } = this.replay;
-    return mismatch === undefined ? this.#undoing?.end : { kind: "mismatch", value: mismatch };
+    const { mismatch, isMismatchSteady } = this.replay;
+    if (mismatch === undefined) return this.#undoing?.end;
+    return { kind: "mismatch", value: mismatch, ...(isMismatchSteady && { isSteady: true }) };
   }
 
   /** Whether the run only cleans up. */
@@ -310,7 +311,7 @@ export class Lifecycle<Own extends Step> {
         : undefined;
     }
     const pause = failure && this.#reasonToPause(failure);
-    if (pause !== undefined) return this.replay.reject(pause);
+    if (pause !== undefined) return this.replay.reject(pause, { isSteady: true });
     if (open.size > 0 && !hasFailed) return void (this.stopReason ?? cursor.mark(UNWIND));
     const own = failure?.kind === "stop" && history.steps.has(STOP) ? undefined : failure;
     const last = this.delivered?.state === "failed" ? this.delivered.name : "";

@@ -30,6 +30,8 @@ export class Replay<Own extends Step = Step> {
   turn = 0;
   /** Why the code does not fit the history. */
   mismatch: string | undefined;
+  /** The mismatch is an error of the code, which would pause a deterministic and unchanged function too. */
+  isMismatchSteady = false;
   /** Final records of open steps, and stops; the earliest is last. */
   readonly #ready: RecordedStep[] = [];
 
@@ -106,7 +108,8 @@ export class Replay<Own extends Step = Step> {
     this.#ready.length = 0;
   }
 
-  reject(mismatch: string): undefined {
+  reject(mismatch: string, { isSteady = false } = {}): undefined {
+    if (this.mismatch === undefined) this.isMismatchSteady = isSteady;
     this.mismatch ??= mismatch;
   }
 

@@ -4,6 +4,7 @@ import { AsyncResource } from "node:async_hooks";
 import type { NewStepRecord, StepRecord } from "../../gen/baton/v1/function.ts";
 import type { RetryPolicy } from "../../gen/options.ts";
 import type { FatalErrors } from "../../jobs/fatal-errors.ts";
+import type { Task } from "../../jobs/task.ts";
 import type { StepContext } from "../workflow-context.ts";
 import { brief } from "./needed-time.ts";
 
@@ -57,6 +58,8 @@ export interface StepSpec {
   readonly target?: string | undefined;
   /** Either code that runs here, or what the server is asked for. */
   readonly work: StepCode | StepRequest;
+  /** The task that it calls, unless the code gives only a name. `testFunction` judges the task's mock by it. */
+  readonly task?: Task | undefined;
   readonly undo?: Undo | undefined;
   readonly isIdempotent?: boolean | undefined;
   readonly compensates?: string | undefined;

@@ -18,7 +18,8 @@ export type FunctionEnd =
       readonly isUnsettled?: true | undefined;
       readonly warning?: string | undefined;
     }
-  | { readonly kind: "mismatch"; readonly value: string }
+  /** @param isSteady see `Replay.isMismatchSteady` */
+  | { readonly kind: "mismatch"; readonly value: string; readonly isSteady?: true | undefined }
   | { readonly kind: "stopped"; readonly warning?: string | undefined }
   | { readonly kind: "failed"; readonly error: Pick<Failure, "code" | "message" | "stack"> };
 

@@ -62,10 +62,7 @@ export class MemoryHistory {
     this.endReadyWaits();
     const flags = { isStale: false, isHeld: false, hasMore: false };
     const records = this.#records.slice(known);
-    const { history } = this;
-    const plan = planRequest
-      ? planCompensations(history.steps, ({ name }) => history.isInDoubt(name), planRequest)
-      : [];
+    const plan = planRequest ? planCompensations(this.history.steps, planRequest) : [];
     return { jobId: "", attempt: 1, ...flags, revision: this.revision, records, plan };
   }
 

@@ -3,16 +3,22 @@ import { randomUUID } from "node:crypto";
 import { inspect, isDeepStrictEqual } from "node:util";
 
 import type { CancelOn } from "../../app-events/declarations.ts";
+import { defaultsOf } from "../../base/defaults.ts";
 import { BatonError } from "../../base/errors.ts";
 import { jsonText } from "../../base/json-text.ts";
 import type { JsonOf } from "../../base/json-type.ts";
 import { checkOptionNames, isOneEditApart, optionNames } from "../../base/option-names.ts";
 import { shown } from "../../base/shown.ts";
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
-import { controlOf, Fatal } from "../../jobs/control-errors.ts";
+import { Fatal } from "../../jobs/control-errors.ts";
+import { checkFatal } from "../../jobs/fatal-errors.ts";
 import { parseTrusted } from "../../jobs/from-wire.ts";
+import type { Task } from "../../jobs/task.ts";
+import { LOST_RESULTS, unresolvedSteps } from "../../portable/step-effects.ts";
 import { MemoryStreams } from "../../streams/memory-streams.ts";
 import { DURATION_EXAMPLES, readDuration, type Duration } from "../../time/duration.ts";
+import { classifyOutcome } from "../../worker/classify-outcome.ts";
+import type { Settlement } from "../../worker/execute.ts";
 import { messageOf, toWireError, wireError } from "../../worker/job-error.ts";
 import { WORKFLOW, type Workflow } from "../../workflows/typed-workflow.ts";
 import { trusted } from "../../base/trusted.ts";
@@ -30,6 +36,7 @@ const OPTION_NAMES = optionNames<TestFunctionOptions>({
   calls: true,
   steps: true,
   messages: true,
+  fatal: true,
   now: true,
 });
 /** The default of servers. */
@@ -55,6 +62,7 @@ export async function testFunction<Input, Output>(
   options: TestFunctionOptions = {},
 ): Promise<TestRun<JsonOf<Output>>> {
   checkOptionNames(options, OPTION_NAMES);
+  checkFatal(options.fatal);
   const run = new MemoryRun(workflow, jsonText("input", input ?? null), options);
   await run.skipTime(0);
   return run;
@@ -72,6 +80,8 @@ class MemoryRun implements TestRun<never> {
   readonly #timeoutMs: number;
   /** What earlier replays of this code have asked for, by step. */
   readonly #seen = new Map<string, string>();
+  /** The tasks that the code has called, by name. */
+  readonly #tasks = new Map<string, Task>();
   /** By message id. */
   readonly #sent = new Map<string, unknown>();
   readonly #replies = new Map<string, Promise<Buffer | undefined>>();
@@ -251,8 +261,7 @@ class MemoryRun implements TestRun<never> {
       if (end.kind !== "held" && end.kind !== "mismatch") end = await this.#replay();
       if (end.kind === "suspended") return;
       if (end.kind !== "mismatch") this.#take(end);
-      else if (this.#isOriginal && !end.value.startsWith("The code fails"))
-        throw nondeterministic(end.value);
+      else if (this.#isOriginal && end.isSteady !== true) throw nondeterministic(end.value);
       else {
         const error = { code: "history_mismatch", message: end.value };
         const { steps, rules } = this.#server.history;
@@ -286,15 +295,8 @@ class MemoryRun implements TestRun<never> {
   #end(state: TestRun["state"], error: TestRun["error"]): void {
     const { history, waits } = this.#server;
     for (const { name, kind } of waits) this.#server.append({ name, kind, state: "cancelled" });
-    const left = [...history.steps.values()].filter((step) => {
-      const undo = history.steps.get(`${step.name}.compensate`);
-      if (undo !== undefined)
-        return undo.state !== "succeeded" || (undo.isUndoneByKey && undo.isInDoubt);
-      if (history.steps.get(`${step.name}.recover`)?.isInDoubt === false) return false;
-      const isUnwanted = step.state === "succeeded" && state !== "succeeded";
-      return step.isUndoable && (isUnwanted || history.isInDoubt(step.name));
-    });
-    this.unresolved = [...this.unresolved, ...left.map(({ name }) => name)];
+    const left = unresolvedSteps(history.steps, history.resets, state === "succeeded");
+    this.unresolved = [...this.unresolved, ...left.map(({ step }) => step.name)];
     [this.state, this.error] = [state, error && { code: error.code, message: error.message }];
   }
 
@@ -306,6 +308,7 @@ class MemoryRun implements TestRun<never> {
     const host: ExecutionHost = {
       ...{ runId: id, worker: this, registered: undefined, resultBytesMax: RESULT_BYTES_MAX },
       ...{ log, logger: log, lingerMs: 0, signal: new AbortController().signal },
+      fatal: this.#options.fatal,
       openChunks: (step) => this.#streams.open(`${generation} ${step}`),
       hasStreams: () => this.#streams.isUsed,
       isDraining: () =>
@@ -323,6 +326,7 @@ class MemoryRun implements TestRun<never> {
     const intercept = (spec: StepSpec, name: string): StepSpec => {
       if (!("run" in spec.work) && !isMarker(name))
         this.#requireSame(`the step ${name}`, String(spec.work.request));
+      if (spec.task !== undefined) this.#tasks.set(spec.task.name, spec.task);
       return this.#mocked(spec);
     };
     try {
@@ -382,18 +386,26 @@ class MemoryRun implements TestRun<never> {
       throw invalid(
         `The function calls ${target}, which has no mock. Pass { ${option}: { ${JSON.stringify(target)}: (input) => … } }.`,
       );
+    let settlement: Settlement;
     try {
       const answer = await mock(trusted(input), { idempotencyKey });
-      const result = sent ?? answer;
-      const output = result === undefined ? undefined : Buffer.from(jsonText("result", result));
-      return { state: "succeeded", output };
-    } catch (thrown) {
-      const control = controlOf(thrown);
-      const code = control?.kind === "fatal" ? control.code : undefined;
-      // A child run accounts for its own steps.
-      const isInDoubt = code === undefined && kind === "task";
-      return { state: "failed", error: toWireError(thrown, code), isInDoubt };
+      settlement = { kind: "returned", value: sent ?? answer };
+    } catch (error) {
+      settlement = { kind: "threw", error };
     }
+    const task = kind === "task" ? this.#tasks.get(called) : undefined;
+    const ending = classifyOutcome(settlement, {
+      ...{ task: called, knownTasks: [], stopReason: undefined, resultBytesMax: RESULT_BYTES_MAX },
+      isExact: task !== undefined && defaultsOf(task).refusesUntidy,
+      fatal: [task?.fatal, this.#options.fatal],
+    });
+    if (ending.kind === "succeeded") return { state: "succeeded", output: ending.result };
+    // A mock has one attempt, so one that asks for a later attempt fails as well.
+    const error =
+      ending.kind === "snoozed" ? toWireError(Reflect.get(settlement, "error")) : ending.error;
+    const isRefused = ending.kind === "failed" && !LOST_RESULTS.has(error.code);
+    // A child run accounts for its own steps.
+    return { state: "failed", error, isInDoubt: kind === "task" && !isRefused };
   }
 }
 

@@ -1,4 +1,5 @@
 /** What tests of a durable function give and get. See docs/testing.md. */
+import type { FatalErrors } from "../../jobs/fatal-errors.ts";
 import type { Duration } from "../../time/duration.ts";
 import type { Workflow } from "../../workflows/typed-workflow.ts";
 import type { StepContext } from "../workflow-context.ts";
@@ -14,6 +15,8 @@ export interface TestFunctionOptions {
   readonly steps?: Readonly<Record<string, (step: StepContext) => unknown>> | undefined;
   /** Mocks of `ctx.send`, `ctx.ask` and `ctx.join`, by the names of their steps. Each gets the payload. A send needs none. */
   readonly messages?: Readonly<Record<string, (payload: never) => unknown>> | undefined;
+  /** The option `fatal` of the worker. That of a called task applies to its mock without this. */
+  readonly fatal?: FatalErrors | undefined;
   /** When the run starts. @default the current time */
   readonly now?: Date | undefined;
 }

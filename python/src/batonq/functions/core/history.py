@@ -37,7 +37,9 @@ class IsCodeChanged(Protocol):
 class Recorded:
     """A step as its records leave it: what it is comes from the first, the rest from the last."""
 
-    def __init__(self, record: StepRecord, before: Recorded | None = None) -> None:
+    def __init__(
+        self, record: StepRecord, before: Recorded | None = None, reset: StepRecord | None = None
+    ) -> None:
         has = record.HasField
         self.first: StepRecord = before.first if before else record
         self.last = record
@@ -51,6 +53,9 @@ class Recorded:
         self.attempts: int = record.attempts
         self.failures: int = int(has("error"))
         self.is_in_doubt: bool | None = record.is_in_doubt if has("is_in_doubt") else None
+        #: A record since the latest reset has stated the doubt.
+        self._has_own_doubt: bool = record.is_in_doubt
+        self.is_undone_by_key: bool = record.is_undone_by_key
         self.is_idempotent: bool | None = record.is_idempotent if has("is_idempotent") else None
         self.has_queued: bool = has("waits_for")
         self.due_ms: int = (before.due_ms if before else 0) or record.due_ms
@@ -64,14 +69,21 @@ class Recorded:
             self.has_queued |= before.has_queued
             if self.is_idempotent is None:
                 self.is_idempotent = before.is_idempotent
+            if not has("is_undone_by_key"):
+                self.is_undone_by_key = before.is_undone_by_key
+            if not has("is_in_doubt"):
+                self._has_own_doubt = before._has_own_doubt
             # A statement that it had no effect holds until it runs again.
             if self.is_in_doubt is None and (before.is_in_doubt or self.state != "running"):
                 self.is_in_doubt = before.is_in_doubt
+        elif reset and reset.is_in_doubt:
+            # The attempts that a repair has discarded may have had their effect.
+            self.is_in_doubt = True
 
     @property
     def has_begun(self) -> bool:
         """Whether its code or its job may have run."""
-        return self.state not in ("due", "cancelled") or self.attempts > 0 or bool(self.is_in_doubt)
+        return self.state not in ("due", "cancelled") or self.attempts > 0 or self._has_own_doubt
 
     @property
     def arrival(self) -> int | None:
@@ -164,7 +176,7 @@ class History:
             return False
         if before and before.is_final:
             return False
-        step = self.steps[name] = Recorded(record, before)
+        step = self.steps[name] = Recorded(record, before, self.resets.get(name))
         if self.last_reset:
             own = self._first_ends.get(name, 0)
             self._passed[record.number] = max(own, self.passed_at(step.after))
@@ -231,14 +243,15 @@ class History:
 
     def is_in_doubt(self, name: str) -> bool:
         """Whether a step may have had its effect, although it has not succeeded."""
-        step, reset = self.of(name), self.resets.get(name)
+        step = self.steps.get(name)
+        if step is None:
+            return name in self.resets and self.resets[name].is_in_doubt
         if step.state == "succeeded":
             return False
         if step.is_in_doubt is not None:
             return step.is_in_doubt
-        if reset is not None and reset.HasField("is_in_doubt"):
-            return reset.is_in_doubt
-        return step.attempts > 0 and step.state != "failed"
+        has_work = step.state == "waiting" and step.kind != "step"
+        return has_work or (step.attempts > 0 and step.state != "failed")
 
     def passed_at(self, number: int) -> int:
         """How far the branch of this record has come, in numbers from before the repairs."""

@@ -96,7 +96,7 @@ class Lifecycle(Generic[Own]):
     def end(self) -> End | None:
         """How the job ends, once the function is over."""
         if self.replay.mismatch:
-            return {"kind": "mismatch", "value": self.replay.mismatch}
+            return self.replay.mismatch_end
         return self._undoing.end if self._undoing else None
 
     @property
@@ -187,7 +187,8 @@ class Lifecycle(Generic[Own]):
         if failure.kind == "bug" and (given := correctable_steps(self.replay)):
             self.replay.reject(
                 f"The code fails after the result that was given for {', '.join(given)}. "
-                f"Retry with the right result, or deploy a fix: {_text_of(failure)}"
+                f"Retry with the right result, or deploy a fix: {_text_of(failure)}",
+                is_steady=True,
             )
             return
         is_suspect = failure.kind == "doubt" or (
@@ -197,7 +198,8 @@ class Lifecycle(Generic[Own]):
         if is_suspect and "succeeded" in states:
             self.replay.reject(
                 "The code fails outside of its steps. Deploy a fix, or cancel the run to "
-                f"compensate it: {_text_of(failure)}"
+                f"compensate it: {_text_of(failure)}",
+                is_steady=True,
             )
 
     def planned(self, plan: Iterable[PlannedUndo]) -> None:

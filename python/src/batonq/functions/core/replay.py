@@ -28,6 +28,8 @@ class Replay(Generic[Own]):
     after = turn = 0
     #: Why the code does not fit the history.
     mismatch: str | None = None
+    #: The mismatch would pause a deterministic and unchanged function too.
+    is_mismatch_steady = False
 
     def __init__(self, history: History, cursor: Cursor) -> None:
         self.history = history
@@ -108,9 +110,16 @@ class Replay(Generic[Own]):
         """Abandons the open steps."""
         self.open, self.changed, self.unrecorded, self._ready = {}, {}, OrderedDict(), []
 
-    def reject(self, mismatch: str) -> None:
+    def reject(self, mismatch: str, *, is_steady: bool = False) -> None:
         """Notes that the code does not fit the history."""
-        self.mismatch = self.mismatch or mismatch
+        if not self.mismatch:
+            self.mismatch, self.is_mismatch_steady = mismatch, is_steady
+
+    @property
+    def mismatch_end(self) -> dict[str, object]:
+        """The result of the function's job while there is a mismatch."""
+        end: dict[str, object] = {"kind": "mismatch", "value": self.mismatch}
+        return {**end, "isSteady": True} if self.is_mismatch_steady else end
 
     def _notice(self, names: Iterable[str]) -> None:
         for name in names:

@@ -83,7 +83,7 @@ class LegacyProgram(Program):
     def end(self) -> End | None:
         """How the job ends, once the function is over."""
         if self.replay.mismatch:
-            return {"kind": "mismatch", "value": self.replay.mismatch}
+            return self.replay.mismatch_end
         return self._finish.result() if self._finish and self._finish.done() else None
 
     @property

@@ -341,7 +341,7 @@ class LegacyReplay(Replay[LegacyStep]):
         is_done = state in ("succeeded", "skipped") or (recorded.is_added and state == "cancelled")
         if is_done and (why is None or (why == "race" and step.loss != "lost")):
             if mismatch := step.resolve(recorded, may_fail=self.is_closed):
-                self.reject(mismatch)
+                self.reject(mismatch, is_steady=True)
         elif why:
             if recorded.kind == "workflow" and code in LEFTOVER_CODES:
                 self.leftover = self.leftover or error_of_step(recorded)

@@ -5,6 +5,8 @@
  * rollback does not take it away. The task's definition also covers older jobs. And a worker's declaration counts for the task until
  * the worker is gone, because a worker with other code can replace the definition.
  */
+import { LOST_RESULTS } from "@baton/sdk/internal";
+
 import type { JobError } from "../job.ts";
 
 export const IN_DOUBT = "in_doubt";
@@ -28,14 +30,6 @@ export function doubtOf(cause: JobError | undefined): JobError {
 export function isDoubt(error: JobError | undefined): boolean {
   return error?.code === IN_DOUBT && error.isInDoubt === true;
 }
-
-/** Fatal errors of handlers that have done their work. */
-const LOST_RESULTS = new Set([
-  "invalid_result",
-  "outcome_missing",
-  "result_undeliverable",
-  "payload_too_large",
-]);
 
 /** Whether a redrive could repeat the effect of a job that has died with this code. */
 export function mayHaveWorked(code: string | null | undefined): boolean {

@@ -61,7 +61,20 @@ export type RecordState = (typeof WORKER_STATES)[number] | "skipped" | "reset";
 
 export const RULES = ["durable", "strict", "lenient"] as const;
 
-export { FAILURE, INPUT, isFinal, isMarker, SECOND_STOP, STOP, UNWIND } from "@baton/sdk/internal";
+export {
+  compensationOf,
+  FAILURE,
+  INPUT,
+  isDone,
+  isFinal,
+  isInDoubt,
+  isMarker,
+  isUnsettled,
+  owedCompensations,
+  SECOND_STOP,
+  STOP,
+  UNWIND,
+} from "@baton/sdk/internal";
 /** A marker, as those above. */
 export const OUTPUT = "(output)";
 /** A repair discards these. The others tell which code a run follows. */
@@ -73,10 +86,6 @@ export const MARKERS_OF_ENDS: ReadonlySet<string> = new Set([
   FAILURE,
   OUTPUT,
 ]);
-
-export function compensationOf(name: string): string {
-  return `${name}.compensate`;
-}
 
 /** A record without its output. Absent fields keep the values of the step's earlier records. See `StepRecord` in proto. */
 export interface RecordHead {
@@ -144,43 +153,9 @@ export interface RecordedStep extends StepRecord {
   readonly afterName?: string | undefined;
 }
 
-export function isDone({ state }: Pick<RecordHead, "state">): boolean {
-  return state === "succeeded" || state === "skipped";
-}
-
 /** Whether it is a step of the code that can have effects. */
 export function isAction({ name, kind, compensates }: RecordHead): boolean {
   return isActionKind(kind) && !compensates && !isMarker(name);
-}
-
-/** Whether a step may have had its effect, although it has not succeeded. */
-export function isInDoubt(step: RecordHead): boolean {
-  const { state, attempts = 0 } = step;
-  const isCutOff =
-    (attempts > 0 && state !== "failed") || (state === "waiting" && step.kind !== "step");
-  return state !== "succeeded" && (step.isInDoubt ?? isCutOff);
-}
-
-/** Of a compensation by key: it has run, but a late request of its step can still take effect. */
-export function isUnsettled(undo: RecordHead | undefined): boolean {
-  return undo?.state === "succeeded" && undo.isUndoneByKey === true && undo.isInDoubt === true;
-}
-
-/**
- * By name, the resets of compensations that a repair was to finish, and that have not begun again. They may have had their effect, so
- * the keys of their steps may be spent.
- */
-export function owedCompensations(
-  steps: ReadonlyMap<string, RecordHead>,
-  resets: ReadonlyMap<string, StepRecord>,
-): ReadonlyMap<string, StepRecord> {
-  return new Map(
-    resets
-      .entries()
-      .filter(
-        ([name, { compensates = "" }]) => name === compensationOf(compensates) && !steps.has(name),
-      ),
-  );
 }
 
 /** The resets of steps whose effects may stay, and to which the function has not come back. */
@@ -234,7 +209,7 @@ export function planOf(
   const order = new ReplayOrder(recorded);
   for (const step of recorded.values())
     steps.set(step.name, { ...step, number: order.endOf(step) });
-  return planCompensations(steps, isInDoubt, request);
+  return planCompensations(steps, request);
 }
 
 /** The steps by name, in the order of their first records. */
@@ -244,15 +219,15 @@ export function stepsOf(records: readonly StepRecord[]): ReadonlyMap<string, Rec
   const ends = new Map(records.filter(isFinal).map(({ number, name }) => [number, name]));
   const merge = (record: StepRecord, before: RecordedStep | undefined): RecordedStep => {
     const { name, atMs, durationMs = 0, error } = record;
+    const isInDoubt = foldDoubt(record, before, resets.get(name));
     if (before === undefined) {
-      const { round, isInDoubt: wasInDoubt } = resets.get(name) ?? {};
-      const doubt = wasInDoubt && { isInDoubt: true };
+      const { round } = resets.get(name) ?? {};
+      const doubt = isInDoubt && { isInDoubt };
       const afterName = ends.get(record.after ?? 0);
       return { ...record, ...doubt, startedMs: atMs - durationMs, round, afterName };
     }
     const given = Object.fromEntries(Object.entries(record).filter(([, one]) => one !== undefined));
-    const doubt = { isInDoubt: foldDoubt(record, before) };
-    return { ...before, ...given, ...doubt, ...(isFinal(record) && { error }) };
+    return { ...before, ...given, isInDoubt, ...(isFinal(record) && { error }) };
   };
   for (const record of records) foldRecord({ steps, resets }, record, merge);
   return steps;
