@@ -1,5 +1,7 @@
 /** How to cause the risks that deployments leave. */
 
+import { durable } from "@baton/sdk";
+
 import { aTask, ODD_NAME, RARELY, trouble } from "./trouble.ts";
 
 const leftOver = (command: string, code: ReturnType<typeof aTask>) =>
@@ -61,6 +63,18 @@ export const DEPLOYMENT_TROUBLES = {
       const jobId = await start("placed", { cents: 1 });
       await deploy(code("euros"));
       return { jobId };
+    }),
+    trouble(["runs cancel"], async ({ declare, deploy, start }) => {
+      const code = (field: string) => {
+        const on = { event: "placed", input: { n: `\${payload.${field}}` } };
+        return {
+          workflows: [durable({ name: "a", on, run: (_input: unknown) => Promise.resolve(null) })],
+        };
+      };
+      await declare(code("cents"));
+      const runId = await start("placed", { cents: 1 });
+      await deploy(code("euros"));
+      return { runId };
     }),
   ],
   schedule_ticks_missed: [

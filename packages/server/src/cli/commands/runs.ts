@@ -284,11 +284,28 @@ function retryCommand(): Command {
 function undoCommand(): Command {
   return withRun("undo", "Compensates an unresolved step.")
     .argument("<step>", "name of the step")
-    .action((run: string, step: string, flags: ClientFlags) =>
-      change(run, flags, `is undoing step ${printable(step)}`, (client) =>
-        client.runs.undo(run, step),
-      ),
+    .option("--wait", "wait until the undo ends, and fail if the step is still unresolved")
+    .action(
+      (run: string, step: string, { wait, ...flags }: ClientFlags & { readonly wait?: true }) =>
+        change(
+          run,
+          flags,
+          `${wait ? "has undone" : "is undoing"} step ${printable(step)}`,
+          async (client) => {
+            await client.runs.undo(run, step);
+            if (wait) await requireUndone(client, run, step);
+          },
+        ),
     );
+}
+
+async function requireUndone(client: Client, runId: string, step: string): Promise<void> {
+  const { unresolved } = await client.runs.wait(runId);
+  const left = unresolved.find((one) => one.step === step);
+  if (left === undefined) return;
+  const why = left.message ?? left.advice ?? "";
+  const message = `Step ${printable(step)} is still unresolved (${left.reason}). ${printable(why)}`;
+  throw new CliError("compensation_failed", message.trim(), { runId, step });
 }
 
 function rerunCommand(): Command {

@@ -181,7 +181,7 @@ const RULES = {
   template_mismatch: {
     what: "Jobs wait because another version's template has made their input, and it cannot be made again",
     remedy:
-      'Start a worker of that version, or declare a template that fits: an entry of `on` with the filter "false" starts nothing new. Or cancel the work, and submit it again.',
+      'Start a worker of that version, or declare a template that fits: an entry of `on` with the filter "false" starts nothing new. Or cancel the work, and submit it again. The compensations of a function also need such a worker, so without one only a forced cancel ends its run.',
     needs: ["jobs:read"],
     blocks: "These jobs",
   },

@@ -139,6 +139,17 @@ export function incidentList(
               limit ${FOUND_MAX}) as incident`);
 }
 
+/** By job id, the runs of those unfinished jobs that belong to one. */
+export async function runsOfJobs(
+  db: Db,
+  jobIds: readonly string[],
+): Promise<ReadonlyMap<string, string>> {
+  if (jobIds.length === 0) return new Map();
+  const rows = await db.query<{ readonly id: string; readonly run_id: string }>(sql`
+    select id, run_id from baton.job where id = any(${jobIds}::text[]::uuid[]) and run_id is not null`);
+  return new Map(rows.map(({ id, run_id }) => [id, run_id]));
+}
+
 function stored(subject: string): string {
   return storableText(cutText(subject, SUBJECT_CHARACTERS_MAX));
 }

@@ -53,7 +53,12 @@ const UNRESOLVED: RiskSource = {
         .slice(0, SUBJECTS_MAX)
         .map(({ step, reason, message, canUndo }) => {
           const operands = [row.runId, step];
-          const undo = { summary: "Run its compensation", name: "runs undo", operands };
+          const undo = {
+            summary: "Run its compensation",
+            name: "runs undo",
+            operands,
+            flags: { wait: true },
+          };
           const dismiss = {
             summary: "If you have settled it yourself, dismiss it",
             name: "runs dismiss",

@@ -2,12 +2,14 @@
 import { PAUSES_MAX } from "../../../base/limits.ts";
 import { NEEDS, workflowOfTarget } from "../../domain/manifests/manifest.ts";
 import { resumeCommand } from "../../domain/pause.ts";
+import type { Repair } from "../../domain/risk-list.ts";
 import { jobsPolledBeforeRestore } from "../../store/lineage.ts";
 import { lostValueList } from "../../store/lost-value.ts";
 import { stateRisks } from "../../store/manifests/state.ts";
 import { sharedNames } from "../../store/namesake.ts";
 import { namespaceNames } from "../../store/namespace.ts";
 import { pauseList } from "../../store/pause.ts";
+import { incidentList, runsOfJobs } from "../../store/risk.ts";
 import { setAsideCounts } from "../../store/set-aside.ts";
 import { undeliveredRecent } from "../../store/undelivered.ts";
 import type { Lanes } from "../lanes.ts";
@@ -23,8 +25,10 @@ export function engineRisks(
   loopReports: LoopReports,
 ): readonly RiskSource[] {
   return [
-    ...[...DEAD_JOBS, BLOCKED_KEYS, waitingJobs(lanes, workers), OF_JOBS, POLLED, PAUSES],
+    ...[...DEAD_JOBS, BLOCKED_KEYS, waitingJobs(lanes, workers), OF_JOBS, MISMATCHED],
     ...[
+      POLLED,
+      PAUSES,
       INCIDENTS,
       DECLARATIONS,
       NAMESAKES,
@@ -61,20 +65,41 @@ const INCIDENTS = incidentSource({
 
 const OF_JOBS: RiskSource = {
   explains: ["job"],
-  ...incidentSource({
-    cancelled_in_doubt: (jobId) => ({ jobId }),
-    template_mismatch: (jobId) => ({
-      jobId,
-      repairs: [
-        {
-          summary: "If you submit the work again, cancel this job",
-          name: "cancel",
-          operands: [jobId],
-        },
-      ],
-    }),
-  }),
+  ...incidentSource({ cancelled_in_doubt: (jobId) => ({ jobId }) }),
 };
+
+const MISMATCHED: RiskSource = {
+  kinds: ["template_mismatch"],
+  explains: ["job"],
+  find: async (db, query) => {
+    const rows = await incidentList(db, ["template_mismatch"], query);
+    const runIds = await runsOfJobs(
+      db,
+      rows.map(({ name }) => name),
+    );
+    return rows.map((row) => {
+      const [jobId, runId] = [row.name, runIds.get(row.name)];
+      return { ...row, jobId, runId, repairs: [giveUp(jobId, runId)] };
+    });
+  },
+};
+
+/** A function cleans up in another job with the same input, which would wait as well. So only a forced cancel ends its run. */
+function giveUp(jobId: string, runId: string | undefined): Repair {
+  if (runId === undefined)
+    return {
+      summary: "If you submit the work again, cancel this job",
+      name: "cancel",
+      operands: [jobId],
+    };
+  return {
+    summary:
+      "If you start the work again, end this run without its compensations; the steps that it has not undone become unresolved",
+    name: "runs cancel",
+    operands: [runId],
+    flags: { force: true },
+  };
+}
 
 const DECLARATIONS: RiskSource = {
   kinds: [

@@ -5,7 +5,7 @@ import { NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { NextStep } from "../../../engine/domain/workers/time-fit.ts";
 import type { Ended } from "../decision.ts";
-import { warn } from "../repairs/unresolved.ts";
+import { shortened, warn } from "../repairs/unresolved.ts";
 import type { WakeUp } from "./checked-record.ts";
 import { abort, beginAgain, cancel, close, endAgain, fail, stop, stopAgain } from "./endings.ts";
 import type { FunctionDraft } from "./function-draft.ts";
@@ -44,9 +44,18 @@ export function activationEnded(run: FunctionDraft, job: Activation, ended: Ende
   // Lost workers count against a job. A function that makes progress in between is not their cause.
   const hasProgressed = run.facts.revision > job.revision + 1;
   if (hasProgressed && (error?.code === "lost_too_often" || (isBlocked && hasFailed))) return;
+  if (run.own.undoing !== undefined) noteUndoProblem(run, error?.message);
+  // The function's own error ends its job as a refusal, and only after the compensations.
+  else if (hasFailed && ended.isRefused === true) run.own.hasCleanedUp = true;
   if (hasFailed) return fail(run, error);
   const end = run.facts.steps.size === 0 ? fail : failAfterCleanUp;
   end(run, isBlocked ? BLOCKED : error);
+}
+
+/** Keeps what the worker says about an undo, so that the step's entry can show it if no compensation has begun. */
+function noteUndoProblem({ own }: FunctionDraft, problem: unknown): void {
+  if (own.undoing !== undefined && typeof problem === "string")
+    own.lastUndo = { step: own.undoing, problem: shortened(problem) };
 }
 
 export function broken(run: FunctionDraft, error: JobError): void {
@@ -126,6 +135,7 @@ function returned(run: FunctionDraft, given: unknown): void {
       return abort(run, state.ending);
     if (waits.length > 0) return;
   } else if (own.undoing !== undefined) {
+    noteUndoProblem(run, kind === "mismatch" ? value : warning);
     return endAgain(run);
   } else if (kind === "mismatch" && typeof value === "string") {
     if (state.ending !== undefined && own.isDurable !== true)
@@ -134,6 +144,7 @@ function returned(run: FunctionDraft, given: unknown): void {
     run.pause = own.isStopPaused ? `${STOP_PAUSED} ${value}` : value;
     return planProbe(run);
   } else if (state.ending !== undefined) {
+    if (kind === "stopped") own.hasCleanedUp = true;
     const { error } = state.ending;
     const told = error &&
       typeof warning === "string" && {

@@ -100,6 +100,7 @@ export function endAgain(run: FunctionDraft): void {
   const { own, state, facts } = run;
   const { state: outcome = "failed", error } = own.ended ?? {};
   if (outcome === "succeeded") delete state.ending;
+  if (own.undoing !== undefined) own.lastUndo ??= { step: own.undoing };
   own.undoing = undefined;
   run.isEndedAgain = true;
   close(run, { state: outcome, output: facts.steps.get(OUTPUT)?.output, error }, true);
@@ -142,6 +143,8 @@ export function revive(run: FunctionDraft): void {
   Object.assign(own, { stop: undefined, ended: undefined, undoing: undefined, isRepaired: true });
   setUnresolved(state, own.carried ?? []);
   delete own.fromParent;
+  delete own.lastUndo;
+  delete own.hasCleanedUp;
   delete own.publishError;
   delete own.isStopPaused;
   own.epoch += 1;

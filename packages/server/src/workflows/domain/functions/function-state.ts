@@ -48,6 +48,10 @@ export interface FunctionState {
   carried?: UnresolvedStep[] | undefined;
   /** The run was reopened only to undo this step. */
   undoing?: string | undefined;
+  /** The latest undo that has ended, and the problem that its worker reported. */
+  lastUndo?: { readonly step: string; readonly problem?: string | undefined } | undefined;
+  /** After the function failed or was stopped, its worker has tried each compensation that the code had reached. */
+  hasCleanedUp?: true | undefined;
   /** While a restart waits for calls to end: what the history is that it discards. */
   restarted?: { readonly generation: number; readonly isKept: boolean } | undefined;
   /** Its history has resets. */

@@ -2,6 +2,8 @@
  * Accounts for the effects of a durable function when its run ends or its history is discarded. It needs only the records, so it also
  * holds when no worker could clean up.
  */
+import { unresolvedSteps } from "@baton/sdk/internal";
+
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { COMPENSATION_FAILED } from "../decider/compensate.ts";
 import type { RunEnd } from "../decision.ts";
@@ -11,13 +13,11 @@ import type { FunctionDraft } from "./function-draft.ts";
 import {
   compensationOf,
   FAILURE,
-  isDone,
   isInDoubt,
-  isUnsettled,
   jobKeyOf,
   OUTPUT,
-  owedCompensations,
   resetsOf,
+  stepsKeptAhead,
   stepsOf,
   unreachedEffects,
   type RecordedStep,
@@ -25,6 +25,9 @@ import {
 } from "./history.ts";
 import { returnSignals } from "./signals.ts";
 import { accountForMessages } from "./unread-messages.ts";
+
+const NO_PROBLEM_REPORTED =
+  "It was cancelled, or the step is in doubt and its code no longer declares it idempotent.";
 
 /** Completes a decision that has set `closing`. @param stored the history before it */
 export function account(run: FunctionDraft, stored: readonly StepRecord[]): void {
@@ -125,36 +128,37 @@ function unresolvedIn(
   steps: ReadonlyMap<string, RecordedStep>,
   { isKept, isDurable }: { readonly isKept: boolean; readonly isDurable: boolean },
 ): UnresolvedStep[] {
-  const resets = resetsOf(records);
-  const owed = owedCompensations(steps, resets);
-  // A retry has discarded them, and the function has not come back to them.
-  const unreached = [...resets.values()].filter(({ name }) => !steps.has(name));
-  return [...steps.values(), ...unreached].flatMap((step): UnresolvedStep[] => {
-    const { name, state, isUndoable, round } = step;
-    const undo = steps.get(compensationOf(name)) ?? owed.get(compensationOf(name));
-    const isSettled =
-      undo === undefined ? isKept && isDone(step) : isDone(undo) && !isUnsettled(undo);
-    if (isUndoable !== true || isSettled) return [];
-    const recovery = steps.get(`${name}.recover`);
-    const isRefused = recovery?.state === "failed" && recovery.isInDoubt === false;
-    if (state !== "succeeded" && (!isInDoubt(step) || isRefused)) return [];
+  const { hasCleanedUp, lastUndo } = run.own;
+  const keptAhead: ReadonlySet<StepRecord> = stepsKeptAhead(steps);
+  const all = unresolvedSteps<StepRecord>(steps, resetsOf(records), isKept);
+  return all.map(({ step, reason, undo, recovery }) => {
+    const { name, state, round } = step;
+    const hasUndoBegun = (undo ?? recovery) !== undefined;
     const hasResult = state === "succeeded" || recovery?.state === "succeeded";
     // Only a second attempt could give the result, and nothing says that it is safe.
     const mustNotRun = !hasResult && step.isIdempotent === false && step.isUndoneByKey !== true;
-    const reason = hasResult ? "not_compensated" : "in_doubt";
-    return [
-      {
-        step: name,
-        reason: undo?.state === "failed" ? "compensation_failed" : reason,
-        idempotencyKey: jobKeyOf(step) ?? run.keyOf(name, round),
-        message: (undo?.error ?? recovery?.error ?? step.error)?.message,
-        advice:
-          step.isIdempotent === undefined
-            ? adviceForUndeclared(step, { undo, recovery, isKept })
-            : adviceFor(step, { undo, recovery, isKept }),
-        canUndo:
-          (state !== "reset" || (undo ?? recovery) !== undefined) && !(mustNotRun && isDurable),
-      },
-    ];
+    // A compensation is known only to code that has reached its step. If a retry has kept the step's result and the worker has
+    // cleaned up without it, then the retry ended earlier, and so would each replay for an undo.
+    const isPassedOver =
+      isDurable && hasCleanedUp === true && state === "succeeded" && keptAhead.has(step);
+    const isReachable = hasUndoBegun || (state !== "reset" && !isPassedOver);
+    const isUndoIdle = lastUndo?.step === name && !hasRun(undo) && !hasRun(recovery);
+    return {
+      step: name,
+      reason,
+      idempotencyKey: jobKeyOf(step) ?? run.keyOf(name, round),
+      message: isUndoIdle
+        ? `The undo has run no compensation. ${lastUndo.problem ?? NO_PROBLEM_REPORTED}`
+        : (undo?.error ?? recovery?.error ?? step.error)?.message,
+      advice:
+        step.isIdempotent === undefined
+          ? adviceForUndeclared(step, { undo, recovery, isKept })
+          : adviceFor(step, { undo, recovery, isKept }),
+      canUndo: isReachable && !(mustNotRun && isDurable),
+    };
   });
+}
+
+function hasRun(step: StepRecord | undefined): boolean {
+  return step !== undefined && step.state !== "reset";
 }

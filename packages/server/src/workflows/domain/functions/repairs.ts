@@ -141,11 +141,7 @@ export function resolve(
   if (own.undoing !== undefined)
     throw new RefusedChange(`The run is undoing ${own.undoing}. Wait for its end.`);
   if (action === "undo" && !listed.canUndo)
-    throw new RefusedChange(
-      facts.steps.get(name)?.isIdempotent === false
-        ? `Only another attempt of ${name} could give its compensation a result, and it is not declared idempotent. Look its key up at the provider, undo it by hand, and dismiss it.`
-        : `The records of ${name} were discarded. Undo it by hand, and dismiss it.`,
-    );
+    throw new RefusedChange(whyNoUndo(name, facts.steps.get(name)));
   if (action === "undo") requireRepeatable(facts.steps.get(compensationOf(name)));
   for (const step of facts.steps.values())
     // The provider would answer the old key of a compensation as before.
@@ -157,6 +153,7 @@ export function resolve(
       tellStop(run, state.ending);
     delete state.isClosed;
     delete state.isForced;
+    delete own.lastUndo;
     return void Object.assign(own, { undoing: name, epoch: own.epoch + 1, seenRevision: 0 });
   }
   if (own.carried?.some(({ step }) => step === name) === true) {
@@ -171,6 +168,14 @@ export function resolve(
     run.append({ ...dismissal, name: compensationOf(name), compensates: name });
   }
   if (state.isClosed === true) endAgain(run);
+}
+
+function whyNoUndo(name: string, step: RecordedStep | undefined): string {
+  if (step?.state === "succeeded")
+    return `The retry ended before it came back to ${name}, so the code cannot reach that step's compensation. Retry the run again, or undo the step by hand and dismiss it.`;
+  return step?.isIdempotent === false
+    ? `Only another attempt of ${name} could give its compensation a result, and it is not declared idempotent. Look its key up at the provider, undo it by hand, and dismiss it.`
+    : `The records of ${name} were discarded. Undo it by hand, and dismiss it.`;
 }
 
 /** The unresolved step whose compensation has this name, unless the run must go on with further compensations. */

@@ -19,7 +19,7 @@ export interface UnresolvedStep {
   readonly message?: string | undefined;
   /** Which declaration would have settled it. */
   readonly advice?: string | undefined;
-  /** False if its history was discarded, as by a restart: it can only be dismissed. */
+  /** False if Baton cannot run its compensation, as after a restart has discarded its history: it can only be dismissed. */
   readonly canUndo: boolean;
 }
 
@@ -72,6 +72,7 @@ export function warn(state: RunNotices, text: string): void {
   state.warnings = [...new Set([...(state.warnings ?? []), shortened(text)])].slice(-WARNINGS_MAX);
 }
 
-function shortened(text: string): string {
+/** Cuts a text to the length that the state of a run keeps. */
+export function shortened(text: string): string {
   return storableText(cutText(text, TEXT_CHARACTERS_MAX));
 }
