@@ -107,8 +107,7 @@ function* happenings({ replay: { history }, scheduler }: Machine, dice: Dice): G
 }
 
 function planOf({ replay: { history } }: Machine): Entry {
-  const request = { isKept: false };
-  const plan = planCompensations(history.steps, ({ name }) => history.isInDoubt(name), request);
+  const plan = planCompensations(history.steps, { isKept: false });
   return { planned: plan.map(({ step, isRecovery }) => (isRecovery ? `recover ${step}` : step)) };
 }
 

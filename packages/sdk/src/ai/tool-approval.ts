@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { factsOf } from "../functions/context-facts.ts";
 import { asCleanUp } from "../functions/program.ts";
 import { controlOf } from "../jobs/control-errors.ts";
-import { StepFailed } from "../functions/step-failed.ts";
+import { originalMessageOf, StepFailed } from "../functions/step-failed.ts";
 import type { FunctionApprovalOptions, WorkflowContext } from "../functions/workflow-context.ts";
 import {
   CHUNK_CHARACTERS_MAX,
@@ -98,7 +98,7 @@ export function detailsOf(title: string, whole: unknown, step: string): unknown 
 
 /** The model reads the error as the tool has thrown it. */
 export function originalOf(cause: StepFailed): Error {
-  const message = cause.message.replace(`Step ${cause.step} failed: `, "");
+  const message = originalMessageOf(cause);
   return Object.assign(new Error(message, { cause }), { name: cause.code });
 }
 

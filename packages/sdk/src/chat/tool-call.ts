@@ -5,7 +5,7 @@ import { fromTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 import { toolStepName } from "../ai/step-names.ts";
 import { MAY_HAVE_EFFECT } from "../ai/true-prompt.ts";
-import { StepFailed } from "../functions/step-failed.ts";
+import { originalMessageOf, StepFailed } from "../functions/step-failed.ts";
 import type { FinishedCall } from "./call-model.ts";
 import type { CallPlan, ModelOutput } from "./plan-calls.ts";
 import type { Claim, ClaimReply, Decision, ToolOutput } from "./protocol.ts";
@@ -175,7 +175,7 @@ export class ToolCall {
       if (!(error instanceof StepFailed)) throw error;
       this.#decision = {
         approved: false,
-        reason: error.message.replace(`Step ${error.step} failed: `, ""),
+        reason: originalMessageOf(error),
       };
     }
   }

@@ -4,7 +4,7 @@ import { readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
 import { trusted } from "../base/trusted.ts";
 import { factsOf } from "../functions/context-facts.ts";
 import { UNDOABLE } from "../functions/core/fold-record.ts";
-import { StepFailed } from "../functions/step-failed.ts";
+import { originalMessageOf, StepFailed } from "../functions/step-failed.ts";
 import type {
   FunctionStepOptions,
   StepContext,
@@ -68,7 +68,7 @@ export class TurnSteps {
       return {
         error: {
           code: error.code,
-          message: error.message.replace(`Step ${error.step} failed: `, ""),
+          message: originalMessageOf(error),
         },
       };
     }

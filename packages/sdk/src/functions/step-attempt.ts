@@ -8,7 +8,7 @@ import { startStepSpan, type StepSpan } from "../base/tracing.ts";
 import type { NewStepRecord } from "../gen/baton/v1/function.ts";
 import type { JobError } from "../gen/baton/v1/job.ts";
 import type { TaskLog } from "../jobs/context.ts";
-import { controlOf, LeaseLost, TimedOut } from "../jobs/control-errors.ts";
+import { controlOf, LeaseLost, RetryAfter, TimedOut } from "../jobs/control-errors.ts";
 import { retryDelayMs } from "../jobs/retry-delay.ts";
 import { aroundStep } from "../middleware/around-step.ts";
 import { ChunkSource } from "../streams/chunk-source.ts";
@@ -247,7 +247,7 @@ export class StepAttempt {
     const failures = this.#facts.failures + 1;
     const mayRepeat = isRetryAsked || this.#step.spec.isIdempotent !== false;
     if (ending.kind !== "retry" || !mayRepeat || failures >= this.#code.maxAttempts)
-      return this.record({ state: "failed", error: explained(error), isInDoubt });
+      return this.record({ state: "failed", error: explained(ending), isInDoubt });
     return this.record(
       { state: "waiting", error, isInDoubt: isInDoubt && undefined },
       wait(ending.delayMs ?? retryDelayMs(this.#code.retry ?? {}, failures, Math.random())),
@@ -256,8 +256,14 @@ export class StepAttempt {
 }
 
 /** As a final error, the default message of `RetryAfter` would promise a retry. */
-function explained(error: JobError): JobError {
-  if (error.code !== "RetryAfter" || !/^retry after [\d.]+ ms$/.test(error.message)) return error;
+function explained({
+  error,
+  delayMs,
+}: {
+  readonly error: JobError;
+  readonly delayMs?: number;
+}): JobError {
+  if (delayMs === undefined || error.message !== new RetryAfter(delayMs).message) return error;
   const advice = "but no attempt is left; to wait without using one, throw RateLimited or Snooze";
   return { ...error, message: `${error.message}, ${advice}` };
 }

@@ -22,7 +22,7 @@ export class StepFailed extends Error {
 
   /** @param isCodeFinal otherwise the `code` of a plain `Error` is taken from its stack */
   constructor(step: string, { code, message, stack }: JobError, isCodeFinal = false) {
-    super(`Step ${step} failed: ${message}`);
+    super(prefixOf(step) + message);
     this.name = "StepFailed";
     this.step = step;
     // See `toWireError`.
@@ -30,6 +30,15 @@ export class StepFailed extends Error {
     this.code = code === "Error" && !isCodeFinal ? (this.causeCode ?? code) : code;
     if (stack !== "") this.stack = `${this.name}: ${this.message}\ncaused by: ${stack}`;
   }
+}
+
+function prefixOf(step: string): string {
+  return `Step ${step} failed: `;
+}
+
+/** The message of the error that the step itself has thrown. */
+export function originalMessageOf({ step, message }: StepFailed): string {
+  return message.replace(prefixOf(step), "");
 }
 
 /** The error with which a step rejects. */

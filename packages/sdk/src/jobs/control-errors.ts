@@ -44,7 +44,7 @@ export class RetryAfter extends Error {
   /** @param delayMs 0 to ten years. @throws RangeError otherwise */
   constructor(
     delayMs: number | Duration,
-    message = `retry after ${msOf(delayMs)} ms`,
+    message = `retry after ${Math.ceil(msOf(delayMs))} ms`,
     options?: ErrorOptions,
   ) {
     super(message, options);

@@ -5,7 +5,13 @@ export type ReadInstant =
   | { readonly kind: "instant"; readonly ms: number }
   /** Without an offset, or a date alone. `ms` is the instant that it would be in UTC. */
   | { readonly kind: "local" | "date"; readonly ms: number; readonly hint: string }
-  | { readonly kind: "invalid"; readonly ms?: undefined; readonly hint: string };
+  /** @param isOutOfRange it has the right form, but no such day, time or offset exists */
+  | {
+      readonly kind: "invalid";
+      readonly ms?: undefined;
+      readonly hint: string;
+      readonly isOutOfRange?: true;
+    };
 
 export const INSTANT_EXAMPLES = "2026-11-22T14:00:00Z or 2026-11-22T15:00:00+01:00";
 
@@ -47,7 +53,7 @@ export function readInstant(given: string): ReadInstant {
     !isTime ||
     !isOffset
   )
-    return { kind: "invalid", hint: ", which is not in the calendar" };
+    return { kind: "invalid", hint: ", which is not in the calendar", isOutOfRange: true };
   const ms = wholeMs + Number((parts["fraction"] ?? "").padEnd(3, "0").slice(0, 3));
   if ((parts["utc"] ?? parts["sign"]) !== undefined) return { kind: "instant", ms };
   return parts["hour"] === undefined

@@ -68,6 +68,7 @@ export const DEPLOYMENT_TROUBLES = {
       const code = (field: string) => {
         const on = { event: "placed", input: { n: `\${payload.${field}}` } };
         return {
+          tasks: [],
           workflows: [durable({ name: "a", on, run: (_input: unknown) => Promise.resolve(null) })],
         };
       };

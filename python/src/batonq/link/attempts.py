@@ -242,11 +242,14 @@ class Attempts:
             held.holds_permits = False
             self._ask_to_stop(held, "worker_stopped", "the worker was stopped", STOP_GRACE_S)
 
-    def give_up(self, held: Held, reason: str, message: str) -> None:
-        """Ends a running attempt in its handler's place."""
+    def give_up(self, held: Held, reason: str, message: str, *, is_late: bool = False) -> None:
+        """Ends a running attempt in its handler's place. `is_late`: its grace period is over."""
         message += self._parent.blockage()
         self._abandon(held, message, reason)
-        self.report(held, outcome_of_stop(reason, message))
+        outcome = outcome_of_stop(reason, message)
+        if is_late:
+            outcome.is_abandoned = True
+        self.report(held, outcome)
 
     def end_grace_periods(self) -> None:
         """Finished work that is on its way to the server extends them."""
@@ -269,7 +272,9 @@ class Attempts:
                 self._pipe.send("interrupt", held.serial)
             else:
                 reason, message = held.stop
-                self.give_up(held, reason, f"{message} (the handler did not end in time)")
+                self.give_up(
+                    held, reason, f"{message} (the handler did not end in time)", is_late=True
+                )
 
     def _is_needed(self, batch: Batch) -> bool:
         """Whether its handler may go on for an item. After an hour, the server ends the others."""

@@ -167,12 +167,16 @@ def _is_permanent(entry: Entry, code: str) -> bool:
     return code in _PERMANENT
 
 
+def _is_rate_in_released_words(error: BatonError) -> bool:
+    """Servers from before the detail `isRate` tell a rate from another quota only by its text."""
+    return str(error.details.get("quota")).endswith("per second")
+
+
 def retry_of(entry: Entry, error: BatonError) -> Refusal:
     seconds = min(_RETRY_SECONDS_MAX, 0.25 * 2 ** min(entry.attempts - 1, 10))
     message = shortened(error.message, 2_000).replace("\0", "")
     # Only the code is stored, and a rate limit or a busy server must not look like a refusal.
-    quota = str(error.details.get("quota"))  # Older servers name a rate only in words.
-    is_rate = "isRate" in error.details or quota.endswith("per second")
+    is_rate = "isRate" in error.details or _is_rate_in_released_words(error)
     is_full = not is_rate and any(name in error.details for name in ("quota", "queue", "runId"))
     code = "unavailable" if error.code == "resource_exhausted" and not is_full else error.code
     return Refusal(code, message, seconds, entry.request_id)

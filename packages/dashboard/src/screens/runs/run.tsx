@@ -219,7 +219,7 @@ function Trouble({ run }: { readonly run: Run }) {
     );
   }
   if (error === null) return null;
-  const failed = failedStepOf(run, error.message);
+  const failed = failedStepOf(run, error);
   return (
     <Note look={run.state === "failed" ? "bad" : "plain"} title={failureText(error.message)}>
       {failed !== undefined && (

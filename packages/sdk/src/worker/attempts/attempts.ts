@@ -63,7 +63,7 @@ export class Attempts {
       onEnding: (attempt, ending, thrown) => this.#end(attempt, ending, thrown),
     });
     this.#stops = new AttemptStops(options, (attempt, message) => {
-      this.#giveUp(attempt, message);
+      this.#giveUp(attempt, message, { isAbandoned: true });
       this.pump();
     });
     values.transfer = (attempt, work) =>
@@ -340,7 +340,7 @@ export class Attempts {
   }
 
   /** Ends a running attempt in its handler's place and frees its slot. */
-  #giveUp(attempt: Attempt, message: string): void {
+  #giveUp(attempt: Attempt, message: string, { isAbandoned = false } = {}): void {
     if (this.#batches.of(attempt)?.salvage(attempt) === true) return;
     const { jobId, attempt: number, task } = attempt.job;
     this.#options.settings.logger.warn(
@@ -355,7 +355,9 @@ export class Attempts {
       },
     );
     this.#freeSlots(attempt);
-    this.#report(attempt, endingOfStop(attempt.stopReason ?? "lease_lost", message));
+    this.#report(attempt, endingOfStop(attempt.stopReason ?? "lease_lost", message), {
+      isAbandoned,
+    });
   }
 
   /** Ends an attempt that is not ours, without an outcome. One whose outcome is on its way waits for the answer. */
@@ -376,7 +378,7 @@ export class Attempts {
     this.#options.onChange();
   }
 
-  #report(attempt: Attempt, ending: Ending): void {
+  #report(attempt: Attempt, ending: Ending, { isAbandoned = false } = {}): void {
     const { clock, outbox, figures, onChange } = this.#options;
     const wasStarted = attempt.phase === "running";
     const durationMs = wasStarted ? Math.round(clock.now() - attempt.startedAt) : 0;
@@ -390,6 +392,7 @@ export class Attempts {
       delayMs: "delayMs" in ending ? ending.delayMs : undefined,
       closesLimits: "closesLimits" in ending && ending.closesLimits,
       isShared: "isShared" in ending || undefined,
+      ...(isAbandoned && { isAbandoned }),
       isUnstarted: ending === GIVEN_BACK || "isUnstarted" in ending || undefined,
       durationMs,
     });

@@ -25,7 +25,8 @@ const TOO_DEEP = `expected at most ${JSON_DEPTH_MAX} levels of nesting, got more
 
 export type TemplatedInput =
   | { readonly kind: "input"; readonly input: unknown }
-  | { readonly kind: "problem"; readonly problem: SpecProblem };
+  /** @param isTooLarge the references insert more than `charactersMax` */
+  | { readonly kind: "problem"; readonly problem: SpecProblem; readonly isTooLarge?: true };
 
 export interface TemplateOptions {
   /** Of all that references insert: few references can name one large value many times. */
@@ -79,8 +80,9 @@ export function templateInput(
   try {
     return { kind: "input", input: mapTexts(input, "input", fill) ?? null };
   } catch (error) {
-    if (error instanceof TemplateError) return { kind: "problem", problem: error.problem };
-    throw error;
+    if (!(error instanceof TemplateError)) throw error;
+    const size = characters > charactersMax && ({ isTooLarge: true } as const);
+    return { kind: "problem", problem: error.problem, ...size };
   }
 }
 

@@ -99,9 +99,7 @@ export function fillInput(
   });
   if (filled.kind === "problem") {
     const { field, message } = filled.problem;
-    throw message.includes(`at most ${bytesMax} `)
-      ? inputTooLarge(bytesMax)
-      : invalid(field, message);
+    throw filled.isTooLarge === true ? inputTooLarge(bytesMax) : invalid(field, message);
   }
   const text = JSON.stringify(filled.input);
   const bytes = Buffer.byteLength(text);

@@ -84,7 +84,9 @@ function onlyOne(file: string, [first, second]: readonly Definition[], list: str
 const Refusal = z.object({
   code: z.string(),
   details: z.object({
-    problems: z.array(z.object({ field: z.string(), message: z.string() })).min(1),
+    problems: z
+      .array(z.object({ field: z.string(), message: z.string(), schedule: z.string().optional() }))
+      .min(1),
   }),
 });
 

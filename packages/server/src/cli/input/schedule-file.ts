@@ -32,10 +32,13 @@ export async function readScheduleFile(path: string): Promise<ScheduleFile> {
   }
   const { value, placed } = await readShapedFile(path, SchedulesFile, "schedules");
   const { calendars, schedules } = value;
-  // The server names the schedule in the message.
-  const inFile = ({ field, message }: SpecProblem): SpecProblem => {
+  const inFile = ({
+    field,
+    message,
+    schedule,
+  }: SpecProblem & { readonly schedule?: string | undefined }): SpecProblem => {
     const index = schedules.findIndex(({ name }) =>
-      message.startsWith(`schedule ${JSON.stringify(name)}:`),
+      schedule === undefined ? isNamedInReleasedWords(name, message) : name === schedule,
     );
     return { field: `schedules[${index}].${field}`, message };
   };
@@ -69,4 +72,9 @@ export async function readCalendarFile(
     throw usageError("--name is for .ics files; other files name their calendars.");
   const { value } = await readShapedFile(path, CalendarsFile, "calendars");
   return value.calendars;
+}
+
+/** Servers from before the field `schedule` of a problem name the schedule only in its message. */
+function isNamedInReleasedWords(name: string, message: string): boolean {
+  return message.startsWith(`schedule ${JSON.stringify(name)}:`);
 }

@@ -375,7 +375,7 @@ export function severityOf(kind: RiskKind): "error" | "warning" | "notice" {
   return RISKS[kind].severity ?? "warning";
 }
 
-/** Whether a worker ended an attempt in its handler's place. Released SDKs say so only in these words. */
-export function isAbandoned({ message }: { readonly message: string }): boolean {
+/** Whether a worker ended an attempt in its handler's place. SDKs from before `Outcome.is_abandoned` say so only in these words. */
+export function isAbandonedInReleasedWords({ message }: { readonly message: string }): boolean {
   return /the handler did not end (within|in time)/i.test(message);
 }

@@ -54,6 +54,7 @@ export async function checkAll(
     else {
       const named = checked.problems.map(({ field, message }) => ({
         field,
+        schedule: request.name,
         message: `schedule ${JSON.stringify(request.name)}: ${message}`,
       }));
       problems.push(...named);

@@ -21,7 +21,7 @@ export function readUntil(text: string): ReadUntil {
   if (read.kind === "instant" || read.kind === "date") return { ms: read.ms };
   const isReadable =
     text.length <= CHARACTERS_MAX &&
-    !read.hint.includes("not in the calendar") &&
+    !("isOutOfRange" in read) &&
     UNAMBIGUOUS.some((form) => form.test(text));
   const ms = isReadable ? Date.parse(text) : Number.NaN;
   if (Number.isNaN(ms)) return { ms: undefined, hint: read.hint };

@@ -420,7 +420,11 @@ export interface Outcome {
     | boolean
     | undefined;
   /** retry: the whole batch has failed, and any of its items may be the cause. */
-  isShared?: boolean | undefined;
+  isShared?:
+    | boolean
+    | undefined;
+  /** The handler did not end within its grace period after a stop, so the worker has ended the attempt in its place. */
+  isAbandoned?: boolean | undefined;
 }
 
 /** Says that the outcomes with this sequence are durable or refused. */
@@ -3593,6 +3597,7 @@ function createBaseOutcome(): Outcome {
     isUnstarted: undefined,
     isInDoubt: undefined,
     isShared: undefined,
+    isAbandoned: undefined,
   };
 }
 
@@ -3630,6 +3635,9 @@ export const Outcome: MessageFns<Outcome> = {
     }
     if (message.isShared !== undefined) {
       writer.uint32(88).bool(message.isShared);
+    }
+    if (message.isAbandoned !== undefined) {
+      writer.uint32(96).bool(message.isAbandoned);
     }
     return writer;
   },
@@ -3735,6 +3743,14 @@ export const Outcome: MessageFns<Outcome> = {
             message.isShared = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.isAbandoned = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3765,6 +3781,7 @@ export const Outcome: MessageFns<Outcome> = {
     message.isUnstarted = object.isUnstarted ?? undefined;
     message.isInDoubt = object.isInDoubt ?? undefined;
     message.isShared = object.isShared ?? undefined;
+    message.isAbandoned = object.isAbandoned ?? undefined;
     return message;
   },
 };

@@ -114,6 +114,7 @@ export function outcomeFromMessage(
       delayMs,
       error,
       closesLimits,
+      ...(message.isAbandoned === true && { isAbandoned: true }),
       ...(message.isShared === true && { isShared: true }),
       ...(kind === "failed" && message.isUnstarted === true && { isInputRefused: true }),
     };

@@ -30,6 +30,8 @@ import { EndWriter, type EndWriterOptions } from "./end-writer.ts";
 export interface AttemptOutcome extends AttemptRef, ReportedOutcome {
   /** JSON text; only of succeeded attempts. */
   readonly result?: string | undefined;
+  /** The handler did not end within its grace period, and the worker has ended the attempt in its place. */
+  readonly isAbandoned?: boolean | undefined;
   /** Of snoozed ones: the keys of its limits let no other job start meanwhile. */
   readonly closesLimits?: boolean | undefined;
   /** Of snoozed ones: the limit of its task, by its name there, in which the job keeps its place meanwhile. */

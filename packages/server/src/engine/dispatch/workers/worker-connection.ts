@@ -7,7 +7,7 @@ import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef, type JobError, type NewLogLine } from "../../domain/job.ts";
-import { BLOCKED_MS_MIN, isAbandoned, type RiskKind } from "../../domain/risks.ts";
+import { BLOCKED_MS_MIN, isAbandonedInReleasedWords, type RiskKind } from "../../domain/risks.ts";
 import { remainingLeaseMs, type LeaseTerms } from "../../domain/worker-hello.ts";
 import { jobHear, logCount, type ProgressReport } from "../../store/jobs/job-notes.ts";
 import { overdueAttemptPut } from "../../store/limits/overdue-attempt.ts";
@@ -86,8 +86,9 @@ export class WorkerConnection {
    */
   async outcomes(sent: readonly AttemptOutcome[]): Promise<readonly AttemptRef[]> {
     this.#heard();
-    for (const { jobId, attempt, error } of sent) {
-      const held = error && isAbandoned(error) && this.#parts.session.find(jobId, attempt);
+    for (const { jobId, attempt, error, isAbandoned } of sent) {
+      const isGivenUp = isAbandoned ?? (error && isAbandonedInReleasedWords(error));
+      const held = isGivenUp && this.#parts.session.find(jobId, attempt);
       if (held) this.#noteRisk("handler_abandoned", held.lane.task);
     }
     const outcomes = sent.some(({ result, isInputRefused }) => isInputRefused ?? hasOpaque(result))

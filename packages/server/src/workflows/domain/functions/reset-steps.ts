@@ -4,7 +4,7 @@ import { ACCEPTED } from "@baton/sdk/internal";
 import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { RefusedChange } from "../decision.ts";
 import type { PlannedStep } from "../repairs/retry-plan.ts";
-import { setUnresolved, warn } from "../repairs/unresolved.ts";
+import { setUnresolved, warn, withdrawWarnings } from "../repairs/unresolved.ts";
 import { causesOf } from "./affected-steps.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {
@@ -22,7 +22,7 @@ import {
 } from "./history.ts";
 import type { RepairPlan } from "./repair-plan.ts";
 import { restoreSignals } from "./signals.ts";
-import { doubtWarning } from "./unread-messages.ts";
+import { doubtedMessages } from "./unread-messages.ts";
 import { keepDecision } from "./waits.ts";
 
 /** The steps about which a plan lacks a decision, with the keys under which they ran. */
@@ -95,8 +95,7 @@ export function resetSteps(
       "The run has received more signals than it can buffer again. Restart it, and send them again.",
     );
   // The function gets those messages again, except that of a wait which is rerun.
-  if (rerun?.kind !== "signal")
-    run.state.warnings &&= run.state.warnings.filter((text) => !text.startsWith(doubtWarning(run)));
+  if (rerun?.kind !== "signal") withdrawWarnings(run.state, doubtedMessages(run));
 }
 
 /** Records what an operator says has happened. */

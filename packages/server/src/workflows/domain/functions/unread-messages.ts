@@ -3,12 +3,16 @@
  * Any other could take effect twice that way, so a warning names it unless the function has reacted to it.
  */
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
+import type { WarningTopic } from "../repairs/unresolved.ts";
 import type { Closing, FunctionDraft } from "./function-draft.ts";
 import { FAILURE, isFinal, isMarker, type RecordedStep } from "./history.ts";
 
-/** The beginning of that warning. */
-export function doubtWarning({ generation }: FunctionDraft): string {
-  return `Messages that waits of generation ${generation} have received, and that the function may not have read:`;
+/** The topic of that warning. */
+export function doubtedMessages({ generation }: FunctionDraft): WarningTopic {
+  return {
+    name: `doubted_messages ${generation}`,
+    releasedPrefix: `Messages that waits of generation ${generation} have received, and that the function may not have read:`,
+  };
 }
 
 export function accountForMessages(

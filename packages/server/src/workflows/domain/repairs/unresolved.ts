@@ -31,6 +31,8 @@ export interface RunNotices {
   unresolvedCount?: number;
   /** They have names of steps, but no payloads. */
   warnings?: string[];
+  /** The warnings that can be withdrawn, each with its topic. */
+  warningTopics?: (readonly [topic: string, text: string])[];
 }
 
 const UNRESOLVED_MAX = 1_000;
@@ -67,9 +69,32 @@ export function reversalText(reaction: string, kept: string): string {
   return `Step ${reaction} had reacted to the end of the run. If it has reversed ${kept} or an earlier step, the run goes on without that effect.`;
 }
 
+/** What a warning is about, if a later event can make it untrue. */
+export interface WarningTopic {
+  readonly name: string;
+  /** Servers of earlier releases have stored no topics, and their warnings began with this text. Never change it. */
+  readonly releasedPrefix: string;
+}
+
 /** Keeps the latest warnings, each once. */
-export function warn(state: RunNotices, text: string): void {
-  state.warnings = [...new Set([...(state.warnings ?? []), shortened(text)])].slice(-WARNINGS_MAX);
+export function warn(state: RunNotices, text: string, topic?: WarningTopic): void {
+  const kept = shortened(text);
+  const warnings = [...new Set([...(state.warnings ?? []), kept])].slice(-WARNINGS_MAX);
+  state.warnings = warnings;
+  if (topic === undefined) return;
+  const others = state.warningTopics?.filter(([, one]) => one !== kept && warnings.includes(one));
+  state.warningTopics = [...(others ?? []), [topic.name, kept]];
+}
+
+/** @returns whether the run had a warning about this topic */
+export function withdrawWarnings(state: RunNotices, topic: WarningTopic): boolean {
+  const { warnings = [], warningTopics = [] } = state;
+  const isAbout = (text: string): boolean =>
+    warningTopics.some(([name, one]) => name === topic.name && one === text) ||
+    text.startsWith(topic.releasedPrefix);
+  state.warnings &&= warnings.filter((text) => !isAbout(text));
+  state.warningTopics &&= warningTopics.filter(([name]) => name !== topic.name);
+  return warnings.some(isAbout);
 }
 
 /** Cuts a text to the length that the state of a run keeps. */

@@ -6,7 +6,7 @@ import type { Happening } from "../../domain/decision.ts";
 import type { CheckedRecord, ReceivedSignal } from "../../domain/functions/checked-record.ts";
 import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
 import { arrivalsOf, dropSignals, giveBack } from "../../domain/functions/signals.ts";
-import { doubtWarning } from "../../domain/functions/unread-messages.ts";
+import { doubtedMessages } from "../../domain/functions/unread-messages.ts";
 import type { Program } from "../../domain/program.ts";
 import { warn } from "../../domain/repairs/unresolved.ts";
 import { StepStates, type RunState } from "../../domain/run-state.ts";
@@ -84,7 +84,8 @@ export async function restoreMessages(tx: Db, row: RunRow, run: FunctionDraft): 
   if (ids.length > 0) {
     warn(
       state,
-      `${doubtWarning(run)} ${ids.length}, with the ids ${ids.map((id) => JSON.stringify(id)).join(", ")}.`,
+      `Messages that waits of generation ${run.generation} have received, and that the function may not have read: ${ids.length}, with the ids ${ids.map((id) => JSON.stringify(id)).join(", ")}.`,
+      doubtedMessages(run),
     );
     await incidentNote(tx, {
       kind: "messages_unread",

@@ -7,7 +7,7 @@ import { NO_EFFECTS, type Effects } from "../../../engine/transactions/effects.t
 import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
 import { replyHint } from "../../domain/messages/mailbox.ts";
 import { keyHashOf } from "../../domain/messages/message.ts";
-import { warn } from "../../domain/repairs/unresolved.ts";
+import { warn, withdrawWarnings } from "../../domain/repairs/unresolved.ts";
 import { initialState, writeState, type RunState } from "../../domain/run-state.ts";
 import { recordListForDecider } from "../../store/function-record.ts";
 import { keyPass } from "../../store/run-key.ts";
@@ -20,7 +20,10 @@ import { prepareStart } from "./unique-keys.ts";
 
 type EndedRun = Pick<DecidedRun, "row" | "state" | "children" | "end">;
 
-const UNREAD = "Unread messages at the end of the run:";
+const UNREAD = {
+  name: "unread_messages",
+  releasedPrefix: "Unread messages at the end of the run:",
+};
 
 /** For a function with a mailbox. Replies commit with all that was published before them. */
 export async function settleMessages(
@@ -72,15 +75,17 @@ export async function closeMailbox(
     namespaceId: row.namespace_id,
     subjects: [row.id],
   } as const;
-  if (state.warnings?.some((text) => text.startsWith(UNREAD)))
-    await incidentClear(tx.unawaited(), unread);
-  state.warnings &&= state.warnings.filter((text) => !text.startsWith(UNREAD));
+  if (withdrawWarnings(state, UNREAD)) await incidentClear(tx.unawaited(), unread);
   if (state.mailbox?.count) {
     if (end?.state === "succeeded") await startSuccessor(tx, parts, run);
     const { count, bytes, names } = await store.messagesUnread(tx, row.id);
     state.mailbox = { ...state.mailbox, count, bytes };
     if (count > 0) {
-      warn(state, `${UNREAD} ${count}, named ${names.map((name) => show(name)).join(", ")}.`);
+      warn(
+        state,
+        `Unread messages at the end of the run: ${count}, named ${names.map((name) => show(name)).join(", ")}.`,
+        UNREAD,
+      );
       await incidentNote(tx.unawaited(), unread);
     }
   }
