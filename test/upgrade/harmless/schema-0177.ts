@@ -1,9 +1,11 @@
 import { generateKeyPairSync, sign } from "node:crypto";
 
+import type * as Testing from "@baton/sdk/testing";
 import { z } from "zod";
 
 import { aSeaweedfs, BUCKET, REGION } from "../../../packages/server/test/values/a-seaweedfs.ts";
 import { embed } from "./embed.ts";
+import { reach, start } from "./functions.ts";
 import { same } from "./jobs.ts";
 import type { HarmlessPrograms } from "./program.ts";
 import { aToken } from "./token.ts";
@@ -236,6 +238,42 @@ export const SCHEMA_0177: HarmlessPrograms = {
       const job = await site.client.enqueue("same", "text");
       await site.work({ tasks: [same(site, { input: z.number() })] });
       return site.endOfJob(job);
+    },
+  },
+  "an operator undoes a kept charge that the retry has reached": {
+    rows: ["An undo is accepted for a kept step"],
+    outcome: "cancelled: charge, refund",
+    async run(site) {
+      const { runs } = site.client;
+      const id = await start(site, async (ctx) => {
+        await ctx.step("reserve", () => null, { compensate: () => null });
+        const lose = () => (site.effect("charge")(), Promise.reject(new Error("reset")));
+        await ctx.step("charge", lose, { compensate: site.effect("refund") });
+        await ctx.waitFor("go");
+      });
+      await site.endOfRun(id);
+      await runs.retry(id, { decisions: [{ step: "charge", answer: "happened", result: "ch_1" }] });
+      await reach(site, id, "signal:go");
+      await runs.cancel(id, { force: true });
+      await site.endOfRun(id);
+      await runs.undo(id, "charge");
+      return site.endOfRun(id);
+    },
+  },
+  "a test expects the refund of a call whose error is not among the task's fatal ones": {
+    rows: ["`testFunction` ignores the `fatal`"],
+    isUnmixed: true,
+    outcome: ["failed", "refund"],
+    async run(site) {
+      const { testFunction } = await site.import<typeof Testing>("@baton/sdk/testing");
+      const pay = site.sdk.task({ name: "pay", fatal: [RangeError], run: (_input: null) => null });
+      const compensate = { byKey: site.effect("refund") };
+      const order = site.sdk.durable({
+        name: "order",
+        run: (_input: null, ctx) => ctx.call("pay", pay, null, { compensate }),
+      });
+      const calls = { pay: () => Promise.reject(new Error("reset")) };
+      return [(await testFunction(order, null, { calls })).state, ...site.effects];
     },
   },
 };
