@@ -5,7 +5,7 @@ import { z } from "zod";
 
 import { aSeaweedfs, BUCKET, REGION } from "../../../packages/server/test/values/a-seaweedfs.ts";
 import { embed } from "./embed.ts";
-import { reach, start } from "./functions.ts";
+import { reach, start as startFunction } from "./functions.ts";
 import { same } from "./jobs.ts";
 import type { HarmlessPrograms } from "./program.ts";
 import { aToken } from "./token.ts";
@@ -245,7 +245,7 @@ export const SCHEMA_0177: HarmlessPrograms = {
     outcome: "cancelled: charge, refund",
     async run(site) {
       const { runs } = site.client;
-      const id = await start(site, async (ctx) => {
+      const id = await startFunction(site, async (ctx) => {
         await ctx.step("reserve", () => null, { compensate: () => null });
         const lose = () => (site.effect("charge")(), Promise.reject(new Error("reset")));
         await ctx.step("charge", lose, { compensate: site.effect("refund") });
