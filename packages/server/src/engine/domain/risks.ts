@@ -188,7 +188,7 @@ const RULES = {
   template_mismatch: {
     what: "Jobs wait because another version's template has made their input, and it cannot be made again",
     remedy:
-      'Start a worker of that version, or declare a template that fits: an entry of `on` with the filter "false" starts nothing new. Or cancel the work, and submit it again.',
+      'Start a worker of that version, or declare a template that fits: an entry of `on` with the filter "false" starts nothing new. Or cancel the work, and submit it again. The compensations of a function also need such a worker, so without one only a forced cancel ends its run.',
     needs: ["jobs:read"],
     blocks: "These jobs",
   },
@@ -382,7 +382,7 @@ export function severityOf(kind: RiskKind): "error" | "warning" | "notice" {
   return RISKS[kind].severity ?? "warning";
 }
 
-/** Whether a worker ended an attempt in its handler's place. Released SDKs say so only in these words. */
-export function isAbandoned({ message }: { readonly message: string }): boolean {
+/** Whether a worker ended an attempt in its handler's place. SDKs from before `Outcome.is_abandoned` say so only in these words. */
+export function isAbandonedInReleasedWords({ message }: { readonly message: string }): boolean {
   return /the handler did not end (within|in time)/i.test(message);
 }

@@ -19,7 +19,7 @@ export interface UnresolvedStep {
   readonly message?: string | undefined;
   /** Which declaration would have settled it. */
   readonly advice?: string | undefined;
-  /** False if its history was discarded, as by a restart: it can only be dismissed. */
+  /** False if Baton cannot run its compensation, as after a restart has discarded its history: it can only be dismissed. */
   readonly canUndo: boolean;
 }
 
@@ -33,6 +33,8 @@ export interface RunNotices {
   warnings?: string[];
   /** How often a repair has gone ahead with a warning. It grows also when the text is one that the run has already. */
   repairWarningCount?: number;
+  /** The warnings that can be withdrawn, each with its topic. */
+  warningTopics?: (readonly [topic: string, text: string])[];
 }
 
 const UNRESOLVED_MAX = 1_000;
@@ -65,11 +67,35 @@ export function stepsText(
   return names.join(", ") + (count > names.length ? ` and ${count - names.length} more` : "");
 }
 
-/** Keeps the latest warnings, each once. */
-export function warn(state: RunNotices, text: string): void {
-  state.warnings = [...new Set([...(state.warnings ?? []), shortened(text)])].slice(-WARNINGS_MAX);
+/** What a warning is about, if a later event can make it untrue. */
+export interface WarningTopic {
+  readonly name: string;
+  /** Servers of earlier releases have stored no topics, and their warnings began with this text. Never change it. */
+  readonly releasedPrefix: string;
 }
 
-function shortened(text: string): string {
+/** Keeps the latest warnings, each once. */
+export function warn(state: RunNotices, text: string, topic?: WarningTopic): void {
+  const kept = shortened(text);
+  const warnings = [...new Set([...(state.warnings ?? []), kept])].slice(-WARNINGS_MAX);
+  state.warnings = warnings;
+  if (topic === undefined) return;
+  const others = state.warningTopics?.filter(([, one]) => one !== kept && warnings.includes(one));
+  state.warningTopics = [...(others ?? []), [topic.name, kept]];
+}
+
+/** @returns whether the run had a warning about this topic */
+export function withdrawWarnings(state: RunNotices, topic: WarningTopic): boolean {
+  const { warnings = [], warningTopics = [] } = state;
+  const isAbout = (text: string): boolean =>
+    warningTopics.some(([name, one]) => name === topic.name && one === text) ||
+    text.startsWith(topic.releasedPrefix);
+  state.warnings &&= warnings.filter((text) => !isAbout(text));
+  state.warningTopics &&= warningTopics.filter(([name]) => name !== topic.name);
+  return warnings.some(isAbout);
+}
+
+/** Cuts a text to the length that the state of a run keeps. */
+export function shortened(text: string): string {
   return storableText(cutText(text, TEXT_CHARACTERS_MAX));
 }
