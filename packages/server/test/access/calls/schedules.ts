@@ -154,14 +154,22 @@ export const SCHEDULE_CASES = {
   scheduleReplay: {
     changes: [
       rest("POST /api/v1/schedules/{name}/replay", { ...inSchedule, body: {} }),
-      rpc(ScheduleServiceService.replayMissed, () => ({ name: "s", from: undefined, to: undefined })),
+      rpc(ScheduleServiceService.replayMissed, () => ({
+        name: "s",
+        from: undefined,
+        to: undefined,
+      })),
     ],
     renew: ({ operations }) => again(haveSchedule(operations, "s")),
   },
   scheduleDismiss: {
     changes: [
       rest("POST /api/v1/schedules/{name}/dismiss", { ...inSchedule, body: {} }),
-      rpc(ScheduleServiceService.dismissMissed, () => ({ name: "s", from: undefined, to: undefined })),
+      rpc(ScheduleServiceService.dismissMissed, () => ({
+        name: "s",
+        from: undefined,
+        to: undefined,
+      })),
     ],
     renew: ({ operations }) => again(haveSchedule(operations, "s")),
   },
