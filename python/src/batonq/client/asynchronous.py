@@ -12,8 +12,8 @@ from . import app_events, jobs, repairs, runs, schedules
 from .api import Api
 from .app_events import AppEvent, AppSubscription, EmittedAppEvent, SubscribeOptions
 from .explanation import Explanation, Risk
-from .repairs import Decision, RetryPlan
 from .remote import Handle
+from .repairs import Decision, RetryPlan
 from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
 
 if TYPE_CHECKING:

@@ -22,7 +22,7 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
   // Most repairs need no decision, and go ahead without a second dialog.
   const check = useMutation({
     mutationFn: async (repair: Repair) => {
-      const { steps, warnings } = await queries.fetchQuery(repairPlan(runId, repair));
+      const { steps, warnings } = await queries.query(repairPlan(runId, repair));
       if (warnings.length > 0 || steps.some(({ action }) => action === "decide"))
         setDoubted(repair);
       else mutate(repair);

@@ -38,3 +38,7 @@ export async function chooseDecider(
   const hasSteps = (await hasServerOf010(tx)) || (await hasTranslatedParent(tx, parts, row));
   return hasSteps ? GRAPH_DECIDER : INTERPRETER_DECIDER;
 }
+
+export function isGraph(...run: Parameters<typeof deciderOf>): boolean {
+  return deciderOf(...run) === GRAPH_DECIDER;
+}

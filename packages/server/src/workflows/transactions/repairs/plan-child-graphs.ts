@@ -11,8 +11,7 @@ import { runIsSuperseded } from "../../store/run-command.ts";
 import { runFull } from "../../store/run-read.ts";
 import { runFinishedStateSet, runsFailedBelow, type FailedBelow } from "../../store/run-tree.ts";
 import type { RunRow } from "../../store/run.ts";
-import { deciderOf } from "../deciders/choose-decider.ts";
-import { GRAPH_DECIDER } from "../deciders/graph-decider.ts";
+import { isGraph } from "../deciders/choose-decider.ts";
 import type { RunParts } from "../run-parts.ts";
 
 /** Each takes a read of its state. */
@@ -82,7 +81,7 @@ export async function planOfGraph(
   childId?: string,
 ): Promise<GraphPlan | undefined> {
   const program = await parts.programs.get(tx, programId);
-  if (deciderOf(state, program) !== GRAPH_DECIDER) return undefined;
+  if (!isGraph(state, program)) return undefined;
   // A plan reads only the states of steps, and evaluates nothing.
   const facts = {
     ...{ id, input: undefined, correlationId: undefined, startedMs: 0, nowMs: 0 },
