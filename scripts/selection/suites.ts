@@ -265,7 +265,7 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "upgrades of Python and agents",
-    tests: ["test/upgrade/{chats,programs-0139/*,behaviour/python-*}.slow.test.ts"],
+    tests: ["test/upgrade/{chats,step-keys,programs-0139/*,behaviour/python-*}.slow.test.ts"],
     inputs: [
       "python/src/**",
       `${SDK}/{ai,chat,functions}/**`,

@@ -186,12 +186,11 @@ const NOT_IN_SDK: Exceptions = {
 };
 
 const NOT_IN_CLI: Exceptions = {
-  "for handlers and programs; the CLI has submit --file, runs start and --wait": [
+  "for handlers and programs; the CLI has submit --file and runs start": [
     "enqueueChild",
     "enqueueMany",
     "runs.handle",
     "runs.startMany",
-    "runs.wait",
   ],
   "for the backend of a page, which knows its user's key": ["tokens.createForKey"],
   "workers define the tasks that they run": ["tasks.put"],

@@ -334,8 +334,10 @@ function replayCommand(): Command {
     .option("--dismiss", "give these ticks up instead")
     .action(async (name: string, flags: ReplayFlags) => {
       const range = { from: flags.from, to: flags.to };
-      const { tickCount } = await useClient(flags, ({ schedules }) =>
-        flags.dismiss ? schedules.dismissMissed(name, range) : schedules.replayMissed(name, range),
+      const { tickCount } = await useClient(flags, (client) =>
+        flags.dismiss
+          ? client.schedules.dismissMissed(name, range)
+          : client.schedules.replayMissed(name, range),
       );
       if (flags.json) return writeJson({ tickCount });
       if (tickCount === 0) return writeLine("No missed ticks are listed for this range.");
