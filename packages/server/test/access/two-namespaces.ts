@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
 
 import { gapBegin, gapEnd, missedInsert } from "../../src/app-events/store/gap.ts";
+import { gapInsert } from "../../src/schedules/store/inactive-schedule.ts";
 import type { Operations } from "../../src/app/operations.ts";
 import type { App } from "../../src/app/start-app.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
@@ -137,6 +138,8 @@ async function aBusyTenant(
   await haveWebhook(operations);
   const subscriptionId = await haveAppEvent(operations);
   await haveMissedEvent(db, namespace, subscriptionId);
+  const missedTick = { fromMs: 1_000, toMs: 2_000, tickCount: 1, replacement: null };
+  await gapInsert(db, (await operations.scheduleGet("s")).id, [missedTick]);
   await operations.currentVersionSet("shop", "1");
   await undeliveredKeep(db, {
     loop: "theirs",
@@ -342,7 +345,7 @@ export async function contentsOf({ operations }: Tenant): Promise<string> {
     operations.appEventList({}),
     operations.appSubscriptionList(),
     operations.deploymentList().then(({ currentVersions }) => currentVersions),
-    operations.riskList().then((risks) => risks.filter(({ kind }) => kind === "app_events_missed")),
+    operations.riskList().then((risks) => risks.filter(({ kind }) => kind.endsWith("_missed"))),
     operations.errorList({}).then(({ groups }) => groups.map(({ known }) => known)),
     operations.refusalList(),
     operations.limitList(),
