@@ -61,7 +61,7 @@ export interface ExecutionOptions extends Pick<ProgramOptions, "keyPrefix" | "wa
   readonly codeVersion: string | undefined;
   /** No step may start. */
   readonly isHeld: boolean;
-  /** Those of the function. */
+  /** The defaults of the import that has defined the function. */
   readonly defaults: Defaults;
 }
 

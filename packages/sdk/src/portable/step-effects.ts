@@ -19,7 +19,7 @@ export interface StepFacts {
 export interface Unresolved<Step> {
   readonly step: Step;
   readonly reason: "in_doubt" | "compensation_failed" | "not_compensated";
-  /** Its compensation, if that has begun. */
+  /** The record of the step's compensation. Undefined if the compensation has not begun. */
   readonly undo: Step | undefined;
   /** The attempt that was to get its result for the compensation. */
   readonly recovery: Step | undefined;

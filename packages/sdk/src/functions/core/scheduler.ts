@@ -168,7 +168,7 @@ export class Scheduler {
       const output = Buffer.from(JSON.stringify(value));
       const record = StepRecord.fromPartial({
         name,
-        // It holds for the whole run, also after a repair has discarded the records before it.
+        // The marker of short keys applies to the whole run. It follows no record, so that a repair which discards earlier records keeps it.
         after: name === SHORT_KEYS ? 0 : after,
         kind: "step",
         state: "succeeded",

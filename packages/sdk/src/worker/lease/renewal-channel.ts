@@ -7,7 +7,7 @@
 import type { WorkerServiceClient } from "../../gen/baton/v1/worker.ts";
 import type { ConnectionOptions } from "../../transport/connection.ts";
 
-/** By {@link sharingKeyOf}: the channel that was opened last, while any worker uses it. */
+/** The most recently opened channel for each key of {@link sharingKeyOf}. An entry is removed when no worker uses its channel. */
 const newest = new Map<string, RenewalChannel>();
 
 /** Equal for workers that may use each other's connections. Undefined if functions or objects decide who connects. */

@@ -139,7 +139,7 @@ export function incidentList(
               limit ${FOUND_MAX}) as incident`);
 }
 
-/** By job id, the runs of those unfinished jobs that belong to one. */
+/** Maps the id of each given job to the id of its run. Jobs that have finished or belong to no run are left out. */
 export async function runsOfJobs(
   db: Db,
   jobIds: readonly string[],

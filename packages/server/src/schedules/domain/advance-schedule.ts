@@ -17,7 +17,7 @@ export interface RunningTick {
   readonly nominalMs: number;
   /** It had ended, and an operator tries it again. */
   readonly isRedriven?: boolean;
-  /** It was missed while the schedule was inactive, and an operator runs it late. */
+  /** The schedule missed this tick while it was inactive, and an operator has replayed the tick. */
   readonly isReplayed?: boolean;
 }
 

@@ -16,7 +16,7 @@ export interface NewBackfill {
   readonly fromMs: number;
   /** Exclusive. */
   readonly toMs: number;
-  /** Its ticks start one at a time, and only while the schedule runs nothing. */
+  /** The ticks of this backfill start one at a time, and only while no other tick of the schedule runs. */
   readonly isSerial: boolean;
 }
 

@@ -1,8 +1,8 @@
 /** Expressions that the statements about schedules and backfills share. */
 import { sql, type Statement } from "../../db/sql.ts";
 
-// By floating-point numbers: PostgreSQL's exact ones take 1 µs for each value. All instants here are whole milliseconds, which
-// come out of these as they went in.
+// These two convert between timestamps and milliseconds with floating-point numbers, because PostgreSQL's exact numbers take 1 µs for each
+// value. All instants of schedules are whole milliseconds, which the conversion preserves.
 export const ms = (column: Statement): Statement =>
   sql`(date_part('epoch', ${column}) * 1000)::bigint`;
 export const instant = (column: Statement): Statement =>

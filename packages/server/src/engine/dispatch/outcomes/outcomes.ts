@@ -36,7 +36,7 @@ export interface AttemptOutcome extends AttemptRef, ReportedOutcome {
   readonly closesLimits?: boolean | undefined;
   /** Of snoozed ones: the limit of its task, by its name there, in which the job keeps its place meanwhile. */
   readonly keptLimit?: string | undefined;
-  /** Of failed ones: the worker's validator has refused the input, so the handler was not called. */
+  /** Set on a failed outcome if the worker's validator has refused the input, so that the handler was never called. */
   readonly isInputRefused?: boolean | undefined;
   /** From the handler's start to its end; absent when it never started. */
   readonly durationMs?: number | undefined;

@@ -60,7 +60,7 @@ async function moveAccepted({ db, lanes, announce }: Parts, lane: Lane): Promise
     jobs = await readyInputs(db, lane.id, { ...page, offset });
   }
   let left = jobs.flatMap((job) => {
-    // The schema of the version whose validator has refused a job accepts that job, which would go back and forth.
+    // Suppose that a version's validator has refused a job that its JSON Schema accepts. If the job moved back to that version, it would be refused again and again.
     const input = job.errorCode === VALIDATOR_MISMATCH ? undefined : checkedInputOf(lane, job);
     return input === undefined ? [] : { id: job.id, input };
   });

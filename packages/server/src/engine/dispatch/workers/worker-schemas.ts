@@ -20,7 +20,10 @@ import type { JobDelivery } from "./worker-session.ts";
 /** A worker can refuse thousands of jobs in a row, which share one read. */
 const REREAD_MS = 250;
 
-/** It fills in no defaults, so it needs no limit on their size. Submits have already reported the schemas that cannot be used. */
+/**
+ * Checks the inputs of stored jobs in order to choose a version for them. This check adds no defaults to an input, so it needs no size
+ * limit. It reports no unusable schema, because the check at the submit has reported that schema already.
+ */
 export const ROUTING_CHECK = new InputCheck({
   payloadBytesMax: Infinity,
   onError: () => undefined,

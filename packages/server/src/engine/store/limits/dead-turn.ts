@@ -15,7 +15,10 @@ interface RunStep {
   readonly step: number;
 }
 
-/** Of a row of `job_turn`: it is lent to a run that still has a job in its key. Taking it back could start a second job beside that one. */
+/**
+ * A condition on a row of `job_turn`. To end a deadlock, another run was allowed to pass this dead job, and that run still has a job under
+ * the ordered key. If the permission were withdrawn now, a second job of the key could start beside that job.
+ */
 const isBorrowed = sql`
   case when is_lent then exists (select from baton.job_turn as other
                                   where other.job_id = baton.turn_passer(job_turn.key, job_turn.passed_by) and not other.is_dead)
@@ -118,7 +121,10 @@ export async function deadTurnPass(
 /** In one sweep for deadlocks. */
 const WAITS_MAX = 1_000;
 
-/** Of a row called `turn`: selects the jobs that wait behind it, as `job_id`, with each run at or above them as `run_id`. */
+/**
+ * A subquery for an outer row of `job_turn` that is named `turn`. It selects the jobs of runs that wait under the same ordered key, as
+ * `job_id`. Each job appears once for its own run and once for each ancestor of that run, as `run_id`.
+ */
 const jobsBehind = sql`
   with recursive above as (
     select job.id as job_id, job.run_id
