@@ -90,7 +90,11 @@ export class FailureLog {
       show: `baton status ${job.jobId}${this.#namespaceFlag}`,
     };
     const attempt = `attempt ${job.attempt} failed`;
-    if (isLast(job, ending, batchSize)) this.#logger.error(`${attempt}, the job is dead`, fields);
+    // The server offers a job that this worker's validator has refused to the other running versions.
+    const unless =
+      "isUnstarted" in ending ? " unless another running version accepts its input" : "";
+    if (isLast(job, ending, batchSize))
+      this.#logger.error(`${attempt}, the job is dead${unless}`, fields);
     else this.#logger.warn(`${attempt}, the job will be retried`, fields);
   }
 }

@@ -29,14 +29,21 @@ export const OLDER_INPUTS_LABEL = "baton.older-inputs";
 export const HIDDEN_LABELS = [VALUES_LABEL, TEMPLATES_LABEL, SCHEMAS_LABEL, OLDER_INPUTS_LABEL];
 const LEAST = ">=";
 
-/** The same text for the same wishes; a job's own replace those of its task. */
+/**
+ * The same text for the same wishes; a job's own replace those of its task.
+ *
+ * {@link SCHEMAS_LABEL} is stored as the member `schemas`, which a server of release 0.4 ignores. Such a server gives that label to no
+ * worker, so after a rollback, a job that listed the label under `requires` would wait for ever.
+ */
 export function wantsText(job: Wants, task: Wants | undefined): string {
   const requires = job.requires ?? task?.requires;
   const prefers = job.prefers ?? task?.prefers;
   const slots = job.slots ?? task?.slots ?? 1;
   if (requires === undefined && prefers === undefined && slots === 1) return ANYWHERE;
+  const { [SCHEMAS_LABEL]: schemas, ...labels } = requires ?? {};
   const wanted = {
-    ...sorted("requires", requires),
+    ...sorted("requires", labels),
+    ...(schemas === undefined ? undefined : { schemas }),
     ...sorted("prefers", prefers),
     ...(slots === 1 ? undefined : { slots }),
   };
@@ -50,10 +57,23 @@ function sorted(name: string, labels: Labels = {}): Readonly<Record<string, obje
 
 /** Reads what {@link wantsText} wrote. */
 export function readWants(text: string): Wants {
+  const { schemas, ...wants } = parseWants(text);
+  if (schemas === undefined) return wants;
+  return { ...wants, requires: { ...wants.requires, [SCHEMAS_LABEL]: schemas } };
+}
+
+/** As {@link readWants}, without the version that Baton has chosen for the job's input. */
+export function wantsBesideVersion(text: string): Wants {
+  const { schemas: _version, ...wants } = parseWants(text);
+  return wants;
+}
+
+function parseWants(text: string): Wants & { readonly schemas?: string | undefined } {
   if (text === ANYWHERE) return {};
   const wanted: unknown = JSON.parse(text);
   if (typeof wanted !== "object" || wanted === null) return {};
   return {
+    schemas: "schemas" in wanted && typeof wanted.schemas === "string" ? wanted.schemas : undefined,
     requires: "requires" in wanted ? labelsIn(wanted.requires) : undefined,
     prefers: "prefers" in wanted ? labelsIn(wanted.prefers) : undefined,
     slots: "slots" in wanted && typeof wanted.slots === "number" ? wanted.slots : undefined,

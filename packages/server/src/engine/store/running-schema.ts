@@ -78,7 +78,7 @@ export function lanesWithoutSchemas(
                            join baton.manifest on manifest.id = manifest_id
                           where worker.namespace_id = lane.namespace_id and ${isExpected}
                             and lane.task = any(tasks) and lane.queue = any(queues)
-                            and labels ->> ${SCHEMAS_LABEL}::text = nullif(lane.wants, '')::json -> 'requires' ->> ${SCHEMAS_LABEL}::text) as expected
+                            and labels ->> ${SCHEMAS_LABEL}::text = nullif(lane.wants, '')::json ->> 'schemas') as expected
      where id = any(${laneIds}::integer[]) and takes_jobs is not true
        and exists (select from baton.job where lane_id = lane.id and is_in_line and state = 'queued' offset 0)`);
 }

@@ -91,9 +91,10 @@ export class WorkerConnection {
       const held = isGivenUp && this.#parts.session.find(jobId, attempt);
       if (held) this.#noteRisk("handler_abandoned", held.lane.task);
     }
-    const outcomes = sent.some(({ result, isInputRefused }) => isInputRefused ?? hasOpaque(result))
-      ? await this.#checked(sent)
-      : sent;
+    let outcomes = sent;
+    if (sent.some(({ isInputRefused }) => isInputRefused))
+      outcomes = await this.#passedOn(outcomes);
+    if (sent.some(({ result }) => hasOpaque(result))) outcomes = await this.#checked(outcomes);
     const logsWritten = this.#parts.reports.logsWritten();
     if (logsWritten !== undefined) await logsWritten;
     return this.#parts.outcomes.report(this.#parts.session, this.#parts.secrets.outcomes(outcomes));
@@ -289,15 +290,19 @@ export class WorkerConnection {
     return this.#parts.onClosed(inOrder);
   }
 
+  /** A job whose input this worker's validator has refused is offered to the other running versions before it fails. */
+  async #passedOn(outcomes: readonly AttemptOutcome[]): Promise<readonly AttemptOutcome[]> {
+    const passed: AttemptOutcome[] = [];
+    for (const outcome of outcomes)
+      passed.push(outcome.isInputRefused === true ? await this.#parts.passOn(outcome) : outcome);
+    return passed;
+  }
+
   /** A reference in a result would open its value to the readers of the job. */
   async #checked(outcomes: readonly AttemptOutcome[]): Promise<readonly AttemptOutcome[]> {
     const { db } = this.#parts;
     const checked: AttemptOutcome[] = [];
     for (const outcome of outcomes) {
-      if (outcome.isInputRefused === true) {
-        checked.push(await this.#parts.passOn(outcome));
-        continue;
-      }
       const { result = "", ...rest } = outcome;
       const error = await this.#valueError([result]);
       if (error === undefined && this.#holds(outcome))

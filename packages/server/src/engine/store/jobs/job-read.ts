@@ -13,7 +13,7 @@ import {
 } from "../../domain/job.ts";
 import type { JobFilter } from "../../domain/views/job-filter.ts";
 import type { AttemptView, JobView, LogLevel, LogLineView } from "../../domain/views/job-view.ts";
-import { readWants } from "../../domain/wants.ts";
+import { wantsBesideVersion } from "../../domain/wants.ts";
 import { inNamespace, isIndexedFor, isOfNamespace } from "../namespace.ts";
 import type { AttemptKey } from "./fence.ts";
 import { filterConditions } from "./job-change.ts";
@@ -434,7 +434,7 @@ function toSpec(row: JobRow): JobSpec {
     priority: row.priority,
     maxAttempts: row.max_attempts,
     ...options,
-    ...readWants(row.wants),
+    ...wantsBesideVersion(row.wants),
     tags: row.tags ?? undefined,
     uniqueKey: job.uniqueKey,
   };
