@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { durable, Fatal, task, type WorkflowContext } from "@baton/sdk";
+import { Fatal, task, type WorkflowContext } from "@baton/sdk";
 import * as v2 from "@baton/sdk/v2";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
@@ -14,10 +14,7 @@ import { Release, TODAY } from "./release.ts";
 describe("a rollback of workers to 0.4", { skip: await missingHistory(TODAY, "60945079") }, () => {
   const baton = new TestedBaton();
 
-  for (const [form, define] of [
-    ["call", durable],
-    ["step", v2.durable],
-  ] as const) {
+  for (const form of ["call", "step"]) {
     it(`never repeats a ${form} with a short key under another key`, async (t) => {
       const { sdk } = await Release.build(aStage(t), "60945079");
       const { runs } = baton.client;
@@ -32,7 +29,7 @@ describe("a rollback of workers to 0.4", { skip: await missingHistory(TODAY, "60
           form === "call" ? ctx.call("Łódź", called.name, null) : ctx.step("Łódź", charge),
       };
       await baton.worker({ tasks: [called] });
-      const first = await baton.worker({ workflows: [define(definition)] });
+      const first = await baton.worker({ workflows: [v2.durable(definition)] });
       const { id } = await runs.start(definition.name, null);
       await runs.wait(id);
       await first.stop();
@@ -50,9 +47,9 @@ describe("a rollback of workers to 0.4", { skip: await missingHistory(TODAY, "60
         return state !== "running" || pause !== undefined;
       });
       const { state, pause } = await runs.get(id);
-      assert.match(pause?.reason ?? state, form === "call" ? /^succeeded$/ : /upgrade the SDK/);
+      assert.match(pause?.reason ?? state, /upgrade the SDK/);
       await old.stop();
-      await baton.worker({ workflows: [define(definition)] });
+      await baton.worker({ workflows: [v2.durable(definition)] });
       await until(async () => (await runs.get(id)).state === "succeeded");
       assert.match(keys.join(" "), /^(\S+:1:0-[\w-]{22}) \1$/);
     });

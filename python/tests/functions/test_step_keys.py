@@ -19,9 +19,7 @@ def test_a_key_is_the_same_in_each_sdk(case):
 
 
 @pytest.mark.parametrize(("define", "is_short"), [(durable, False), (v2.durable, True)])
-def test_calls_get_short_keys_and_inline_steps_do_with_the_current_defaults(
-    baton, define, is_short
-):
+def test_steps_get_short_keys_only_with_the_current_defaults(baton, define, is_short):
     keys = []
 
     @task(name="resize")
@@ -46,6 +44,6 @@ def test_calls_get_short_keys_and_inline_steps_do_with_the_current_defaults(
 
     assert keys == [
         format_key(f"{run.id}:1", 0, "写真", may_be_short=is_short),
-        format_key(f"{run.id}:1", 0, "Łódź", may_be_short=True),
+        format_key(f"{run.id}:1", 0, "Łódź", may_be_short=is_short),
         format_key(f"{run.id}:1", 0, "写真.compensate", may_be_short=is_short),
     ]

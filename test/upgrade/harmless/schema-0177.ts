@@ -240,24 +240,6 @@ export const SCHEMA_0177: HarmlessPrograms = {
       return site.endOfJob(job);
     },
   },
-  "a compensation by key gets the key of its call, whose name is not ASCII": {
-    rows: ["The idempotency key of a call"],
-    outcome: { count: 2, distinctCount: 1 },
-    async run(site) {
-      const keys: string[] = [];
-      const note = (key: string) => void keys.push(key);
-      const charge = site.sdk.task({
-        name: "charge",
-        run: (_: null, ctx) => note(ctx.idempotencyKey),
-      });
-      await site.work({ tasks: [charge] });
-      await play(site, async (ctx) => {
-        await ctx.call("charge Łukasz", charge, null, { compensate: { byKey: note } });
-        throw new site.sdk.Fatal("out of stock");
-      });
-      return { count: keys.length, distinctCount: new Set(keys).size };
-    },
-  },
   "a run that has caught a failure books its note before the next job of that ordered key": {
     rows: ["Runs wait for each other's dead jobs"],
     outcome: ["note", "next"],

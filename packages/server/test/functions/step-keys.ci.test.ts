@@ -42,22 +42,50 @@ describe("the idempotency key of a step whose name fits no header", () => {
     return made;
   }
 
-  it("is short for a call with the original defaults, also in a retry", async () => {
+  it("is short for only as many calls as a server of 0.4 keeps, if the marker cannot be set", async () => {
+    const name = randomUUID();
     const keys = new Array<string>();
     const called = await aTask(keys);
-    const { id } = await started(durable, (ctx) => ctx.call(NAME, called, true));
-    await baton.client.runs.wait(id);
+    const names = Array.from({ length: 1_002 }, (_, index) => `é ${index}`);
+    let isReached = false;
+    const lost = await started(
+      durable,
+      (ctx) =>
+        ctx.step("plan", async ({ signal }) => {
+          isReached = true;
+          await once(signal, "abort");
+          signal.throwIfAborted();
+        }),
+      name,
+    );
+    await until(() => isReached);
+    await lost.worker.stop();
 
-    await baton.client.runs.retry(id);
+    const run = (_: unknown, ctx: WorkflowContext) =>
+      Promise.all(names.map((one) => ctx.call(one, called, false)));
+    await baton.worker({ workflows: [v2.durable({ name, run })] });
 
-    await until(() => keys.length === 2);
-    assert.deepEqual(keys, [short(id), short(id)]);
+    await until(() => keys.length === names.length);
+    const expected = names.map((one, index) => (index < 1_000 ? short : long)(lost.id, one));
+    assert.deepEqual(keys.toSorted(), expected.toSorted());
   });
 
   for (const [form, define, keyOf] of [
     ["long with the original defaults", durable, long],
     ["short with the current defaults", v2.durable, short],
   ] as const) {
+    it(`is ${form} for a call, also in a retry`, async () => {
+      const keys = new Array<string>();
+      const called = await aTask(keys);
+      const { id } = await started(define, (ctx) => ctx.call(NAME, called, true));
+      await baton.client.runs.wait(id);
+
+      await baton.client.runs.retry(id);
+
+      await until(() => keys.length === 2);
+      assert.deepEqual(keys, [keyOf(id), keyOf(id)]);
+    });
+
     it(`is ${form} for inline steps and compensations by key`, async () => {
       const keys = new Array<string>();
       const called = await aTask(keys);

@@ -5,9 +5,10 @@
  * Workers of release 0.4 and earlier know only the long form, and can take a run over at any time. So a step gets a short key only where
  * no worker has used its long key, and none will:
  *
- * - A task gets the key of its call from the server, which keeps that key for retries. So a call can always begin with a short key,
- *   unless a compensation by key makes a worker compute it again.
- * - Workers compute all other keys. These are short only after {@link SHORT_KEYS}, at which an older worker pauses the run.
+ * - A function with the original defaults never begins to use short keys, because a released program may read the name from its key.
+ * - Otherwise, keys are short after the marker {@link SHORT_KEYS}, at which an older worker pauses the run.
+ * - The marker cannot be set if a lost worker may have run a step under its long key. A call can then still begin with a short key,
+ *   because the server keeps the key of a call for retries, and no worker has to compute it again.
  */
 import { createHash } from "node:crypto";
 
@@ -17,6 +18,8 @@ import type { Step } from "./step.ts";
 
 /** 132 bits. With a run id and one-digit numbers, a key has 63 characters, within the 64 that strict payment APIs accept. */
 const HASH_CHARACTERS = 22;
+/** In a retry, a server of release 0.4 keeps the keys of only this many calls. A later call with a short key would run again under its long key. */
+const KEPT_CALLS_MAX = 1_000;
 /** The key of a `send` or `ask` is the default id of its message. */
 const KEYED_KINDS: ReadonlySet<string> = new Set(["step", "task", "send", "ask"]);
 
@@ -65,6 +68,8 @@ export class StepKeys {
   #doubtedTo = -1;
   /** A step whose name fits no header may have begun under its long key, even if it has no record yet. */
   #hasLongKey = false;
+  /** The steps that this execution has begun, of which the history may lack some. */
+  #begunCount = 0;
 
   constructor(replay: Replay, rules: KeyRules) {
     [this.#replay, this.#rules] = [replay, rules];
@@ -86,18 +91,25 @@ export class StepKeys {
     const { cursor, history } = this.#replay;
     const { mayMark, isSupported } = this.#rules;
     const { kind } = step.spec;
+    this.#begunCount += 1;
     if (!mayMark || fitsHeader(step.name) || !KEYED_KINDS.has(kind)) return false;
     if (cursor.marker(SHORT_KEYS) === true) return false;
     const isDoubted = step.after <= this.#doubtedTo;
-    if (isDoubted && isKeptByServer(step) && isSupported()) return false;
+    if (isDoubted && this.#mayBeginShort(step)) return false;
     this.#hasLongKey ||=
       isDoubted || !isSupported() || [...history.hasShortKey.values()].includes(false);
     return !this.#hasLongKey && cursor.mark(SHORT_KEYS);
   }
 
   of(step: Step): string {
-    const { prefix, isSupported } = this.#rules;
-    return keyOf(prefix, this.#replay, keyOwner(step), isKeptByServer(step) && isSupported());
+    return keyOf(this.#rules.prefix, this.#replay, keyOwner(step), this.#mayBeginShort(step));
+  }
+
+  /** Whether the step may get a short key without the marker. */
+  #mayBeginShort(step: Step): boolean {
+    const { mayMark, isSupported } = this.#rules;
+    const stepCountMax = this.#replay.history.steps.size + this.#begunCount;
+    return mayMark && isKeptByServer(step) && stepCountMax <= KEPT_CALLS_MAX && isSupported();
   }
 }
 

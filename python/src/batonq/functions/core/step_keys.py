@@ -5,10 +5,12 @@ short form, which ends with a hash. Workers of release 0.4 and earlier know only
 can take a run over at any time. So a step gets a short key only where no worker has used its long
 key, and none will:
 
-- A task gets the key of its call from the server, which keeps that key for retries. So a call can
-  always begin with a short key, unless a compensation by key makes a worker compute it again.
-- Workers compute all other keys. These are short only after the marker `SHORT_KEYS`, at which an
-  older worker pauses the run.
+- A function with the original defaults never begins to use short keys, because a released program
+  may read the name from its key.
+- Otherwise, keys are short after the marker `SHORT_KEYS`, at which an older worker pauses the run.
+- The marker cannot be set if a lost worker may have run a step under its long key. A call can then
+  still begin with a short key, because the server keeps the key of a call for retries, and no
+  worker has to compute it again.
 """
 
 import re
@@ -24,6 +26,9 @@ from .step import Step
 #: 132 bits. With a run id and one-digit numbers, a key has 63 characters, within the 64 that strict
 #: payment APIs accept.
 _HASH_CHARACTERS = 22
+#: In a retry, a server of release 0.4 keeps the keys of only this many calls. A later call with a
+#: short key would run again under its long key.
+_KEPT_CALLS_MAX = 1_000
 #: The key of a `send` or `ask` is the default id of its message.
 _KEYED_KINDS = ("step", "task", "send", "ask")
 
@@ -71,6 +76,8 @@ class StepKeys:
         self._doubted_to = -1
         #: A step whose name fits no header may have begun under its long key, even unrecorded.
         self._has_long_key = False
+        #: The steps that this execution has begun, of which the history may lack some.
+        self._begun_count = 0
 
     def is_clean_after(self, kind: str) -> bool:
         """Whether a job that ends so has left no step unrecorded: `isClean` in docs/protocol.md."""
@@ -85,10 +92,11 @@ class StepKeys:
     def begin(self, step: Step) -> bool:
         """The step is about to start or be cancelled. Returns whether the marker goes first."""
         cursor, history = self._replay.cursor, self._replay.history
+        self._begun_count += 1
         if not self._may_mark or fits_header(step.name) or step.spec.kind not in _KEYED_KINDS:
             return False
         is_doubted, is_supported = step.after <= self._doubted_to, self._is_supported()
-        if cursor.marker(SHORT_KEYS) or (is_doubted and is_supported and _is_kept_by_server(step)):
+        if cursor.marker(SHORT_KEYS) or (is_doubted and self._may_begin_short(step)):
             return False
         if (
             self._has_long_key
@@ -104,10 +112,18 @@ class StepKeys:
         """The key of a step that starts."""
         replay = self._replay
         # A call can be requested in the checkpoint that commits the marker.
-        is_short = bool(replay.cursor.marker(SHORT_KEYS)) or (
-            _is_kept_by_server(step) and self._is_supported()
-        )
+        is_short = bool(replay.cursor.marker(SHORT_KEYS)) or self._may_begin_short(step)
         return key_of(self._prefix, replay.history, key_owner(step), may_begin_short=is_short)
+
+    def _may_begin_short(self, step: Step) -> bool:
+        """Whether the step may get a short key without the marker."""
+        step_count_max = len(self._replay.history.steps) + self._begun_count
+        return (
+            self._may_mark
+            and _is_kept_by_server(step)
+            and step_count_max <= _KEPT_CALLS_MAX
+            and self._is_supported()
+        )
 
 
 def _is_kept_by_server(step: Step) -> bool:
