@@ -4,6 +4,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
+import { Worker as Thread } from "node:worker_threads";
 
 import { JobFailedError, type JobHandle } from "@baton/sdk";
 
@@ -72,6 +73,21 @@ async function untilEnded(pid: number): Promise<void> {
   });
 }
 
+/** Like a container's CPU limit: the process runs for 5 ms, and then stands still for the rest of each 100 ms. @returns the end of the limit */
+function limitCpu({ pid }: RunningProgram): () => Promise<void> {
+  const code = `
+    const cell = new Int32Array(new SharedArrayBuffer(4));
+    for (;;) for (const [signal, ms] of [["SIGSTOP", 95], ["SIGCONT", 5]]) {
+      process.kill(${pid}, signal);
+      Atomics.wait(cell, 0, 0, ms);
+    }`;
+  const thread = new Thread(code, { eval: true, execArgv: [] });
+  return async () => {
+    await thread.terminate();
+    process.kill(pid, "SIGCONT");
+  };
+}
+
 describe("a worker process", { concurrency: 2 }, () => {
   it("that a job crashes loses only that job", async (t) => {
     const { client, file, startWorker, pidsOf, ...site } = await aTroubledSite(t);
@@ -111,6 +127,26 @@ describe("a worker process", { concurrency: 2 }, () => {
       );
     });
   }
+
+  it("with little CPU keeps its first jobs, although one of them blocks it for two leases", async (t) => {
+    const { client, file, pidsOf, worker } = await aTroubledSite(t, { leaseMs: 7_000 });
+    await client.queues.pause("default");
+    const blocking = await client.enqueue(block, { file, ms: 14_000 });
+    const neighbour = await client.enqueue(mail, { file, ms: 1_000 });
+    const endLimit = limitCpu(worker);
+
+    try {
+      await client.queues.resume("default");
+      await Promise.all([blocking, neighbour].map((job) => job.result(WAIT)));
+
+      assert.deepEqual(
+        [(await pidsOf("block")).length, (await neighbour.get()).attempts.length],
+        [1, 1],
+      );
+    } finally {
+      await endLimit();
+    }
+  });
 
   it("that a job blocks beyond all timeouts names the cause and the option, and ends only that job", async (t) => {
     const { client, file, pidsOf, log } = await aTroubledSite(t);

@@ -231,9 +231,12 @@ class StreamWorker implements GuestWorker {
       this.#manifest = encoded;
       if (this.#phase === "running") this.#connect();
     };
-    if (manifest instanceof Promise)
-      manifest.then(connect).catch((error: unknown) => this.#refuse(error));
-    else connect(manifest);
+    const prepared = this.#lease.prepare();
+    if (manifest instanceof Promise || prepared !== undefined) {
+      Promise.all([manifest, prepared])
+        .then(([encoded]) => connect(encoded))
+        .catch((error: unknown) => this.#refuse(error));
+    } else connect(manifest);
     return this.#started.promise;
   }
 

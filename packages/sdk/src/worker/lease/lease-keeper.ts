@@ -36,7 +36,7 @@ export class LeaseKeeper {
   /** What the stream alone has granted. Renewals go on, on the connection that works, until the stream takes over again. */
   readonly #streamLease = new Lease();
   readonly #renewer: Renewer;
-  #thread: ThreadLink | undefined;
+  readonly #thread: ThreadLink | undefined;
   /** Some server has offered `RenewLease`. During a rollback, older servers just refuse the call. */
   #canRenew = false;
   #answeredAt: number;
@@ -52,6 +52,8 @@ export class LeaseKeeper {
     this.#options = options;
     this.leaseMs = settings.leaseMs ?? 0;
     this.#answeredAt = clock.now();
+    // The thread shares only the process's own clock.
+    this.#thread = clock === systemClock ? new ThreadLink(settings, options.workerId) : undefined;
     this.#renewer = new Renewer({
       clock,
       random,
@@ -82,13 +84,15 @@ export class LeaseKeeper {
     return !this.isValid && this.outageMs >= (3 / 4) * this.leaseMs;
   }
 
+  /** Call it before the worker connects. Resolves when a blocked event loop can no longer cost the worker its lease. */
+  prepare(): Promise<void> | undefined {
+    return this.#thread?.open();
+  }
+
   welcome({ defaultLeaseMs = WORKER_LEASE_MS_DEFAULT }: Welcome, canRenew: boolean): void {
-    const { settings, clock, workerId } = this.#options;
     this.leaseMs ||= defaultLeaseMs;
     this.#canRenew ||= canRenew;
-    // The thread shares only the process's own clock.
-    if (canRenew && clock === systemClock)
-      this.#thread ??= new ThreadLink(settings, { workerId, leaseMs: this.leaseMs });
+    if (canRenew) this.#thread?.enable(this.leaseMs);
   }
 
   /** The stream has answered something that was sent at `sentAt`: the lease lasts `leaseMs` from there. */

@@ -1,24 +1,46 @@
 /** Runs in thread.cjs, and renews the lease of a worker whose event loop is blocked. */
+import type { MessagePort } from "node:worker_threads";
+
 import type { RenewLeaseRequest } from "../../gen/baton/v1/worker.ts";
 import { resolveConnection } from "../../transport/connection.ts";
 import { systemClock } from "../clock.ts";
 import { sharingKeyOf } from "./renewal-channel.ts";
 import { Renewer } from "./renewer.ts";
+import type { ToThread, WatchedWorker } from "./shared-thread.ts";
 import { processNow, readCell, writeCell } from "./thread-cells.ts";
-import type { WatchedWorker } from "./thread-link.ts";
 
 /** A main thread that has turned within this time renews its lease itself. */
 const BLOCKED_MS_MIN = 500;
+const LOOK_INTERVAL_MS = 500;
 
 const renewers = new WeakMap<WatchedWorker, Renewer>();
 
+/** Watches the workers that the main thread names, and tells the main thread that it is ready. */
+export function watchWorkers(port: MessagePort): void {
+  const workers = new Map<string, WatchedWorker>();
+  port.on("message", ({ workerId, worker }: ToThread) => {
+    if (worker === undefined) workers.delete(workerId);
+    else workers.set(workerId, worker);
+  });
+  const look = (): void => {
+    for (const [workerId, worker] of workers) {
+      const lapAt = readCell(worker.cells, "lapAt");
+      const isBlocked = lapAt !== 0 && processNow() - worker.origin - lapAt >= BLOCKED_MS_MIN;
+      if (isBlocked) renewWhileBlocked(workerId, worker, workers);
+    }
+    setTimeout(look, LOOK_INTERVAL_MS);
+  };
+  look();
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
+  port.postMessage("ready");
+}
+
 /** Call it repeatedly while the worker is blocked. @param workers by id. An entry is replaced when its token changes */
-export function renewWhileBlocked(
+function renewWhileBlocked(
   workerId: string,
+  worker: WatchedWorker,
   workers: ReadonlyMap<string, WatchedWorker>,
 ): void {
-  const worker = workers.get(workerId);
-  if (worker === undefined) return;
   const { cells, leaseMs, origin } = worker;
   const now = (): number => processNow() - origin;
   const remainingMs = (): number =>

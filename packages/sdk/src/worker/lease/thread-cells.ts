@@ -1,6 +1,6 @@
 /** The memory that a worker shares with the thread which renews its lease. Values are instants of the main thread's `performance.now()`. */
 
-/** The position of each value. thread.cjs reads the first one by its number. */
+/** The position of each value. */
 const CELLS = {
   /** When the main thread's event loop last turned. 0 while the worker runs nothing. */
   lapAt: 0,
