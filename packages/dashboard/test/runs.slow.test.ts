@@ -212,6 +212,49 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     await panel.getByText('"paid": true').waitFor();
   });
 
+  for (const [button, action] of [
+    ["Skip", "Skip the step"],
+    ["Run again from here", "Run again"],
+  ] as const)
+    it(`shows that a refunded step runs again before it confirms "${action}"`, async (test) => {
+      const id = await start({
+        pay: { task: "echo", compensate: { task: "echo" } },
+        ship: { task: "charge", needs: "pay" },
+      });
+      const failed = await baton.client.runs.wait(id);
+      const page = await visit(test, `/ui/runs/${id}?step=ship`);
+      const dialog = page.getByRole("dialog");
+
+      await page.getByRole("button", { name: button, exact: true }).click();
+      assert.match(await dialog.innerText(), /Steps that were undone/);
+      await dialog.getByRole("button", { name: action }).click();
+
+      await dialog.getByRole("row", { name: /pay.*Takes effect again/ }).waitFor();
+      assert.deepEqual((await baton.client.runs.get(id)).finishedAt, failed.finishedAt);
+      await dialog.getByRole("button", { name: action }).click();
+      await dialog.waitFor({ state: "detached" });
+      assert.notDeepEqual((await baton.client.runs.wait(id)).finishedAt, failed.finishedAt);
+    });
+
+  it("words the answers about a refunded charge and its refund by what they do", async (test) => {
+    const id = await start({
+      pay: { task: "echo" },
+      ship: { task: "charge", needs: "pay" },
+      refund: { task: "echo", needs: "ship", when: "failed" },
+    });
+    await baton.client.runs.wait(id);
+    const page = await visit(test, `/ui/runs/${id}`);
+    const label = (step: string, answer: string): Promise<string> =>
+      page.getByLabel(`Decision about ${step}`).locator(`[value=${answer}]`).innerText();
+
+    await page.getByRole("button", { name: "Retry failed steps" }).click();
+
+    assert.match(await label("pay", "happened"), /still holds/);
+    assert.match(await label("pay", "not_happened"), /refunded/);
+    assert.match(await label("refund", "happened"), /never run it again/);
+    assert.match(await label("refund", "again"), /if the run comes to it/);
+  });
+
   it("leads from a job to its step, and back", async (test) => {
     const id = await start({ greet: { task: "echo", input: "hello" } });
     const page = await visit(test, `/ui/runs/${id}?step=greet`);

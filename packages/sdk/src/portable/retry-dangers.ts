@@ -26,10 +26,11 @@ export const DANGER_TEXTS: Readonly<
   reaction: {
     fact: "It may have reacted to the failure, as a cleanup or a refund does.",
     advice:
-      "For an unlock or a refund, choose again: it runs only if the run comes to it. Ordinary work happened, and never runs again.",
+      'For an unlock or a refund, answer "again": the step then runs only if the run comes to it. For ordinary work, answer "happened": the step then never runs again.',
   },
   maybe_reversed: {
-    fact: "A reaction to the failure may have reversed it.",
-    advice: "If its effect still holds, it happened. If it was released or refunded, it did not.",
+    fact: "A step that ran after the failure, such as a refund, may have reversed it.",
+    advice:
+      'Answer "happened" only if its effect still holds. If it was released or refunded, answer "not happened": the step then runs again.',
   },
 };

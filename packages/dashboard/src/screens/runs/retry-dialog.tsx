@@ -74,7 +74,7 @@ function Plan({ steps, stepCount, isKnown }: RetryPlan) {
   if (rows.length === 0) return undefined;
   return (
     <>
-      <p>Other finished steps keep their results.</p>
+      <p>Finished steps that are not listed keep their results.</p>
       <ListTable
         rows={rows}
         keyOf={(_, index) => String(index)}
@@ -94,6 +94,6 @@ function Plan({ steps, stepCount, isKnown }: RetryPlan) {
 function actionText({ action, idempotencyKey, isNewKey }: RetryPlan["steps"][number]): string {
   if (action === "compensate") return "Is undone";
   if (action === "redeliver") return "Gets what it had received";
-  if (isNewKey) return "Takes effect again, with a new key";
+  if (isNewKey) return "Takes effect again if reached (new key)";
   return idempotencyKey === null ? "Runs" : "Runs with the same key";
 }

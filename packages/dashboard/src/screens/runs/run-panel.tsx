@@ -122,7 +122,7 @@ function StepDetails({ details, step, onClose }: StepDetailsProps) {
         </Note>
       )}
       <div className={styles.actions}>
-        <StepActions runId={runId} step={step} />
+        <StepActions run={details.run} step={step} />
         {jobId !== null && (
           <Link to="/jobs/$id" params={{ id: jobId }} className={buttonClass()}>
             Open the job

@@ -5,7 +5,7 @@ import { FUNCTION_STEP } from "../../../../sdk/src/portable/run-text.ts";
 import type { Repair } from "../../api/decisions.ts";
 import { job as jobQuery } from "../../api/queries.ts";
 import { repairPlan } from "../../api/run-triage.ts";
-import type { RunStep } from "../../gen/api.ts";
+import type { Run, RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Fault } from "../../parts/note.tsx";
 import { useChangeRun } from "../../run/use-change-run.ts";
@@ -14,7 +14,16 @@ import { changeButtons } from "./change-button.tsx";
 import { RetryDialog } from "./retry-dialog.tsx";
 
 /** What can be done to one step of a run. */
-export function StepActions({ runId, step }: { readonly runId: string; readonly step: RunStep }) {
+export function StepActions({ run, step }: { readonly run: Run; readonly step: RunStep }) {
+  const runId = run.id;
+  // A compensation is repeated by a retry of its run.
+  const isCompensation = step.compensates !== null;
+  // After a refund, the skip or rerun of a later step also charges again. The operator must see that in the plan before it happens.
+  const mayRepeatUndone =
+    !isCompensation && run.steps.some(({ compensates }) => compensates !== null);
+  const undoneText = mayRepeatUndone
+    ? " Steps that were undone, such as a refunded charge, can run again too. You will see the plan before anything runs."
+    : "";
   const [asked, setAsked] = useState<"rerun" | "skip" | "signal">();
   const { mutate, isPending, error } = useChangeRun(runId);
   const [doubted, setDoubted] = useState<Repair>();
@@ -23,7 +32,7 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
   const check = useMutation({
     mutationFn: async (repair: Repair) => {
       const { steps, warnings } = await queries.query(repairPlan(runId, repair));
-      if (warnings.length > 0 || steps.some(({ action }) => action === "decide"))
+      if (mayRepeatUndone || warnings.length > 0 || steps.some(({ action }) => action === "decide"))
         setDoubted(repair);
       else mutate(repair);
     },
@@ -34,8 +43,6 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
   const { state, signal } = step;
   const name = visibleText(step.name);
   const isRunning = state === "running";
-  // A compensation is repeated by a retry of its run.
-  const isCompensation = step.compensates !== null;
   const canSkip = isCompensation
     ? state === "failed" || state === "cancelled"
     : state !== "succeeded" && state !== "skipped";
@@ -57,7 +64,7 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
       {asked === "rerun" && (
         <ChangeDialog
           title={`Run again from ${name}?`}
-          consequence="This step and all that follow from it run again; the others keep their outputs. What the steps did outside of Baton is not undone."
+          consequence={`This step and all that follow from it run again${mayRepeatUndone ? "" : "; the others keep their outputs"}. A rerun does not undo what the steps did outside of Baton.${undoneText}`}
           action="Run again"
           input={input}
           onClose={close}
@@ -70,7 +77,7 @@ export function StepActions({ runId, step }: { readonly runId: string; readonly 
           consequence={
             isCompensation
               ? "This records that you have undone the step by hand."
-              : `The run continues as if ${name} had succeeded without an output.${isRunning ? " What it runs is stopped." : ""}`
+              : `The run continues as if ${name} had succeeded without an output.${isRunning ? " What it runs is stopped." : ""}${undoneText}`
           }
           action="Skip the step"
           isDanger={isRunning}

@@ -1,4 +1,9 @@
-import { ANSWERS, DANGER_TEXTS } from "../../../../sdk/src/portable/retry-dangers.ts";
+import {
+  ANSWERS,
+  DANGER_TEXTS,
+  type Answer,
+  type Danger,
+} from "../../../../sdk/src/portable/retry-dangers.ts";
 import type { Decisions } from "../../api/decisions.ts";
 import type { RetryPlan } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
@@ -7,12 +12,33 @@ import { Select } from "../../parts/select.tsx";
 import dialog from "../../parts/dialog.module.css";
 import styles from "./step-decisions.module.css";
 
-const CHOICES = [
-  ["", "Choose …"],
-  ["happened", "It happened: keep it"],
-  ["not_happened", "It did not, or was reversed: run it"],
-  ["again", "Run it again in any case"],
-] as const;
+const LABELS: Readonly<Record<Answer, string>> = {
+  happened: "It happened: keep it",
+  not_happened: "It did not, or was reversed: run it",
+  again: "Run it again in any case",
+};
+
+/**
+ * A refunded charge and its refund have both "happened" in the everyday sense. With the general labels, an operator would give that answer
+ * for both, and the order would ship unpaid.
+ */
+const DANGER_LABELS: Readonly<Partial<Record<Danger, Partial<typeof LABELS>>>> = {
+  maybe_reversed: {
+    happened: "Happened: its effect still holds, so keep it",
+    not_happened: "Not happened: it was refunded or released, so run it again",
+    again: "Again: run it, even if that repeats its effect",
+  },
+  reaction: {
+    happened: "Happened: it was ordinary work, so never run it again",
+    not_happened: "Not happened: it had no effect, so run it if the run comes to it",
+    again: "Again: run it if the run comes to it, as after another failure",
+  },
+};
+
+function choicesFor(danger: Danger): readonly (readonly [string, string])[] {
+  const labels = { ...LABELS, ...DANGER_LABELS[danger] };
+  return [["", "Choose …"], ...ANSWERS.map((answer) => [answer, labels[answer]] as const)];
+}
 
 interface StepDecisionsProps {
   readonly steps: RetryPlan["steps"];
@@ -41,7 +67,7 @@ export function StepDecisions({ steps, isBulk = false, decisions, onChange }: St
           All {own.length} steps
           <Select
             className={dialog.select}
-            options={CHOICES}
+            options={choicesFor(danger)}
             value=""
             onChange={(word) =>
               decide(
@@ -65,7 +91,7 @@ export function StepDecisions({ steps, isBulk = false, decisions, onChange }: St
               <Select
                 className={dialog.select}
                 aria-label={`Decision about ${visibleText(step)}`}
-                options={CHOICES.filter(
+                options={choicesFor(danger).filter(
                   ([word]) => !(isBulk && hasSucceeded && word === "not_happened"),
                 )}
                 value={answer}
