@@ -56,6 +56,7 @@ dlq errors
 search copy --limit 2
 dlq skip $DEAD
 dlq redrive $DONE
+dlq redrive $DEAD --dry-run
 dlq redrive $DEAD
 dlq redrive --task copy --yes
 ~ bulk-changes cancel --queue empty --reason test --yes

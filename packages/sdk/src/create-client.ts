@@ -107,6 +107,7 @@ import { resolveConnection } from "./transport/connection.ts";
 import { openServices, type Calls, type Services } from "./transport/services.ts";
 import { callUnary, type UnaryMethod, type UnaryOptions } from "./transport/unary.ts";
 import { makeRunTokens } from "./workflows/run-tokens.ts";
+import type { RetryPlan } from "./workflows/run-triage.ts";
 import { makeRuns, makeWorkflows } from "./workflows/workflows.ts";
 import { makeStreams } from "./streams/streams.ts";
 import { makeHomes } from "./access/homes.ts";
@@ -500,6 +501,10 @@ export class BatonClient implements Client {
   async redrive(id: string): Promise<void> {
     const request = { jobId: id, filter: undefined, limit: undefined };
     await this.#call(this.#services.jobs.redrive, request, this.#once);
+  }
+
+  async planRedrive(id: string): Promise<RetryPlan> {
+    return toView(await this.#ask(this.#services.runs.planRedrive, { jobId: id }));
   }
 
   async redriveMany(filter: JobFilter, options: LimitOption = {}): Promise<RedriveManyResult> {

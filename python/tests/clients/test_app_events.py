@@ -217,6 +217,7 @@ def test_a_key_keeps_its_order_through_a_retry_a_redrive_and_a_skip(baton, clien
     with pytest.raises(JobFailedError):
         second.result()
     broken.remove(2)
+    assert second.plan_redrive().steps == []
     second.redrive()
     with pytest.raises(JobFailedError):
         third.result()

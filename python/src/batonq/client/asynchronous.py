@@ -128,6 +128,10 @@ class AsyncJobHandle(Handle, Generic[R]):
         """Queues a dead job again. Raises `job_not_dead`."""
         await self._job.redrive()
 
+    async def plan_redrive(self) -> RetryPlan:
+        """What `redrive` would run in the job's run, and its warnings. Raises as it would."""
+        return await repairs.plan_redrive(self._job)
+
     async def skip(self) -> bool:
         """Lets the ordered keys of a dead job go on. Returns whether it was still blocking one."""
         return await self._job.skip()

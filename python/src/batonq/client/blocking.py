@@ -126,6 +126,10 @@ class JobHandle(Handle, Generic[R]):
         """Queues a dead job again. Raises `job_not_dead`."""
         block(self._job.redrive())
 
+    def plan_redrive(self) -> RetryPlan:
+        """What `redrive` would run in the job's run, and its warnings. Raises as it would."""
+        return block(repairs.plan_redrive(self._job))
+
     def skip(self) -> bool:
         """Lets the ordered keys of a dead job go on. Returns whether it was still blocking one."""
         return block(self._job.skip())

@@ -36,7 +36,7 @@ class PlannedStep(NamedTuple):
 
 
 class RetryPlan(NamedTuple):
-    """The dry run of a retry. It lists the first 1,000 steps."""
+    """The dry run of a retry or a redrive. It lists the first 1,000 steps."""
 
     steps: list[PlannedStep]
     step_count: int
@@ -55,6 +55,11 @@ async def plan_retry(run: Remote, decisions: Sequence[Decision] | None) -> Retry
     await run.locate()
     body = body_of({"kind": "retry"}, **await _members(run.api, decisions))
     return view_of(RetryPlan, await run.api.call(Request("POST", f"{run.path}/repair-plan", body)))
+
+
+async def plan_redrive(job: Remote) -> RetryPlan:
+    await job.locate()
+    return view_of(RetryPlan, await job.api.call(Request("GET", f"{job.path}/redrive-plan")))
 
 
 async def _members(api: Api, decisions: Sequence[Decision] | None) -> dict[str, bytes]:

@@ -192,6 +192,7 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
           ...{ kind: memberOf(REPAIR_KINDS, kind), step },
           ...{ input: newInput(input), decisions: decisionsOf(decisions) },
         }),
+      planRedrive: ({ jobId }, operations) => operations.redrivePlan(jobId),
       listApprovals: (request, operations) => operations.approvalList(request),
       listRecords: async ({ runId, revision, code }, operations) => {
         const page = await operations.stepRecordList(runId, revision, code?.templates);

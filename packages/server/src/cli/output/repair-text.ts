@@ -33,7 +33,7 @@ const PLAN_COLUMNS: readonly Column<PlannedStep>[] = [
   { head: "IDEMPOTENCY KEY", cell: ({ idempotencyKey }) => idempotencyKey ?? "" },
 ];
 
-/** @param command retry, rerun or skip */
+/** @param command retry, rerun, skip or redrive */
 export function retryPlanText(
   { steps, stepCount, isKnown, warnings }: RetryPlan,
   command = "retry",

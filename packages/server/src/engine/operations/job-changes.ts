@@ -7,6 +7,7 @@ import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { limitRedrivenBy } from "../dispatch/apply-limits.ts";
 import { checkFilter, checkReason } from "../domain/check-spec.ts";
 import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
+import type { Owner } from "../domain/job.ts";
 import { queueOf } from "../domain/new-job.ts";
 import type { JobFilter } from "../domain/views/job-filter.ts";
 import { jobOwner } from "../store/jobs/job-change.ts";
@@ -161,14 +162,9 @@ export const JOB_CHANGES = {
     payloads: "none",
     run: async (context: EngineContext, jobId: string): Promise<void> => {
       const { db, owners, lanes, namespaceId, announce } = context;
-      const job = await requireJob(context, jobId);
-      const owner = await withRetry(db, async () => (await jobOwner(db, jobId)).map(ownerOf)[0]);
+      const owner = await repeatingOwner(context, jobId);
       const repeat = owner && owners[owner.kind]?.redrive;
-      if (owner !== undefined && repeat !== undefined && job.state === "dead") {
-        if (context.caller.tasks !== undefined) {
-          const message = `Job ${jobId} is a step. Redriving it continues its run, which needs access to all tasks.`;
-          throw new AppError("permission_denied", message);
-        }
+      if (owner !== undefined && repeat !== undefined) {
         return announce(
           await withConflictRetry(db, () => repeat(db, namespaceId, owner, context.caller)),
         );
@@ -210,6 +206,26 @@ export const JOB_CHANGES = {
     },
   }),
 };
+
+/**
+ * The owner that repeats the work of a dead job at its redrive.
+ *
+ * @returns undefined if the job is not dead, or goes back to its queue
+ * @throws AppError job_not_found, permission_denied
+ */
+export async function repeatingOwner(
+  context: EngineContext,
+  jobId: string,
+): Promise<Owner | undefined> {
+  const { db, owners, caller } = context;
+  const job = await requireJob(context, jobId);
+  const owner = await withRetry(db, async () => (await jobOwner(db, jobId)).map(ownerOf)[0]);
+  if (owner === undefined || owners[owner.kind]?.redrive === undefined || job.state !== "dead")
+    return undefined;
+  if (caller.tasks === undefined) return owner;
+  const message = `Job ${jobId} is a step. Redriving it continues its run, which needs access to all tasks.`;
+  throw new AppError("permission_denied", message);
+}
 
 function tasksOf(specs: readonly JobSpec[]): readonly string[] {
   return specs.map(({ task }) => task);

@@ -120,6 +120,30 @@ export function redriveJob(
   callerTasks?: ReadonlySet<string>,
 ): Promise<readonly number[]> {
   return database.transaction(async (tx) => {
+    const uniqueKey = await lockDead(tx, namespaceId, jobId);
+    for (;;) {
+      await refuseHeldKey(tx, jobId, uniqueKey, callerTasks);
+      const moved = await limitRedriven(tx, namespaceId, await redriveLocked(tx, [jobId]));
+      if (moved.length > 0) return moved.map((row) => row.lane_id);
+      // Another job has just taken the key: the next look finds it, unless it has ended.
+    }
+  });
+}
+
+/** Changes nothing. @throws what {@link redriveJob} would throw now */
+export function checkRedrive(
+  database: Database,
+  namespaceId: number,
+  jobId: string,
+  callerTasks?: ReadonlySet<string>,
+): Promise<void> {
+  return database.transaction(async (tx) =>
+    refuseHeldKey(tx, jobId, await lockDead(tx, namespaceId, jobId), callerTasks),
+  );
+}
+
+/** @returns its unique key @throws AppError job_not_found, job_not_dead */
+async function lockDead(tx: Db, namespaceId: number, jobId: string): Promise<string | null> {
     const job = await lockMoving(tx, namespaceId, jobId, [store.finishedLock, store.jobLock]);
     if (!("unique_key" in job) || job.state !== "dead") {
       throw new AppError(
@@ -128,17 +152,11 @@ export function redriveJob(
         { jobId, state: job.state },
       );
     }
-    for (;;) {
-      await refuseHeldKey(tx, jobId, job.unique_key, callerTasks);
-      const moved = await limitRedriven(tx, namespaceId, await redriveLocked(tx, [jobId]));
-      if (moved.length > 0) return moved.map((row) => row.lane_id);
-      // Another job has just taken the key: the next look finds it, unless it has ended.
-    }
-  });
+  return job.unique_key;
 }
 
 /**
- * The same for up to `limit` dead jobs that match, oldest first. Jobs stay dead if they are in doubt, or a live job holds their unique key.
+ * Redrives up to `limit` dead jobs that match, oldest first. Jobs stay dead if they are in doubt, or a live job holds their unique key.
  *
  * @returns their lanes, one for each job
  * @throws AppError invalid_argument

@@ -8,6 +8,9 @@ import { refuse } from "../../base/pages.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { checkReason } from "../../engine/domain/check-spec.ts";
 import type { JobError } from "../../engine/domain/job.ts";
+import { repeatingOwner } from "../../engine/operations/job-changes.ts";
+import { OF_JOB } from "../../engine/operations/job-policy.ts";
+import { checkRedrive } from "../../engine/transactions/change-jobs.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import { withRequestId } from "../../engine/transactions/request-ids.ts";
 import { requireValues } from "../../engine/dispatch/require-values.ts";
@@ -31,8 +34,10 @@ import {
   planRepair,
   repairRun,
   resolveStep,
+  type DryRun,
   type RunCommand,
 } from "../transactions/repairs/repair-run.ts";
+import { planRedrive } from "../transactions/repairs/redrive-step.ts";
 import { restartRun } from "../transactions/repairs/restart-run.ts";
 import { deciderOf } from "../transactions/deciders/choose-decider.ts";
 import type { LockedRun } from "../transactions/deciders/decider.ts";
@@ -163,6 +168,23 @@ export const RUN_CHANGES = {
     run: async (context: WorkflowContext, runId: string, given: GivenRepair) =>
       planOf(context, runId, await repairOf(context, given)),
   }),
+  /** What the redrive of a job would do now. The plan of a job without a run has no steps. @throws what `redrive` throws */
+  redrivePlan: operation({
+    ...OF_JOB,
+    permission: "jobs:redrive",
+    isChange: false,
+    payloads: "none",
+    run: async (context: WorkflowContext, jobId: string): Promise<RetryPlanView> => {
+      const { db, runs: parts, namespaceId, caller } = context;
+      const owner = await repeatingOwner(context, jobId);
+      if (owner?.kind !== "run") {
+        await withRetry(db, () => checkRedrive(db, namespaceId, jobId, caller.tasks));
+        return planView({ plan: [], warnings: [] });
+      }
+      const run = { db, parts, namespaceId, runId: owner.id };
+      return planView(await withRetry(db, () => planRedrive(run, owner, caller)));
+    },
+  }),
   /** Compensates an unresolved step. @throws AppError step_not_found, change_refused */
   runUndo: resolution("undo"),
   /** Takes a step off the unresolved ones, and leaves its effect. @throws AppError step_not_found, change_refused */
@@ -277,9 +299,12 @@ export async function planOf(
   repair: (locked: LockedRun) => Repair,
 ): Promise<RetryPlanView> {
   if (!isUuid(runId)) throw runNotFound(runId);
-  const { plan, warnings } = await withRetry(db, () =>
-    planRepair({ db, parts, namespaceId, runId }, repair, caller),
+  return planView(
+    await withRetry(db, () => planRepair({ db, parts, namespaceId, runId }, repair, caller)),
   );
+}
+
+function planView({ plan, warnings }: DryRun): RetryPlanView {
   const steps = plan ?? [];
   return {
     steps: steps.slice(0, PLANNED_STEPS_MAX),

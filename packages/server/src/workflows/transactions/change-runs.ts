@@ -75,7 +75,8 @@ async function hasSeen(
 export function unlessRefused(error: unknown, runId: string): Effects {
   if (error instanceof UnchangedRun) return NO_EFFECTS;
   const code = error instanceof ForbiddenChange ? "permission_denied" : "change_refused";
-  throw error instanceof RefusedChange ? new AppError(code, error.message, { runId }) : error;
+  if (!(error instanceof RefusedChange)) throw error;
+  throw new AppError(code, error.message, { runId }, { cause: error });
 }
 
 /** @throws AppError run_not_found, run_finished */

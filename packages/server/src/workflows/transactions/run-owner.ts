@@ -9,7 +9,7 @@ import type { EndedJob, JobOwner } from "../../engine/transactions/job-owner.ts"
 import { runHold, runLock, type RunRow } from "../store/run.ts";
 import { attemptsTimedOut } from "../store/step-attempt.ts";
 import { advanceRuns, failRuns } from "./advance-runs.ts";
-import { repairRun } from "./repairs/repair-run.ts";
+import { redriveStep } from "./repairs/redrive-step.ts";
 import type { RunParts } from "./run-parts.ts";
 
 export function runOwner(parts: RunParts): JobOwner {
@@ -43,12 +43,9 @@ export function runOwner(parts: RunParts): JobOwner {
         ended.flatMap((job) => toHappening(job, doubts)),
       );
     },
-    // Its step starts a new job.
     redrive: (db, namespaceId, owner, by) => {
       assert(owner.kind === "run");
-      const { id, step, branch } = owner;
-      const run = { db, parts, namespaceId, runId: id };
-      return repairRun(run, () => ({ kind: "redriven", step, branch }), by);
+      return redriveStep({ db, parts, namespaceId, runId: owner.id }, owner, by);
     },
   };
 }

@@ -14,6 +14,7 @@ import {
   ListJobsRequest,
   ListLogsRequest,
   RedriveRequest,
+  RunServiceService,
   WatchRequest,
 } from "@baton/sdk/contract";
 
@@ -275,6 +276,13 @@ export const JOB_CASES = {
       rpc(JobServiceService.redrive, (theirs) => RedriveRequest.fromPartial(dead(theirs))),
       rpc(MasterServiceService.retryFromDlq, dead),
     ],
+    renew: aDeadJob,
+  },
+  redrivePlan: {
+    shows: [
+      rest("GET /api/v1/jobs/{id}/redrive-plan", { param: deadId }),
+      rpc(RunServiceService.planRedrive, dead),
+    ].map((call) => ({ ...call, sign: () => "stepCount" })),
     renew: aDeadJob,
   },
   jobSkip: {

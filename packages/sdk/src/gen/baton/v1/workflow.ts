@@ -650,6 +650,10 @@ export interface PlanRepairRequest {
   decisions?: RetryDecisions | undefined;
 }
 
+export interface PlanRedriveRequest {
+  jobId: string;
+}
+
 export interface RerunStepResponse {
 }
 
@@ -6529,6 +6533,61 @@ export const PlanRepairRequest: MessageFns<PlanRepairRequest> = {
   },
 };
 
+function createBasePlanRedriveRequest(): PlanRedriveRequest {
+  return { jobId: "" };
+}
+
+export const PlanRedriveRequest: MessageFns<PlanRedriveRequest> = {
+  encode(message: PlanRedriveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.jobId !== "") {
+      writer.uint32(10).string(message.jobId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PlanRedriveRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePlanRedriveRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.jobId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<PlanRedriveRequest>, I>>(base?: I): PlanRedriveRequest {
+    return PlanRedriveRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<PlanRedriveRequest>, I>>(object: I): PlanRedriveRequest {
+    const message = createBasePlanRedriveRequest();
+    message.jobId = object.jobId ?? "";
+    return message;
+  },
+};
+
 function createBaseRerunStepResponse(): RerunStepResponse {
   return {};
 }
@@ -10231,6 +10290,15 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** What JobService.Redrive would do with the run of one job. It changes nothing, and is refused when the redrive would be. */
+    planRedrive: {
+      name: "PlanRedrive",
+      requestType: PlanRedriveRequest as typeof PlanRedriveRequest,
+      requestStream: false,
+      responseType: RetryPlan as typeof RetryPlan,
+      responseStream: false,
+      options: {},
+    },
     /** Anyone with the link can approve or reject the step, once, within 30 days. */
     getApprovalLink: {
       name: "GetApprovalLink",
@@ -10632,6 +10700,16 @@ export const RunServiceService = {
     responseSerialize: (value: RetryPlan): Buffer => Buffer.from(RetryPlan.encode(value).finish()),
     responseDeserialize: (value: Buffer): RetryPlan => RetryPlan.decode(value),
   },
+  /** What JobService.Redrive would do with the run of one job. It changes nothing, and is refused when the redrive would be. */
+  planRedrive: {
+    path: "/baton.v1.RunService/PlanRedrive" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PlanRedriveRequest): Buffer => Buffer.from(PlanRedriveRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PlanRedriveRequest => PlanRedriveRequest.decode(value),
+    responseSerialize: (value: RetryPlan): Buffer => Buffer.from(RetryPlan.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RetryPlan => RetryPlan.decode(value),
+  },
   /** Anyone with the link can approve or reject the step, once, within 30 days. */
   getApprovalLink: {
     path: "/baton.v1.RunService/GetApprovalLink" as const,
@@ -10818,6 +10896,8 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   skipDecided: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
   /** As PlanRetry, for a retry, a rerun or a skip. */
   planRepair: handleUnaryCall<PlanRepairRequest, RetryPlan>;
+  /** What JobService.Redrive would do with the run of one job. It changes nothing, and is refused when the redrive would be. */
+  planRedrive: handleUnaryCall<PlanRedriveRequest, RetryPlan>;
   /** Anyone with the link can approve or reject the step, once, within 30 days. */
   getApprovalLink: handleUnaryCall<GetApprovalLinkRequest, GetApprovalLinkResponse>;
   /** A token with which a browser uses named streams, messages and state of a run. */
@@ -11287,6 +11367,22 @@ export interface RunServiceClient extends Client {
   ): ClientUnaryCall;
   planRepair(
     request: PlanRepairRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RetryPlan) => void,
+  ): ClientUnaryCall;
+  /** What JobService.Redrive would do with the run of one job. It changes nothing, and is refused when the redrive would be. */
+  planRedrive(
+    request: PlanRedriveRequest,
+    callback: (error: ServiceError | null, response: RetryPlan) => void,
+  ): ClientUnaryCall;
+  planRedrive(
+    request: PlanRedriveRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RetryPlan) => void,
+  ): ClientUnaryCall;
+  planRedrive(
+    request: PlanRedriveRequest,
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RetryPlan) => void,

@@ -6,6 +6,7 @@ import {
   REASON_CHARACTERS_MAX,
 } from "../../../base/limits.ts";
 import { optional } from "../../../base/schema.ts";
+import { RetryPlan } from "../../../workflows/domain/run-schemas.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { viewOf } from "../../http/view-json.ts";
 import { refusals } from "../refusals.ts";
@@ -87,6 +88,17 @@ export function jobChangeRoutes(app: HttpApp): void {
       ...refusals(400, 404, 409),
     },
     handler: (request) => request.operations.redrive(request.params.id),
+  });
+
+  route("GET /jobs/:id/redrive-plan", {
+    operationId: "planRedrive",
+    summary: "What the redrive of a dead job would run, and its warnings",
+    description:
+      "It changes nothing, and is refused when the redrive would be. The plan of a job that belongs to no run has no steps.",
+    params: JobParams,
+    calls: ["redrivePlan"],
+    response: { 200: viewOf(RetryPlan), ...refusals(400, 404, 409) },
+    handler: (request) => request.operations.redrivePlan(request.params.id),
   });
 
   route("POST /jobs/:id/skip", {

@@ -14,7 +14,8 @@ import { parseInteger } from "../../input/option-values.ts";
 import { countText } from "../../output/count-text.ts";
 import { hintText } from "../../output/hint-text.ts";
 import { deadJobsText, errorGroupsText } from "../../output/job-text.ts";
-import { note, writeJson, writeLine } from "../../output/output.ts";
+import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
+import { retryPlanText } from "../../output/repair-text.ts";
 import { printable } from "../../output/terminal.ts";
 import { printJobs, withPageOptions, type PageFlags } from "./list.ts";
 
@@ -76,21 +77,34 @@ function errorsCommand(): Command {
 const GROUPS_DEFAULT = 50;
 const GROUPS_MAX = 1_000;
 
-type RedriveFlags = ClientFlags & FilterFlags & ManyFlags;
+type RedriveFlags = ClientFlags & FilterFlags & ManyFlags & { readonly dryRun?: true };
 
 function redriveCommand(): Command {
   const command = new Command("redrive")
     .description("Requeues a dead job, or all dead jobs that match a filter, with new attempts.")
-    .argument("[job]", "id of the job");
+    .argument("[job]", "id of the job")
+    .option("--dry-run", "show what the redrive of one job would run in its run, and its warnings");
   withClientOptions(withManyOptions(withFilterOptions(command, [])));
   return command.action(async (id: string | undefined, flags: RedriveFlags) => {
     if (id !== undefined && (flags.all || isFiltered(flags))) {
       throw usageError("Expected either the id of a job, or a filter or --all, got both.");
     }
+    if (flags.dryRun) return showPlan(id, flags);
     await useClient(flags, (client) =>
       id === undefined ? redriveMany(client, flags) : redriveOne(client, id, flags),
     );
   });
+}
+
+async function showPlan(id: string | undefined, flags: RedriveFlags): Promise<void> {
+  if (id === undefined)
+    throw usageError(
+      `Expected the id of a job with --dry-run. A redrive by filter leaves out the jobs of runs. For a dry run that repairs many runs, use "${hintText({ name: "runs change retry" }, flags)}".`,
+    );
+  const plan = await useClient(flags, (client) => client.planRedrive(id));
+  if (flags.json) return writeView(plan);
+  const isPlain = plan.isKnown && plan.stepCount === 0 && plan.warnings.length === 0;
+  await writeLine(isPlain ? `Job ${id} can be redriven.` : retryPlanText(plan, "redrive"));
 }
 
 async function redriveOne(client: Client, id: string, flags: RedriveFlags): Promise<void> {

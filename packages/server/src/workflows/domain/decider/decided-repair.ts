@@ -10,7 +10,7 @@ import {
   reversalText,
   warnOfRepair,
 } from "../repairs/dangers.ts";
-import { decisionsOf, namesOwnStep, undecidedText } from "../repairs/decisions.ts";
+import { decisionsOf, namesOwnStep, UndecidedRepair } from "../repairs/decisions.ts";
 import type { PlannedStep, RetryDecision } from "../repairs/retry-plan.ts";
 import type { Repair } from "../run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";
@@ -86,7 +86,7 @@ export function repairGraph(
     const asked = questions.filter((one) => one.decision ?? command.isDryRun);
     repair(run, command, new Set(asked.map(({ step }) => step)));
     if (undecided.length > 0 && command.isDryRun !== true)
-      throw new RefusedChange(undecidedText(undecided));
+      throw new UndecidedRepair(undecided);
     const isDeferred = (state.deferred?.length ?? 0) > deferredCount;
     if (isDeferred && questions.length > 0)
       throw new RefusedChange("The run is still stopping. Wait for its end, and decide then.");

@@ -2,7 +2,7 @@
 import { AppError } from "../../../base/errors.ts";
 import { RefusedChange, UnchangedRun } from "../decision.ts";
 import type { Repair } from "../run-state.ts";
-import { decisionFinder, decisionsOf, namesOwnStep, undecidedText } from "../repairs/decisions.ts";
+import { decisionFinder, decisionsOf, namesOwnStep, UndecidedRepair } from "../repairs/decisions.ts";
 import type { Retry } from "../repairs/retry-plan.ts";
 import { setUnresolved, warn } from "../repairs/unresolved.ts";
 import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";
@@ -192,7 +192,7 @@ function planAndReset(run: FunctionDraft, request: RepairRequest, isDryRun = fal
   const plan = new RepairPlan(run.facts, { ...request, hasLostSignal, isAll: run.own.isOutdated });
   plan.requireConsistent();
   const questions = questionsOf(plan, (name, round) => run.keyOf(name, round));
-  if (questions.length > 0 && !isDryRun) throw new RefusedChange(undecidedText(questions));
+  if (questions.length > 0 && !isDryRun) throw new UndecidedRepair(questions);
   for (const question of questions) run.plan.push(question);
   resetSteps(run, plan, request.rerun);
 }

@@ -2,6 +2,7 @@
 import { ANSWERS, DANGER_TEXTS, type Answer } from "@baton/sdk/internal";
 
 import { refuse } from "../../../base/pages.ts";
+import { RefusedChange } from "../decision.ts";
 import type { PlannedStep, RepairOptions, RetryDecision } from "./retry-plan.ts";
 import { stepsText } from "./unresolved.ts";
 
@@ -12,11 +13,25 @@ const CHARACTERS_MAX = 256 * 1024;
 /** A decision as it was sent. */
 export type GivenDecision = Omit<RetryDecision, "answer"> & { readonly answer: string };
 
-export function undecidedText(steps: readonly PlannedStep[]): string {
+/** A repair is refused until an operator has decided about these steps. */
+export class UndecidedRepair extends RefusedChange {
+  readonly steps: readonly PlannedStep[];
+
+  constructor(steps: readonly PlannedStep[]) {
+    super(undecidedText(steps));
+    this.steps = steps;
+  }
+}
+
+/** @param advice what the caller should do */
+export function undecidedText(
+  steps: readonly PlannedStep[],
+  advice = "Retry with a decision about each of these steps; a dry run explains them.",
+): string {
   const reasons = [...Map.groupBy(steps, ({ danger = "in_doubt" }) => danger)].map(
     ([danger, own]) => `${stepsText(own)}: ${DANGER_TEXTS[danger].fact}`,
   );
-  return `This could repeat or lose an effect. ${reasons.join(" ")} Retry with a decision about each of these steps; a dry run explains them.`;
+  return `This could repeat or lose an effect. ${reasons.join(" ")} ${advice}`;
 }
 
 /** @throws AppError invalid_argument */

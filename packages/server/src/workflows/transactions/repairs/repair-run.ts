@@ -28,7 +28,7 @@ import {
 } from "../../domain/decision.ts";
 import type { Program } from "../../domain/program.ts";
 import { StepStates, type Repair } from "../../domain/run-state.ts";
-import { decisionsText, undecidedText } from "../../domain/repairs/decisions.ts";
+import { decisionsText, UndecidedRepair } from "../../domain/repairs/decisions.ts";
 import { isAsListed, type ListedStep } from "../../domain/repairs/dismissal.ts";
 import { runsEndedWith } from "../../store/run-tree.ts";
 import * as store from "../../store/run.ts";
@@ -94,7 +94,7 @@ async function repairIn(
   const { repairWarningCount: warnedCount } = row.state;
   const { questions = [], repair: planned = repair } =
     repair.kind === "commanded" ? {} : await planRelatives(tx, parts, row, repair);
-  if (questions.length > 0) throw new RefusedChange(undecidedText(questions));
+  if (questions.length > 0) throw new UndecidedRepair(questions);
   const failedSteps = failedStepsOf(row.state, program);
   await runCommandInsert(tx, [runId], commandOf(repair, by));
   const effects = await advanceRuns(tx, parts, [row], () => [planned]);
@@ -144,7 +144,7 @@ async function admitRepair(
   return { row, program, repair, startsAgain: wasOver && !hasLeftovers(row.state) };
 }
 
-interface DryRun {
+export interface DryRun {
   /** Absent: an interpreter decides about the run. */
   readonly plan: DecidedRun["plan"];
   readonly warnings: readonly string[];
@@ -161,10 +161,11 @@ export async function planRepair(
   await refusable(run, async (tx) => {
     const { row, program } = await admitRepair(tx, run, repairOf, by);
     row.state.warnings = [];
-    const below = await planRelatives(tx, parts, row, {
-      ...repairOf({ row, program }),
-      isDryRun: true,
-    });
+    const repair = repairOf({ row, program });
+    // A redrive takes no decisions. A list of questions would suggest that it does, so its dry run is refused as it is.
+    const isDryRun = repair.kind !== "redriven";
+    const below = await planRelatives(tx, parts, row, { ...repair, isDryRun });
+    if (!isDryRun && below.questions.length > 0) throw new UndecidedRepair(below.questions);
     const { plan, state } = await decideRun(
       tx,
       parts,

@@ -1,0 +1,51 @@
+/** The redrive of a dead job that belongs to a run. It is a repair without decisions, in which the job's step starts a new job. */
+import { AppError } from "../../../base/errors.ts";
+import { commandText } from "../../../base/shell/command-line.ts";
+import { namespaceNames } from "../../../engine/store/namespace.ts";
+import type { Effects } from "../../../engine/transactions/effects.ts";
+import type { Approver } from "../../domain/approvals/approvers.ts";
+import { UndecidedRepair, undecidedText } from "../../domain/repairs/decisions.ts";
+import type { Repair } from "../../domain/run-state.ts";
+import type { ChangedRun } from "../change-runs.ts";
+import { planRepair, repairRun, type DryRun } from "./repair-run.ts";
+
+/** Where the job belongs in its run. */
+type Place = Pick<Extract<Repair, { readonly kind: "redriven" }>, "step" | "branch">;
+
+/** @throws AppError run_not_found, change_refused */
+export function redriveStep(run: ChangedRun, place: Place, by: Approver): Promise<Effects> {
+  return namingRetry(
+    run,
+    repairRun(run, () => redriveOf(place), by),
+  );
+}
+
+/** The dry run of {@link redriveStep}. @throws the same errors */
+export function planRedrive(run: ChangedRun, place: Place, by: Approver): Promise<DryRun> {
+  return namingRetry(
+    run,
+    planRepair(run, () => redriveOf(place), by),
+  );
+}
+
+function redriveOf({ step, branch }: Place): Repair {
+  return { kind: "redriven", step, branch };
+}
+
+/** The caller of a redrive knows only the job. If decisions are needed, the refusal names the command of the run that takes them. */
+async function namingRetry<Result>(
+  { db, namespaceId, runId }: ChangedRun,
+  repair: Promise<Result>,
+): Promise<Result> {
+  try {
+    return await repair;
+  } catch (error) {
+    if (!(error instanceof AppError && error.cause instanceof UndecidedRepair)) throw error;
+    const [namespace = ""] = (await namespaceNames(db, [namespaceId])).values();
+    const flags = { "require-decisions": true, "dry-run": true };
+    const command = commandText({ name: "runs retry", operands: [runId], flags }, namespace);
+    const advice = `A redrive takes no decisions, so retry the run with --happened, --not-happened or --again for each of these steps. Start with the dry run, which explains them: ${command}`;
+    const message = undecidedText(error.cause.steps, advice);
+    throw new AppError(error.code, message, error.details, { cause: error.cause });
+  }
+}

@@ -1,0 +1,115 @@
+/** The dry run of a redrive, which repairs the run of its job and takes no decisions. */
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+
+import { durable, Fatal, task, type BatonError } from "@baton/sdk";
+
+import { runCli } from "../../packages/server/test/cli.ts";
+import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
+import { testCleanup } from "../../packages/server/test/suite.ts";
+
+describe("the redrive of a job", () => {
+  const baton = new TestedBaton();
+  const cli = (t: TestContext, ...words: string[]) =>
+    runCli(testCleanup(t), [...words, "--address", baton.server.address]);
+  let count = 0;
+
+  /** An order that has charged, has failed to ship, and has refunded. Shipping works from then on. */
+  async function aRefundedOrder(form: "graph" | "function") {
+    const name = `order-${(count += 1)}`;
+    const effects = new Array<string>();
+    const act = task({
+      name: `act-${count}`,
+      run: (what: string) => {
+        if (what === "ship" && !effects.includes("refund")) throw new Fatal("No carrier.");
+        effects.push(what);
+      },
+    });
+    const order = durable({
+      name,
+      run: async (_: null, ctx) => {
+        await ctx.call("charge", act, "charge");
+        await ctx.call("ship", act, "ship").catch(async (error: unknown) => {
+          await ctx.call("refund", act, "refund");
+          throw error;
+        });
+      },
+    });
+    await baton.worker({ tasks: [act], workflows: form === "function" ? [order] : [] });
+    const step = (input: string) => ({ task: act.name, input });
+    if (form === "graph")
+      await baton.client.workflows.put({
+        name,
+        steps: {
+          charge: step("charge"),
+          ship: { ...step("ship"), needs: ["charge"] },
+          refund: { ...step("refund"), needs: ["ship"], when: "failed" },
+        },
+      });
+    const { id: runId } = await baton.client.runs.start(name, null);
+    await baton.client.runs.wait(runId);
+    const [dead] = await Array.fromAsync(baton.client.jobs({ task: act.name, states: ["dead"] }));
+    return { runId, jobId: dead?.id ?? "", task: act.name, effects };
+  }
+
+  it("has a dry run that changes nothing, and gives the warnings of the redrive", async (t) => {
+    const { client } = baton;
+    const { runId, jobId, effects } = await aRefundedOrder("graph");
+    const before = await client.runs.get(runId);
+
+    const plan = await client.planRedrive(jobId);
+    const printed = await cli(t, "dlq", "redrive", jobId, "--dry-run");
+
+    assert.deepEqual(await client.runs.get(runId), before);
+    assert.deepEqual(effects, ["charge", "refund"]);
+    assert.ok(plan.steps.some(({ step, action }) => step === "ship" && action === "run"));
+    assert.match(printed.stdout, /ship +run[^]*Warning: Step refund had reacted/);
+    await client.redrive(jobId);
+    assert.deepEqual((await client.runs.wait(runId)).warnings, plan.warnings);
+  });
+
+  it("is refused like its dry run, with a command that leads to the decisions", async (t) => {
+    const { client } = baton;
+    const { runId, jobId, effects } = await aRefundedOrder("function");
+    const refusalOf = (call: Promise<unknown>) =>
+      call.then(
+        () => assert.fail("It was not refused."),
+        ({ code, message }: BatonError) => `${code}: ${message}`,
+      );
+
+    const refusal = await refusalOf(client.redrive(jobId));
+
+    const words = /: baton (runs retry .*)$/.exec(refusal)?.[1]?.split(" ") ?? assert.fail(refusal);
+    assert.equal(await refusalOf(client.planRedrive(jobId)), refusal);
+    assert.match((await cli(t, ...words)).stdout, /charge +decide[^]*refund +decide/);
+    const answers = ["--not-happened", "charge", "--again", "refund"];
+    await cli(t, ...words.filter((word) => word !== "--dry-run"), ...answers);
+    assert.equal((await client.runs.wait(runId)).state, "succeeded");
+    assert.deepEqual(effects, ["charge", "refund", "charge", "ship"]);
+  });
+
+  it("leaves out the jobs of runs in bulk, and names the dry run for those", async (t) => {
+    const { task: name } = await aRefundedOrder("graph");
+
+    const { exitCode, stderr } = await cli(t, "dlq", "redrive", "--task", name, "--dry-run");
+
+    assert.notEqual(exitCode, 0);
+    assert.match(stderr, /baton runs change retry/);
+    assert.equal((await baton.client.redriveMany({ task: name })).redrivenCount, 0);
+  });
+
+  it("has a dry run for a job without a run, which is refused like the redrive", async () => {
+    const { client } = baton;
+    const failing = task({ name: "failing", run: (_: null) => Promise.reject(new Fatal("No.")) });
+    await baton.worker({ tasks: [failing] });
+    const dead = await client.enqueue(failing, null, { uniqueKey: "one" });
+    await assert.rejects(dead.result());
+
+    const plan = await client.planRedrive(dead.id);
+
+    assert.deepEqual(plan, { steps: [], stepCount: 0, isKnown: true, warnings: [] });
+    const holder = await client.enqueue(failing, null, { uniqueKey: "one", delayMs: 3_600_000 });
+    await assert.rejects(client.planRedrive(dead.id), { code: "unique_conflict" });
+    await assert.rejects(client.planRedrive(holder.id), { code: "job_not_dead" });
+  });
+});
