@@ -188,6 +188,22 @@ describe("a retry without decisions", () => {
     );
   });
 
+  it("pauses with a command whose step the worker sends as a field", async () => {
+    const { client } = baton;
+    const id = await failed(inTurn(alerting, act("bill")));
+
+    await client.runs.retry(id);
+
+    await until(async () => (await client.runs.get(id)).pause !== undefined);
+    const { pause } = await client.runs.get(id);
+    const { rows } = await baton.pool.query(
+      `select result::json -> 'accept' ->> 'step' as step from baton.job_finished where run_id = $1`,
+      [id],
+    );
+    assert.match(pause?.reason ?? "", new RegExp(`: baton runs retry ${id} --happened alert$`));
+    assert.ok(rows.some(({ step }) => step === "alert"));
+  });
+
   it("is refused by the CLI with --require-decisions, alone and in bulk", async (t) => {
     const id = await failed(alerting);
     const flags = ["--require-decisions", "--address", baton.server.address];

@@ -9,9 +9,10 @@ import { memberAt } from "../base/member-at.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 import type { FunctionStepOptions, StepContext } from "../functions/workflow-context.ts";
-import { controlOf, RetryAfter } from "../jobs/control-errors.ts";
+import { controlOf } from "../jobs/control-errors.ts";
 import { isFatal, type FatalErrors } from "../jobs/fatal-errors.ts";
 import { messageOf } from "../worker/job-error.ts";
+import { unavailableTool } from "./unavailable-tool.ts";
 import { toolOf, toolOptionsOf, type ChatAgent, type WithAgent } from "./agent.ts";
 import { isTooDeep } from "./commands.ts";
 import { schemaHashOf, type CallPlan } from "./plan-calls.ts";
@@ -37,7 +38,6 @@ export interface Call {
 
 const OUTPUT_CHARACTERS_MAX = 8 * 1024 * 1024;
 const PREPARE_RETRY_MS = 1_000;
-export const UNAVAILABLE = "The tool is not available";
 const CHANGED = "The tool has changed since this call";
 
 export function runTool(call: Call): {
@@ -93,11 +93,7 @@ export function runTool(call: Call): {
       } catch (error) {
         // The tool has not begun, so another attempt is safe.
         if (isPrepared || controlOf(error) !== undefined) throw error;
-        throw new RetryAfter(
-          PREPARE_RETRY_MS * step.attempt,
-          `${UNAVAILABLE}: ${messageOf(error)}`,
-          { cause: error },
-        );
+        throw unavailableTool(PREPARE_RETRY_MS * step.attempt, error);
       }
     },
     options: {

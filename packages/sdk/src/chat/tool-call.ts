@@ -13,11 +13,11 @@ import {
   acceptOutput,
   checkTool,
   runTool,
-  UNAVAILABLE,
   type Call,
   type ToolResult,
 } from "./run-tool.ts";
 import type { Attempted, TurnSteps } from "./turn-steps.ts";
+import { isUnavailable, type RecordedError } from "./unavailable-tool.ts";
 import { brief } from "../functions/core/needed-time.ts";
 
 const STOPPED =
@@ -212,10 +212,11 @@ export class ToolCall {
     await this.#end(attempted, isUnresolved);
   }
 
-  #isInDoubt({ code, message }: Pick<StepFailed, "code" | "message">): boolean {
+  #isInDoubt(error: RecordedError): boolean {
+    const { code } = error;
     const { readOnly = false, idempotent = false } = this.#plan;
     // Only `prepare` has failed: an attempt that had reached the tool would have been the last.
-    const isUnrun = !idempotent && code === "RetryAfter" && message.startsWith(UNAVAILABLE);
+    const isUnrun = !idempotent && isUnavailable(error);
     if (readOnly || isUnrun || code === "skipped") return false;
     return INTERRUPTED.has(code) || this.#steps.isInDoubt(this.#name);
   }

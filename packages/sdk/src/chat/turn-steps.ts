@@ -11,6 +11,7 @@ import type {
   WorkflowContext,
 } from "../functions/workflow-context.ts";
 import { piecesOf, TURN, TURNS, type TurnEntry } from "./protocol.ts";
+import type { RecordedError } from "./unavailable-tool.ts";
 import { brief } from "../functions/core/needed-time.ts";
 
 /** How long a stop waits for a step, also for one that only waits for a retry or a permit. */
@@ -18,7 +19,7 @@ const STOP_GRACE_MS = 30_000;
 
 export type Attempted<Result> =
   | { readonly result: Result; readonly error?: undefined }
-  | { readonly result?: undefined; readonly error: Pick<StepFailed, "code" | "message"> };
+  | { readonly result?: undefined; readonly error: RecordedError };
 
 export class TurnSteps {
   readonly ctx: WorkflowContext;
@@ -68,6 +69,7 @@ export class TurnSteps {
       return {
         error: {
           code: error.code,
+          causeCode: error.causeCode,
           message: originalMessageOf(error),
         },
       };

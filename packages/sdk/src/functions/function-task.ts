@@ -112,7 +112,8 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
       cache.keep(key, own());
     else abandon(own());
     if (end.kind === "failed") throw fatalOf(end.error);
-    return { ...end, rules, ...(endsClean && { isClean: true }) };
+    const accept = end.kind === "mismatch" ? replay.offers.get(end.value) : undefined;
+    return { ...end, rules, ...(accept && { accept }), ...(endsClean && { isClean: true }) };
   };
   const run = async (given: JobInput | null, context: HandlerContext): Promise<unknown> => {
     const messages = new MessageMemory();

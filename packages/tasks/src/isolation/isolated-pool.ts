@@ -41,16 +41,19 @@ export class IsolationError extends Error {
   readonly kind: "refused" | "failed" | "timed_out" | "crashed";
   /** Present when it was refused. */
   readonly fault: FaultCode | undefined;
+  /** See `Refused.detail`. */
+  readonly code: string | undefined;
 
   constructor(
     kind: IsolationError["kind"],
     message: string,
-    options: ErrorOptions & { readonly fault?: FaultCode } = {},
+    options: ErrorOptions & { readonly fault?: FaultCode; readonly code?: string | undefined } = {},
   ) {
     super(message, options);
     this.name = "IsolationError";
     this.kind = kind;
     this.fault = options.fault;
+    this.code = options.code;
   }
 }
 
@@ -90,7 +93,7 @@ export class IsolatedPool<Request extends object, Result> {
         throw new IsolationError(
           answer.kind,
           answer.message,
-          answer.kind === "refused" ? { fault: answer.fault } : {},
+          answer.kind === "refused" ? { fault: answer.fault, code: answer.detail } : {},
         );
       } finally {
         if (!this.#idle.includes(isolated)) await end(isolated);

@@ -6,7 +6,7 @@ import type { FaultCode } from "../faults.ts";
 export type Answer<Result> =
   | { readonly kind: "result"; readonly result: Result }
   /** The data, or what was asked of it, cannot be worked on. */
-  | { readonly kind: "refused"; readonly fault: FaultCode; readonly message: string }
+  | { readonly kind: "refused"; readonly fault: FaultCode; readonly message: string; readonly detail?: string | undefined }
   | { readonly kind: "failed"; readonly message: string };
 
 /** Readiness check: answered as soon as the module has loaded. */
@@ -15,11 +15,14 @@ export const PING = "ping";
 /** What the work refuses: trying again cannot help. */
 export class Refused extends Error {
   readonly fault: FaultCode;
+  /** Tells kinds of one fault apart. It becomes the `code` of the cause of the job's error. */
+  readonly detail: string | undefined;
 
-  constructor(fault: FaultCode, message: string, options?: ErrorOptions) {
+  constructor(fault: FaultCode, message: string, options?: ErrorOptions & { readonly detail?: string }) {
     super(message, options);
     this.name = "Refused";
     this.fault = fault;
+    this.detail = options?.detail;
   }
 }
 
@@ -52,7 +55,7 @@ async function answer<Request>(
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     return error instanceof Refused
-      ? { kind: "refused", fault: error.fault, message }
+      ? { kind: "refused", fault: error.fault, message, detail: error.detail }
       : { kind: "failed", message };
   }
 }

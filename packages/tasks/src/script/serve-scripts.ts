@@ -2,7 +2,6 @@
 import { raw } from "jq-wasm";
 import {
   newQuickJSWASMModuleFromVariant,
-  shouldInterruptAfterDeadline,
   type QuickJSWASMModule,
 } from "quickjs-emscripten-core";
 
@@ -40,18 +39,20 @@ async function runScript(request: Extract<ScriptRequest, { kind: "script" }>): P
   const begun = context.evalCode("globalThis.input = JSON.parse(inputText);");
   context.unwrapResult(begun).dispose();
   // The start of the sandbox does not count: on a busy machine it takes longer than a short limit.
-  runtime.setInterruptHandler(shouldInterruptAfterDeadline(Date.now() + request.timeoutMs));
+  const deadlineMs = Date.now() + request.timeoutMs;
+  let isLate = false;
+  runtime.setInterruptHandler(() => (isLate = Date.now() > deadlineMs));
   let result = context.evalCode(request.code, "script.js");
   if (result.error !== undefined) {
     using error = result.error;
-    const message = messageOf(context.dump(error));
-    if (message !== RETURN_OUTSIDE) throw new Refused("script_failed", message);
+    const refusal = refusalOf(context.dump(error), isLate);
+    if (refusal.message !== RETURN_OUTSIDE) throw refusal;
     // Nothing has run yet: the code is meant as the body of a function.
     result = context.evalCode(`(function () {${request.code}\n})()`, "script.js");
   }
   if (result.error !== undefined) {
     using error = result.error;
-    throw new Refused("script_failed", messageOf(context.dump(error)));
+    throw refusalOf(context.dump(error), isLate);
   }
   using value = result.value;
   context.setProp(context.global, "output", value);
@@ -59,10 +60,17 @@ async function runScript(request: Extract<ScriptRequest, { kind: "script" }>): P
   return context.getString(text);
 }
 
+/** @param isLate the sandbox has interrupted the script */
+function refusalOf(error: unknown, isLate: boolean): Refused {
+  return isLate
+    ? new Refused("script_failed", "The script took too long.", { detail: "script_timed_out" })
+    : new Refused("script_failed", messageOf(error));
+}
+
 function messageOf(error: unknown): string {
   if (typeof error !== "object" || error === null) return String(error);
   const { name = "Error", message = "" } = error as { name?: string; message?: string };
-  return message === "interrupted" ? "The script took too long." : `${name}: ${message}`;
+  return `${name}: ${message}`;
 }
 
 async function runFilter({

@@ -37,8 +37,7 @@ class Subscriptions:
     def refusal_of_starts(self, error: BatonError) -> BatonError:
         index = error.details.get("index")
         if isinstance(index, int) and 0 <= index < len(self._owners):
-            # What a server says that does not know the field `target`.
-            is_old = error.message.startswith("task or workflow is required")
+            is_old = _lacks_target_in_released_words(error)
             reason = "the server takes no options in subscriptions; upgrade it" if is_old else error
             problem = f'on "{self.request.subscriptions[index].event}": {reason}'
             return self._owners[index].refusal(error.code, problem, "on")
@@ -84,3 +83,8 @@ def _check_arguments(subscriber: Subscriber, event: str, names: Collection[str])
     if faults:
         problem = f'the input for "{event}" {" and ".join(faults)}'
         raise subscriber._events.refusal("invalid_argument", problem, "on")
+
+
+def _lacks_target_in_released_words(error: BatonError) -> bool:
+    """A server of an older release that does not know the field `target` says so only in words."""
+    return error.message.startswith("task or workflow is required")

@@ -127,7 +127,7 @@ class Execution:
             elif self._unfit:
                 return self._hand_over()
             elif program.departure:
-                return {"kind": "mismatch", "value": program.departure}
+                return self.replay.pause_end(program.departure)
             else:
                 end = {"kind": "suspended", "revision": self.replay.history.revision}
                 if program.has_caught and self._defaults.keeps_ordered_keys:

@@ -36,7 +36,8 @@ _LEASE_MS_DEFAULT = 7_000
 """Of servers that name no default in their Welcome."""
 # Protobuf merges messages that follow each other.
 _HELD = wire.CheckpointAck(is_held=True).SerializeToString()
-_RENEWED = "the worker has changed"
+_RENEWED = BatonError("connection_failed", "the worker has changed")
+"""Ends a session that is replaced at once. It is compared by identity, and never raised."""
 _CRASHED = "the worker's process was killed, or has crashed"
 _OUT_OF_CONTACT = "the worker is shutting down, and no server answers"
 _ORPHANED = "no server has answered for minutes"
@@ -210,7 +211,7 @@ class Link:
                 raise error
             if self._welcomed_at not in (None, before):
                 routes.keep(route)
-                if error.message == _RENEWED:
+                if error is _RENEWED:
                     continue
                 said.clear()
                 failure_count *= now() - (self._welcomed_at or 0) < 1

@@ -99,9 +99,13 @@ def _has_rules(workflow: Mapping[str, Any]) -> bool:
 
 
 def _is_transient(error: BatonError, *, awaits_upgrade: bool) -> bool:
-    # Released servers, which know no manifests, say it only in their text.
-    is_upgrading = error.details.get("isUpgrading", "older release" in error.message)
+    is_upgrading = error.details.get("isUpgrading", _is_upgrading_in_released_words(error))
     return error.code in _TRANSIENT and (awaits_upgrade or not is_upgrading)
+
+
+def _is_upgrading_in_released_words(error: BatonError) -> bool:
+    """Released servers, which know no manifests, say it only in their text."""
+    return "older release" in error.message
 
 
 async def register(host: Host, code: Registered, features: Sequence[str]) -> None:

@@ -108,11 +108,15 @@ class JobWaits:
 def _fills_only_worker(hold: WaitReason) -> bool:
     if slots := hold.slots:
         return slots.worker_count == 1 and slots.needed == 1 and slots.free_max == 0
-    # Released servers send only their text, here and below.
-    return hold.kind == "slots_busy" and " of the worker " in hold.message
+    return _is_busy_in_released_words(hold, " of the worker ")
 
 
 def _lacks_several_slots(hold: WaitReason) -> bool:
     if slots := hold.slots:
         return slots.needed > max(1, slots.free_max)
-    return hold.kind == "slots_busy" and hold.message.startswith("The job takes ")
+    return _is_busy_in_released_words(hold, "The job takes ")
+
+
+def _is_busy_in_released_words(hold: WaitReason, words: str) -> bool:
+    """Released servers send no `slots`, and say how the slots are busy only in their text."""
+    return hold.kind == "slots_busy" and words in hold.message

@@ -2,7 +2,7 @@
 import { baseOf, PATCH } from "./cursor.ts";
 import type { Failure } from "./failure.ts";
 import type { RecordedStep } from "./history.ts";
-import { howToAccept, shiftedLoop, type KeptEffects } from "./kept-effects.ts";
+import { offerToAccept, shiftedLoop, type KeptEffects } from "./kept-effects.ts";
 import type { Replay } from "./replay.ts";
 import type { Step } from "./step.ts";
 
@@ -51,7 +51,7 @@ export class ClosedPast {
     const shifted = shiftedLoop(this.#replay);
     if (shifted !== undefined) return shifted;
     const [effect, step] = this.#effects.deadEnd() ?? [];
-    return effect && step && `${explain([effect], [step], undefined)}\n${howToAccept(effect)}`;
+    return effect && step && offerToAccept(this.#replay, `${explain([effect], [step], undefined)}\n`, effect);
   }
 
   /** Whether it stands where a step began that is declared as removed, and so may follow that one. */

@@ -82,15 +82,17 @@ export class KeptEffects {
   }
 }
 
-export function howToAccept({ name }: Effect): string {
-  return `Only if the new path does not repeat its effect: baton runs retry RUN --happened ${JSON.stringify(name)}`;
+/** @param problem ends with a space or a line break @returns the reason of the pause */
+export function offerToAccept(replay: Replay, problem: string, { name }: Effect): string {
+  return replay.offer(`${problem}Only if the new path does not repeat its effect:`, name);
 }
 
 /**
  * Why the run must pause, if the steps of a loop share a name and its list has changed. No plan can see this beforehand: a loop that
  * has failed at its first item looks like a single step.
  */
-export function shiftedLoop({ history, cursor }: Replay): string | undefined {
+export function shiftedLoop(replay: Replay): string | undefined {
+  const { history, cursor } = replay;
   const { behindOtherList, steps, discarded } = history;
   if (behindOtherList.size === 0 || steps.has(STOP) || steps.has(FAILURE)) return undefined;
   for (const [name, list] of behindOtherList) {
@@ -98,9 +100,9 @@ export function shiftedLoop({ history, cursor }: Replay): string | undefined {
     const isLoop = cursor.hasReached(second) || steps.has(second) || discarded.has(second);
     const { kind = "" } = steps.get(name) ?? discarded.get(name) ?? {};
     if (isLoop && isAction(kind) && !steps.has(ACCEPTED + name))
-      return (
+      return replay.offer(
         `Step ${list} has returned another list than before the retry, so the key or result of ${name} may go to another item. Cancel the run, and start one for the work that is left.\n` +
-        `Only if the earlier items have kept their positions: baton runs retry RUN --happened ${JSON.stringify(`${base}*`)}`
+        "Only if the earlier items have kept their positions:", `${base}*`
       );
   }
   return undefined;

@@ -32,6 +32,8 @@ export class Replay<Own extends Step = Step> {
   mismatch: string | undefined;
   /** The mismatch is an error of the code, which would pause a deterministic and unchanged function too. */
   isMismatchSteady = false;
+  /** By the reasons that {@link offer} has made, their parts. The server writes the command from these. */
+  readonly offers = new Map<string, { readonly text: string; readonly step: string }>();
   /** Final records of open steps, and stops; the earliest is last. */
   readonly #ready: RecordedStep[] = [];
 
@@ -106,6 +108,14 @@ export class Replay<Own extends Step = Step> {
   close(): void {
     for (const steps of [this.open, this.changed, this.unrecorded]) steps.clear();
     this.#ready.length = 0;
+  }
+
+  /** The reason of a pause that ends when an operator decides that this step has happened. */
+  offer(text: string, step: string): string {
+    // Servers of 0.4 know no `accept`, and find the command by these words.
+    const reason = `${text} baton runs retry RUN --happened ${JSON.stringify(step)}`;
+    this.offers.set(reason, { text, step });
+    return reason;
   }
 
   reject(mismatch: string, { isSteady = false } = {}): undefined {

@@ -4,7 +4,7 @@ import { baseOf } from "../core/cursor.ts";
 import { isFinal } from "../core/fold-record.ts";
 import type { RecordedStep } from "../core/history.ts";
 import { explainOwner } from "../core/owners.ts";
-import { howToAccept, type KeptEffects } from "../core/kept-effects.ts";
+import { offerToAccept, type KeptEffects } from "../core/kept-effects.ts";
 import { anything, lookAhead, lookToEnd, type Outlook } from "./look-ahead.ts";
 import type { LegacyReplay } from "./replay.ts";
 import { isAction, isWait } from "../core/step.ts";
@@ -152,6 +152,6 @@ export async function reviewRetry(
   for (const step of added)
     for (const lost of effects.displacedBy(step))
       if (!fork.cursor.hasReached(lost.name))
-        return `${mayRepeat(step.name, lost.name)} ${howToAccept(lost)}`;
+        return offerToAccept(replay, `${mayRepeat(step.name, lost.name)} `, lost);
   return undefined;
 }

@@ -54,6 +54,12 @@ export interface NotificationItem {
   readonly error?: Pick<JobError, "code" | "message"> | undefined;
 }
 
+/** What is stored of how a job or a run has ended. */
+export interface EndedItem extends Omit<NotificationItem, "url" | "step"> {
+  /** Null: no step has caused its error. Absent: the run does not say. */
+  readonly failedStep?: string | null | undefined;
+}
+
 /** How an attempt to send a message ended for one destination. */
 export type SendResult = {
   /** A phone number or an e-mail address. Absent: the result is that of the whole channel. */
@@ -95,7 +101,7 @@ export function isRunEvent(event: NotificationEvent): boolean {
  */
 export function composeMessage(
   group: NotificationGroup,
-  items: readonly NotificationItem[],
+  items: readonly EndedItem[],
   kind: ChannelKind,
   templates: MessageTemplates = {},
 ): NotificationMessage {
@@ -120,13 +126,13 @@ export function composeMessage(
 
 function shownItem(
   { event, baseUrl, namespace }: NotificationGroup,
-  { id, correlationId, error }: NotificationItem,
+  { id, correlationId, error, failedStep }: EndedItem,
 ): NotificationItem {
   const shown = (text: string): string => storableText(cutText(text, ERROR_CHARACTERS_MAX));
-  // A run stores its failed step only in this sentence, which `RunDraft.failureOf` writes, once for each level of nesting.
-  const step = isRunEvent(event)
-    ? /^(?:Step (.+?) failed: )+/.exec(error?.message ?? "")?.[1]
-    : undefined;
+  const step =
+    isRunEvent(event) && error !== undefined && failedStep !== null
+      ? (failedStep ?? stepInReleasedWords(error.message))
+      : undefined;
   const page = `ui/${isRunEvent(event) ? "runs" : "jobs"}/${id}`;
   return {
     id,
@@ -135,6 +141,11 @@ function shownItem(
     step: step && shown(step),
     error: error && { code: shown(error.code), message: shown(error.message) },
   };
+}
+
+/** Releases up to 0.4 have stored the failed step of a run only in its error, once for each level of nesting. */
+function stepInReleasedWords(message: string): string | undefined {
+  return /^(?:Step (.+?) failed: )+/.exec(message)?.[1];
 }
 
 function queryOf(namespace: string): string {

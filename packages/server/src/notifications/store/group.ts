@@ -2,7 +2,7 @@
 import { NOTIFICATION_JOBS_MAX } from "../../base/limits.ts";
 import { uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import { readableJson, sql } from "../../db/sql.ts";
 import {
   LATE_EVENTS,
   RISK_EVENT,
@@ -10,7 +10,7 @@ import {
   type NotificationEvent,
   type NotificationRule,
 } from "../domain/notification-rule.ts";
-import type { NotificationItem } from "../domain/notification.ts";
+import type { EndedItem } from "../domain/notification.ts";
 import type { StoredChannel } from "../domain/sealed-channel.ts";
 
 /** What identifies a group. */
@@ -251,25 +251,30 @@ export async function endedItems(
   ids: readonly string[],
   /** Of runs; a run that was repaired since has another one. `unresolved`: any. Absent: they are jobs. */
   outcome: string | undefined,
-): Promise<readonly NotificationItem[]> {
+): Promise<readonly EndedItem[]> {
   const rows = await db.query<{
     id: string;
     correlation_id: string | null;
     error: { readonly code: string; readonly message: string } | null;
+    failure?: { readonly step: string | null } | null;
   }>(
     outcome === undefined
       ? sql`select id, null as correlation_id, error from baton.job_finished where id = any(${uuidArray(ids)}::uuid[])`
       : sql`
-    select id, correlation_id, case when ${outcome}::text in (outcome::text, 'unresolved') then error end as error
+    select id, correlation_id, case when ${outcome}::text in (outcome::text, 'unresolved') then error end as error,
+           -- See RunState.failure.
+           case when parsed -> 'failure' ->> 'executions' = parsed ->> 'executions' then parsed -> 'failure' end as failure
       from baton.run_finished
+     cross join lateral (select ${readableJson(sql`state`)} as parsed offset 0) as stored
      where id = any(${uuidArray(ids)}::uuid[])
     union all
-    select id, correlation_id, null from baton.run where id = any(${uuidArray(ids)}::uuid[])`,
+    select id, correlation_id, null, null from baton.run where id = any(${uuidArray(ids)}::uuid[])`,
   );
   const byId = new Map(rows.map((row) => [row.id, row]));
   return ids.map((id) => {
     const row = byId.get(id);
-    return { id, correlationId: row?.correlation_id ?? undefined, error: row?.error ?? undefined };
+    const [correlationId, error] = [row?.correlation_id ?? undefined, row?.error ?? undefined];
+    return { id, correlationId, error, failedStep: row?.failure?.step };
   });
 }
 

@@ -265,6 +265,14 @@ export interface RunEnd {
   /** JSON text. */
   readonly output: string | undefined;
   readonly error: JobError | undefined;
+  /** The step whose error this is, or null if it is no step's. Absent: that is not known. */
+  readonly failedStep?: FailedStep | null | undefined;
+}
+
+export interface FailedStep {
+  readonly name: string;
+  /** If the step has run a child: the child's id, or the execution that has started it (see `packStep`). */
+  readonly child?: string | number | undefined;
 }
 
 export interface Decided {

@@ -116,6 +116,8 @@ export interface Ending {
   readonly error?: JobError | undefined;
   /** The `end` step that said so. */
   readonly by?: number | undefined;
+  /** The step whose failure has stopped the run. */
+  readonly failed?: number | undefined;
 }
 
 export interface ChildEnd {
@@ -329,6 +331,11 @@ export interface RunState extends Inherited, RunNotices {
   signals: Record<string, unknown[]>;
   signalIds: string[];
   ending?: Ending;
+  /**
+   * Of a run that has ended with an error: the innermost step that the error comes from, also in a child run, or null for none.
+   * Servers of 0.4 do not update it when they repair the run, so it holds only for this number of executions.
+   */
+  failure?: { readonly step: string | null; readonly executions: number };
   /** `finally` has begun. */
   isClosing?: boolean;
   /** It has ended. If it is live all the same, its parent has reopened it, and a command is on its way. */

@@ -37,6 +37,21 @@ export function runAncestors(db: Db, ids: readonly string[]): Promise<readonly A
   );
 }
 
+/** `RunState.failure` of the failed child of a step. @param child its id, or its `parent_step` */
+export function runChildFailure(
+  db: Db,
+  parentId: string,
+  child: string | number,
+): Promise<readonly { readonly failure: { readonly step: string | null } | null }[]> {
+  return db.query(sql`
+    select ${readableJson(sql`state`)} -> 'failure' as failure
+      from baton.run_finished
+     where parent_id = ${parentId} and outcome = 'failed'
+       and ${typeof child === "string" ? sql`id = ${child}` : sql`parent_step = ${child}`}
+     order by finished_at desc
+     limit 1`);
+}
+
 /** Live children of runs. @param steps those of this step of each run; absent: all */
 export function runChildren(
   tx: Db,

@@ -4,6 +4,7 @@ import type { Transaction } from "../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS } from "../../engine/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
 import { writeState } from "../domain/run-state.ts";
+import { runChildFailure } from "../store/run-tree.ts";
 import { chooseDecider } from "./deciders/choose-decider.ts";
 import { RUN_BUDGET_MIN, type LockedRun } from "./deciders/decider.ts";
 import type { BatchBudget, DecidedRun, RunParts } from "./run-parts.ts";
@@ -42,9 +43,21 @@ export async function decideRun(
     });
   // A restart makes a new state.
   if (run.row.state.hasDeadTurns === true) decided.state.hasDeadTurns = true;
+  await noteFailedStep(tx, decided);
   const stateText = writeState(decided.state);
   if (stateText.length > RUN_STATE_CHARACTERS_MAX) {
     throw new Error(`the state of a run must be at most ${RUN_STATE_CHARACTERS_MAX} characters`);
   }
   return Object.assign(decided, { stateText });
+}
+
+/** Sets `RunState.failure`. A child has ended before its parent, so it has named its own step already. */
+async function noteFailedStep(tx: Transaction, { row, state, end }: DecidedRun): Promise<void> {
+  delete state.failure;
+  if (end?.error === undefined || end.failedStep === undefined) return;
+  const { name = null, child } = end.failedStep ?? {};
+  const [inner] = child === undefined ? [] : await runChildFailure(tx, row.id, child);
+  // A server of an older release has ended the child.
+  if (inner?.failure === null) return;
+  state.failure = { step: inner?.failure.step ?? name, executions: state.executions };
 }

@@ -8,7 +8,7 @@ from typing import Any
 
 from ...gen.wire import StepRecord
 from .cursor import PATCH, base_of
-from .kept_effects import KeptEffects, how_to_accept, shifted_loop
+from .kept_effects import KeptEffects, offer_to_accept, shifted_loop
 from .replay import Replay
 from .step import Step
 
@@ -59,7 +59,7 @@ class ClosedPast:
             return shifted
         if dead_end := self._effects.dead_end():
             effect, step = dead_end
-            return f"{_explain([effect.first], [step])}\n{how_to_accept(effect)}"
+            return offer_to_accept(self._replay, f"{_explain([effect.first], [step])}\n", effect)
         return None
 
     def _replaces(self, step: Step) -> bool:

@@ -4,7 +4,6 @@ A new step that starts before the code has come back to them may be one of them 
 and so under another key.
 """
 
-import json
 from collections.abc import Iterator
 from typing import Any
 
@@ -89,12 +88,9 @@ class KeptEffects:
         )
 
 
-def how_to_accept(effect: Recorded) -> str:
-    """The last line of the reason of a pause."""
-    name = json.dumps(effect.name, ensure_ascii=False)
-    return (
-        f"Only if the new path does not repeat its effect: baton runs retry RUN --happened {name}"
-    )
+def offer_to_accept(replay: Replay[Any], problem: str, effect: Recorded) -> str:
+    """The reason of a pause. `problem` ends with a space or a line break."""
+    return replay.offer(f"{problem}Only if the new path does not repeat its effect:", effect.name)
 
 
 def shifted_loop(replay: Replay[Any]) -> str | None:
@@ -110,11 +106,10 @@ def shifted_loop(replay: Replay[Any]) -> str | None:
         is_loop = second in replay.cursor.reached or second in steps or second in history.discarded
         kind = (steps.get(name) or history.discarded[name]).kind
         if is_loop and kind in ACTIONS and ACCEPTED + name not in steps:
-            pattern = json.dumps(f"{base_of(name)}*", ensure_ascii=False)
-            return (
+            return replay.offer(
                 f"Step {source} has returned another list than before the retry, so the key or "
                 f"result of {name} may go to another item. Cancel the run, and start one for the "
-                "work that is left.\nOnly if the earlier items have kept their positions: "
-                f"baton runs retry RUN --happened {pattern}"
+                "work that is left.\nOnly if the earlier items have kept their positions:",
+                f"{base_of(name)}*",
             )
     return None

@@ -6,6 +6,7 @@ before the next one. So concurrent tasks interleave in every replay as they did 
 """
 
 import heapq
+import json
 from collections import OrderedDict
 from collections.abc import Iterable
 from typing import Generic, TypeVar
@@ -43,6 +44,8 @@ class Replay(Generic[Own]):
         self.unrecorded: OrderedDict[str, Own] = OrderedDict()
         #: Recorded steps to which the code adds a compensation, or from which it drops one.
         self.changed_undos: dict[str, None] = {}
+        #: By the reasons that `offer` has made, their parts, from which the server writes a command.
+        self._offers: dict[str, dict[str, str]] = {}
         #: A heap of the stops, and of the final records of open steps.
         self._ready: list[tuple[int, int, str]] = []
         self._notice(history.steps)
@@ -110,6 +113,18 @@ class Replay(Generic[Own]):
         """Abandons the open steps."""
         self.open, self.changed, self.unrecorded, self._ready = {}, {}, OrderedDict(), []
 
+    def offer(self, text: str, step: str) -> str:
+        """The reason of a pause that ends when an operator decides that this step has happened."""
+        # Servers of 0.4 know no `accept`, and find the command by these words.
+        reason = f"{text} baton runs retry RUN --happened {json.dumps(step, ensure_ascii=False)}"
+        self._offers[reason] = {"text": text, "step": step}
+        return reason
+
+    def pause_end(self, reason: str | None) -> dict[str, object]:
+        """The result of the function's job that pauses the run."""
+        end: dict[str, object] = {"kind": "mismatch", "value": reason}
+        return {**end, "accept": self._offers[reason]} if reason in self._offers else end
+
     def reject(self, mismatch: str, *, is_steady: bool = False) -> None:
         """Notes that the code does not fit the history."""
         if not self.mismatch:
@@ -118,7 +133,7 @@ class Replay(Generic[Own]):
     @property
     def mismatch_end(self) -> dict[str, object]:
         """The result of the function's job while there is a mismatch."""
-        end: dict[str, object] = {"kind": "mismatch", "value": self.mismatch}
+        end = self.pause_end(self.mismatch)
         return {**end, "isSteady": True} if self.is_mismatch_steady else end
 
     def _notice(self, names: Iterable[str]) -> None:

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from ..core.cursor import base_of
 from ..core.history import Recorded
-from ..core.kept_effects import KeptEffects, how_to_accept
+from ..core.kept_effects import KeptEffects, offer_to_accept
 from ..core.owners import explain_owner
 from ..core.step import ACTIONS, WAITS
 from .look_ahead import Anything, look_ahead, look_to_end
@@ -78,7 +78,7 @@ def review_retry(replay: LegacyReplay, effects: KeptEffects) -> str | None:
         for step in added:
             for lost in effects.displaced_by(step):
                 if lost.name not in fork.cursor.reached:
-                    return f"{_may_repeat(step.name, lost.name)} {how_to_accept(lost)}"
+                    return offer_to_accept(replay, f"{_may_repeat(step.name, lost.name)} ", lost)
     return None
 
 

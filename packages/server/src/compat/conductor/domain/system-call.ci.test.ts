@@ -5,6 +5,7 @@ import { describe, it } from "node:test";
 
 import { builtInTasks } from "@baton/tasks";
 
+import { toWireError } from "../../../../../sdk/src/worker/job-error.ts";
 import { run as runTask } from "../../../../../tasks/test/exercise-task.ts";
 import { localServer } from "../../../../../tasks/test/local-server.ts";
 import { testContext } from "../../../../../tasks/test/task-context.ts";
@@ -14,24 +15,20 @@ import { systemCall, systemEnd, type CalledType, type TaskEnd } from "./system-c
 
 const tasks = builtInTasks({ network: { allowPrivateAddresses: true } });
 
-async function run(type: CalledType, input: object): Promise<TaskEnd> {
+async function run(type: CalledType, input: object, limits = {}): Promise<TaskEnd> {
   const job = systemCall(type, input);
   if ("status" in job) return job;
   const task = tasks.find(({ name }) => name === job.task);
   assert.ok(task !== undefined);
   const [context, inputText] = [testContext(), JSON.stringify(job.input)];
   try {
-    const result = await runTask(task, job.input, {
+    const result = await runTask(task, { ...job.input, ...limits }, {
       ...context,
       ctx: { ...context.ctx, inputText },
     });
     return systemEnd(type, { result });
   } catch (error) {
-    const [code, message] = [
-      String(memberOf(error, ["code"])),
-      String(memberOf(error, ["message"])),
-    ];
-    return systemEnd(type, { error: { code, message } });
+    return systemEnd(type, { error: toWireError(error, String(memberOf(error, ["code"]))) });
   }
 }
 
@@ -55,6 +52,19 @@ describe("an INLINE task", () => {
       assert.equal(JSON.stringify(output), `{"result":${expected}}`);
     });
   }
+
+  it("is retried when its script runs out of time, and not when the script only says so", async () => {
+    const slow = await run("INLINE", { expression: "for (;;);" }, { timeoutMs: 1 });
+    const thrown = await run("INLINE", { expression: "throw new Error('The name is too long.')" });
+
+    assert.deepEqual([slow.status, thrown.status], ["FAILED", "FAILED_WITH_TERMINAL_ERROR"]);
+  });
+
+  it("is retried when a server of an older release reports that it ran out of time", () => {
+    const error = { code: "script_failed", message: "The script took too long." };
+
+    assert.equal(systemEnd("INLINE", { error }).status, "FAILED");
+  });
 
   it("takes the body of a function too", async () => {
     assert.deepEqual((await run("INLINE", { expression: "return $.a", a: 1 })).output, {

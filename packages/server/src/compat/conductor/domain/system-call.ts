@@ -68,9 +68,19 @@ export function systemEnd(type: CalledType, end: JobEnd, isLegacy = false): Task
   const { code, message } = end.error;
   const reason = message.replace(/^jq: error \(at [^)]*\): /, "");
   // A script that ran out of time, or lost its server, is retried.
-  const isFinal = type === "INLINE" && code === "script_failed" && !reason.includes("too long");
+  const isFinal = type === "INLINE" && code === "script_failed" && !hasTimedOut(end.error);
   const status = isFinal ? "FAILED_WITH_TERMINAL_ERROR" : "FAILED";
   return { status, output: systemOutput(type, undefined, reason), reason };
+}
+
+/** The task `script` has one code for all its failures. The code of the cause, which a worker appends to the stack, tells them apart. */
+function hasTimedOut({ message, stack = "" }: JobError): boolean {
+  return stack.endsWith("\n  code: script_timed_out") || isTimeoutInReleasedWords(message);
+}
+
+/** Servers of releases up to 0.4 give the cause no code. */
+function isTimeoutInReleasedWords(message: string): boolean {
+  return message === "The script took too long.";
 }
 
 function lacks(parameter: string): TaskEnd {

@@ -1,6 +1,6 @@
 /** What a run does when no step can go on: deferred commands, compensations, `finally`, and its end. */
 import type { JobError } from "../../../engine/domain/job.ts";
-import type { RunEnd } from "../decision.ts";
+import type { FailedStep, RunEnd } from "../decision.ts";
 import { FINALLY } from "../program-graph.ts";
 import { TOP } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
@@ -70,7 +70,22 @@ export function close(run: RunDraft): void {
   const error = hasLeftovers(run.state) ? compensationFailure(run, end) : ofChild;
   // As a failure it reaches `onFailure` and notifications. A forced cancel stays `cancelled`.
   const state = run.state.isForced === true && end.state === "cancelled" ? "cancelled" : "failed";
-  run.end = error === undefined ? end : { state, output: undefined, error };
+  const failed = hasLeftovers(run.state)
+    ? run.firstFailed([...run.graph.compensations.values()])
+    : step;
+  run.end =
+    error === undefined
+      ? end
+      : { state, output: undefined, error, failedStep: innermostFailed(run, failed) };
+}
+
+/** A block fails with the error of a step in it. */
+function innermostFailed(run: RunDraft, step: number | undefined): FailedStep | null {
+  if (step === undefined) return null;
+  const inner = run.firstFailed(run.childrenOf(step));
+  if (inner !== undefined) return innermostFailed(run, inner);
+  const { name, action } = run.stepAt(step);
+  return { name, child: action.kind === "run" ? run.packed(step) : undefined };
 }
 
 function outputOf({ program, values }: RunDraft): string {
@@ -81,11 +96,13 @@ function endOf(run: RunDraft, output: string | undefined): RunEnd {
   const { ending } = run.state;
   if (ending !== undefined) {
     const given = ending.output === undefined ? undefined : JSON.stringify(ending.output);
-    return { state: ending.state, output: given, error: ending.error };
+    const failedStep = innermostFailed(run, ending.failed);
+    return { state: ending.state, output: given, error: ending.error, failedStep };
   }
   if (willSucceed(run)) return { state: "succeeded", output, error: undefined };
-  const error = run.firstFailure([...run.childrenOf(TOP), ...run.childrenOf(FINALLY)]) ?? UNDONE;
-  return { state: "failed", output: undefined, error };
+  const failed = run.firstFailed([...run.childrenOf(TOP), ...run.childrenOf(FINALLY)]);
+  const error = failed === undefined ? UNDONE : run.failureOf(failed);
+  return { state: "failed", output: undefined, error, failedStep: innermostFailed(run, failed) };
 }
 
 function compensationFailure(run: RunDraft, { error }: RunEnd): JobError {

@@ -30,7 +30,7 @@ export function timeOut(run: RunDraft, step: number, error: JobError, branch = 0
     fork.failed.push(branch);
   }
   const { message } = run.failureOf(step, error);
-  run.stop({ state: "failed", error: { code: "run_timed_out", message } });
+  run.stop({ state: "failed", error: { code: "run_timed_out", message }, failed: step });
 }
 
 /** Fails a step, unless it has another attempt. It counts as running until that starts. */

@@ -275,7 +275,7 @@ export function stopForLeftovers(
   run.keepError(step, { code, message: error.message }, { isNeeded: true });
   if (run.state.forks[step] === undefined) run.settle(step, "failed");
   else run.cancelWork(step);
-  run.stop({ state: "failed", error: run.failureOf(step) });
+  run.stop({ state: "failed", error: run.failureOf(step), failed: step });
   return true;
 }
 

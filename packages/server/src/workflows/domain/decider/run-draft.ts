@@ -292,7 +292,7 @@ export class RunDraft {
     if (isOptional || isPermissive || this.program.isFailFast !== true || this.isFinally(step))
       return;
     if (this.blocksAround(step).some((block) => this.stepAt(block).isOptional === true)) return;
-    this.stop({ state: "failed", error: this.failureOf(step, error) });
+    this.stop({ state: "failed", error: this.failureOf(step, error), failed: step });
   }
 
   keepError(step: number, { code, message }: JobError, { isNeeded = false } = {}): void {
@@ -309,11 +309,15 @@ export class RunDraft {
 
   /** The failure of the step that started first among those of these that failed. */
   firstFailure(steps: readonly number[]): JobError | undefined {
-    const { open } = this.state;
-    const [first] = steps
-      .filter((step) => this.steps.get(step) === "failed")
-      .sort((a, b) => (open[a] ?? 0) - (open[b] ?? 0));
+    const first = this.firstFailed(steps);
     return first === undefined ? undefined : this.failureOf(first);
+  }
+
+  firstFailed(steps: readonly number[]): number | undefined {
+    const { open } = this.state;
+    return steps
+      .filter((step) => this.steps.get(step) === "failed")
+      .sort((a, b) => (open[a] ?? 0) - (open[b] ?? 0))[0];
   }
 
   /** Ends the run before all its steps have run. */

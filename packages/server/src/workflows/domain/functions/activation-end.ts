@@ -5,6 +5,7 @@ import { NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { NextStep } from "../../../engine/domain/workers/time-fit.ts";
 import type { Ended } from "../decision.ts";
+import { readPause } from "../repairs/retry-hint.ts";
 import { shortened, warn } from "../repairs/unresolved.ts";
 import type { WakeUp } from "./checked-record.ts";
 import { abort, beginAgain, cancel, close, endAgain, fail, stop, stopAgain } from "./endings.ts";
@@ -143,7 +144,7 @@ function returned(run: FunctionDraft, given: unknown): void {
     if (state.ending !== undefined && own.isDurable !== true)
       return fail(run, { code: "history_mismatch", message: value });
     own.isStopPaused = state.ending !== undefined || undefined;
-    run.pause = own.isStopPaused ? `${STOP_PAUSED} ${value}` : value;
+    run.pause = readPause(value, result["accept"], own.isStopPaused ? `${STOP_PAUSED} ` : "");
     return planProbe(run);
   } else if (state.ending !== undefined) {
     if (kind === "stopped") own.hasCleanedUp = true;

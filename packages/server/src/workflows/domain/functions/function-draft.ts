@@ -5,6 +5,7 @@ import type { NextStep } from "../../../engine/domain/workers/time-fit.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
 import type { RunEnd, RunFacts, StartedJob, StartedRun, StartedTimer } from "../decision.ts";
 import { EXECUTIONS_MAX, packStep, type Program } from "../program.ts";
+import type { Pause } from "../repairs/retry-hint.ts";
 import type { PlannedStep } from "../repairs/retry-plan.ts";
 import type { RunState } from "../run-state.ts";
 import type { FunctionState } from "./function-state.ts";
@@ -93,7 +94,7 @@ export class FunctionDraft {
   nextStep: NextStep | undefined;
   isResumed = false;
   /** The reason for which the run pauses itself. */
-  pause: string | undefined;
+  pause: Pause | undefined;
   /** The history is discarded. With `input`, JSON text, the next generation begins; a restart has begun it already. */
   anew: { readonly input: string | undefined } | undefined;
 

@@ -19,6 +19,7 @@ import {
   resetsOf,
   stepsKeptAhead,
   stepsOf,
+  STOP,
   unreachedEffects,
   type RecordedStep,
   type StepRecord,
@@ -70,10 +71,23 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
     return;
   }
   if (unresolved.every(({ reason }) => reason !== COMPENSATION_FAILED))
-    return void (run.end = { ...end, state: outcome, error });
+    return void (run.end = { ...end, state: outcome, error, failedStep: failedStepIn(steps) });
   const isKnown = end.error?.code === COMPENSATION_FAILED;
   const message = `${unresolvedText(state)} ${isKnown ? "" : "The run ended because: "}${end.error?.message}`;
-  run.end = { ...end, error: { ...end.error, code: COMPENSATION_FAILED, message } };
+  run.end = { ...end, error: { ...end.error, code: COMPENSATION_FAILED, message }, failedStep: null };
+}
+
+/** The step whose error the function has thrown. Unknown if the worker has recorded no causes, as those of early releases. */
+function failedStepIn(steps: ReadonlyMap<string, RecordedStep>): RunEnd["failedStep"] {
+  if (steps.has(STOP)) return null;
+  const { target = "", output = "null" } = steps.get(FAILURE) ?? {};
+  const summary = readJson(output);
+  const causes: unknown = isJsonObject(summary) && summary["causes"];
+  if (!Array.isArray(causes)) return undefined;
+  // Without a cause, the target is only the last failure that the code has caught.
+  const step = causes[0] === target ? steps.get(target) : undefined;
+  if (step === undefined) return null;
+  return { name: step.name, child: step.kind === "workflow" ? step.workId : undefined };
 }
 
 /** Those with a compensation are unresolved instead. */

@@ -1,14 +1,38 @@
+/** The command in the reason of a pause. A replay cannot write it: it knows no namespace, and shells expand `$` in its quotes. */
+import { cutText } from "../../../base/cut-text.ts";
+import { isJsonObject } from "../../../base/json/exact-json.ts";
+import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { commandText } from "../../../base/shell/command-line.ts";
 
-/** As all SDKs write it, with the step as a JSON string. */
-const HINT = /baton runs retry RUN --happened ("(?:[^"\\\p{Cc}]|\\["\\bfnrt])*")$/mu;
+/** Why a run pauses itself. */
+export interface Pause {
+  readonly reason: string;
+  /** The run goes on if an operator decides that `step` has happened. `text` is the reason up to that command. */
+  readonly accept?: { readonly text: string; readonly step: string } | undefined;
+}
 
-/** Makes the command in the reason of a pause ready for a shell. A replay knows no namespace, and shells expand `$` in its quotes. */
-export function completeRetryHint(reason: string, runId: string, namespace: string): string {
-  return reason.replace(HINT, (_hint, step: string) =>
-    commandText(
-      { name: "runs retry", operands: [runId], flags: { happened: String(JSON.parse(step)) } },
-      namespace,
-    ),
-  );
+/** @param accept the member of a worker's result, unchecked @param prefix goes before the worker's words */
+export function readPause(reason: string, accept: unknown, prefix: string): Pause {
+  const { text, step } = isJsonObject(accept) ? accept : {};
+  const isGiven = typeof text === "string" && typeof step === "string";
+  return { reason: prefix + reason, accept: isGiven ? { text: prefix + text, step } : undefined };
+}
+
+/** The reason as it is stored, with a command that is ready for a shell. */
+export function pauseReason(pause: Pause, runId: string, namespace: string): string {
+  // Cut first: a part of a command could name another step.
+  const reason = cutText(pause.reason, REASON_CHARACTERS_MAX);
+  const accept = pause.accept ?? acceptInReleasedWords(reason);
+  // No step has a longer name, and the stored reason must stay bounded.
+  if (accept === undefined || accept.step.length > REASON_CHARACTERS_MAX) return reason;
+  const flags = { happened: accept.step };
+  const command = commandText({ name: "runs retry", operands: [runId], flags }, namespace);
+  return `${cutText(accept.text, REASON_CHARACTERS_MAX).trimEnd()} ${command}`;
+}
+
+/** SDKs of releases up to 0.4 name the step only in the last words of the reason, as a JSON string. */
+function acceptInReleasedWords(reason: string): Pause["accept"] {
+  const found = /baton runs retry RUN --happened ("(?:[^"\\\p{Cc}]|\\["\\bfnrt])*")$/u.exec(reason);
+  if (found === null) return undefined;
+  return { text: reason.slice(0, found.index), step: String(JSON.parse(found[1] ?? "")) };
 }

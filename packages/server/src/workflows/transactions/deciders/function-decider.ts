@@ -1,8 +1,7 @@
 /** Decides about the locked run of a durable function. */
 import { nextStepForget } from "../../../engine/store/jobs/time-fit.ts";
-import { cutText, storableText } from "../../../base/cut-text.ts";
+import { storableText } from "../../../base/cut-text.ts";
 import { newJobId } from "../../../base/job-id.ts";
-import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { namespaceNames } from "../../../engine/store/namespace.ts";
 import { mergeEffects } from "../../../engine/transactions/effects.ts";
@@ -26,7 +25,7 @@ import { resetsOf, stepsOf } from "../../domain/functions/history.ts";
 import { account } from "../../domain/functions/ledger.ts";
 import { routeJob, startCheck, updatePin } from "../../domain/functions/pins.ts";
 import { turnsCame } from "../../domain/functions/waits.ts";
-import { completeRetryHint } from "../../domain/repairs/retry-hint.ts";
+import { pauseReason } from "../../domain/repairs/retry-hint.ts";
 import { breakOff, copyState, readState } from "../../domain/run-state.ts";
 import {
   isSameDeployment,
@@ -227,8 +226,7 @@ async function writeAtOnce(
   if (expired.length > 0 && end === undefined) await timerDeleteWaits(tx, id, expired);
   if (pause !== undefined) {
     const [namespace = ""] = (await namespaceNames(tx, [namespaceId])).values();
-    // Cut first: a part of the completed command could name another step.
-    const reason = completeRetryHint(cutText(pause, REASON_CHARACTERS_MAX), id, namespace);
+    const reason = pauseReason(pause, id, namespace);
     const paused = { by: SELF, reason: storableText(reason) };
     await Promise.all([
       runPause(tx, id, paused),
