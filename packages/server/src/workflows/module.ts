@@ -50,7 +50,8 @@ import { ValueCache } from "./transactions/read-values.ts";
 import { runOwner } from "./transactions/run-owner.ts";
 import type { ReadEnvironment, RunParts } from "./transactions/run-parts.ts";
 import { withScheduledRuns } from "./transactions/start-scheduled-runs.ts";
-import { endKeyDeadlocks } from "./transactions/end-key-deadlocks.ts";
+import { runApart } from "../engine/dispatch/loops/run-apart.ts";
+import { keyDeadlockSteps } from "./transactions/end-key-deadlocks.ts";
 import { wakeAfterRollout } from "./transactions/wake-for-code.ts";
 import { clockMs } from "../db/clock.ts";
 import { Checkpoints } from "./dispatch/checkpoints.ts";
@@ -179,7 +180,7 @@ export async function workflowModule(
     loops: {
       end_rollouts: unlessIdle(ROLLOUT_POLL_MS, async () => lease.isLeader && rollouts.passOnce()),
       end_key_deadlocks: unlessIdle(DEADLOCK_POLL_MS, async () => {
-        if (lease.isLeader) announce(await endKeyDeadlocks(db, runs));
+        if (lease.isLeader) await runApart(db, "end_key_deadlocks", await keyDeadlockSteps(db, runs, announce));
       }),
     },
     due: {

@@ -240,8 +240,7 @@ describe("runs that react to their dead jobs on each other's ordered keys", () =
   const baton = new TestedBaton();
 
   /** Transfers between A and B are declined together. Each then books a note on the other account, one through a child run. */
-  async function declinedTransfers(keptFrom: string) {
-    const name = randomUUID();
+  async function declinedTransfers(keptFrom: string, name: string = randomUUID()) {
     const notes = new Array<string>();
     let debitCount = 0;
     const book = task({
@@ -276,7 +275,7 @@ describe("runs that react to their dead jobs on each other's ordered keys", () =
   }
 
   it("both end with a warning, and pass only the key that is not kept", async () => {
-    const [plain, keptA, keptB] = await Promise.all(["", "A", "B"].map(declinedTransfers));
+    const [plain, keptA, keptB] = await Promise.all(["", "A", "B"].map((one) => declinedTransfers(one)));
 
     assert.deepEqual(plain?.notes.toSorted(), ["A", "B"]);
     assert.deepEqual(keptA?.notes, ["B", "A"]);
@@ -286,4 +285,73 @@ describe("runs that react to their dead jobs on each other's ordered keys", () =
       assert.match(String(warnings), /To end the deadlock, run \S+ has passed the dead job/);
     }
   });
+
+  it("end although the write that would end an earlier deadlock fails", async () => {
+    const setAside = async () => (await baton.client.diagnose()).setAside;
+    await baton.pool.query(`
+      create function public.refuse() returns trigger language plpgsql as $$
+      begin
+        if new.passed_by in (select id from baton.run where workflow = 'transfer-bad') then raise 'trapped'; end if;
+        return new;
+      end $$;
+      create trigger trap before update on baton.job_turn for each row when (new.is_lent) execute function public.refuse()`);
+    const bad = declinedTransfers("", "bad");
+    await until(async () => (await setAside()).length > 0);
+
+    const good = await declinedTransfers("");
+
+    assert.deepEqual(good.notes.toSorted(), ["A", "B"]);
+    assert.deepEqual(
+      (await setAside()).map(({ loop, reason }) => [loop, reason]),
+      [["end_key_deadlocks", "trapped"]],
+    );
+    await baton.pool.query("drop trigger trap on baton.job_turn");
+    assert.deepEqual((await bad).notes.toSorted(), ["A", "B"]);
+    await until(async () => (await setAside()).length === 0);
+  });
+});
+
+describe("a run that has caught a failure, and waits for a run behind its ordered key", () => {
+  const baton = new TestedBaton();
+
+  for (const how of ["reply", "signal"]) {
+    it(`is listed as a risk whose command ends the wait for the ${how}`, async () => {
+      const { client } = baton;
+      const book = task({
+        name: `book-${how}`,
+        limits: [{ ordered: true }],
+        run: (entry: string) => (entry === "debit" ? Promise.reject(new Fatal("no funds")) : null),
+      });
+      const helper = v2.durable({
+        name: `helper-${how}`,
+        async run(_: null, ctx) {
+          const { payload: askerId, reply } = await ctx.receive<string>("help");
+          await ctx.call("note", book, "note");
+          await (how === "reply" ? reply("done") : ctx.send("tell", askerId, { name: "done" }));
+        },
+      });
+      const asker = v2.durable({
+        name: `asker-${how}`,
+        async run(helperId: string, ctx) {
+          await ctx.call("debit", book, "debit").catch(() => null);
+          const message = { name: "help", payload: ctx.run.id };
+          if (how === "reply") return void (await ctx.ask("ask", helperId, message));
+          await ctx.send("ask", helperId, message);
+          await ctx.waitFor("done");
+        },
+      });
+      await baton.worker({ tasks: [book], workflows: [helper, asker] });
+      const { id: helperId } = await client.runs.start(helper, null);
+      const { id } = await client.runs.start(asker, helperId);
+      await baton.suspendedAt(helperId, "note");
+
+      const risk = (await client.risks()).find(({ kind }) => kind === "key_blocked");
+
+      const [subject] = risk?.subjects ?? [];
+      assert.equal(subject?.runId, id);
+      assert.equal(subject.repairs[0]?.command, `baton dlq skip ${subject.jobId} --namespace default`);
+      await client.limits.skip(subject.jobId ?? "");
+      assert.equal((await client.runs.wait(id)).state, "succeeded");
+    });
+  }
 });
