@@ -1,5 +1,6 @@
 """Reads the programs of test-doubles.ci.test.ts, and prints how each ends in `MemoryRun`."""
 
+import asyncio
 import json
 import sys
 
@@ -36,6 +37,11 @@ def attempt(index, outcomes):
 work = task(name="work", fatal=[Declined])(attempt)
 
 
+@durable
+async def child(ctx, index, outcomes):
+    raise AssertionError("a mock stands for it")
+
+
 def act(ctx, index, action):
     undo, options = action["undo"], {}
 
@@ -48,23 +54,36 @@ def act(ctx, index, action):
     if undo:
         is_by_key = undo in ("by key", "settles key")
         options["compensate"] = UndoByKey(compensate) if is_by_key else compensate
+    name, given = f"s{index}", (index, action["outcomes"])
+    if action["kind"] == "child":
+        return ctx.call(name, child.prepare(*given), compensate=compensate if undo else None)
     if action["idempotent"] is not None:
         options["idempotent"] = action["idempotent"]
-    name, given = f"s{index}", (index, action["outcomes"])
     if action["kind"] == "call":
         return ctx.call(name, work.prepare(*given), max_attempts=1, **options)
     options.update(max_attempts=action["maxAttempts"], fatal=[Declined])
     return ctx.step(name, attempt, *given, **options)
 
 
+async def together(ctx, group):
+    ends = await asyncio.gather(*(act(ctx, *one) for one in group), return_exceptions=True)
+    for (_, action), end in zip(group, ends, strict=True):
+        if isinstance(end, BaseException) and not (isinstance(end, StepFailed) and action["isCaught"]):
+            raise end
+
+
 @durable
 async def generated(ctx, program):
+    groups = []
     for index, action in enumerate(program["actions"]):
-        try:
-            await act(ctx, index, action)
-        except StepFailed:
-            if not action["isCaught"]:
-                raise
+        if not (groups and action["isParallel"]):
+            groups.append([])
+        groups[-1].append((index, action))
+    for group in groups:
+        if program["hasOpenBranch"] and group is groups[-1]:
+            await asyncio.gather(together(ctx, group), ctx.wait_for("never"))
+        else:
+            await together(ctx, group)
     if program["end"] == "throws":
         raise Fatal("no", code="thrown")
     if program["end"] == "is cancelled":
@@ -73,7 +92,7 @@ async def generated(ctx, program):
 
 def result_of(program):
     effects.clear()
-    run = MemoryRun(generated.prepare(program), calls={work: attempt}, fatal=[Banned])
+    run = MemoryRun(generated.prepare(program), calls={work: attempt, child: attempt}, fatal=[Banned])
     if run.state == "running":
         run.cancel()
     return {

@@ -38,7 +38,7 @@ const outcomes = fc.constantFrom(
 );
 
 const actions = fc.record({
-  kind: fc.constantFrom("step", "call"),
+  kind: fc.constantFrom("step", "step", "call", "call", "child"),
   /** Of the first attempt, and of all later ones. */
   outcomes: fc.tuple(outcomes, outcomes),
   /** Only for steps: the mock of a call has one attempt. */
@@ -46,13 +46,53 @@ const actions = fc.record({
   idempotent: fc.constantFrom(null, true, false),
   undo: fc.constantFrom(null, "by result", "fails", "by key", "settles key"),
   isCaught: fc.boolean(),
+  /** It starts together with the action before it. */
+  isParallel: fc.boolean(),
 });
 const programs = fc.record({
-  actions: fc.array(actions, { minLength: 1, maxLength: 3 }),
+  actions: fc.array(actions, { minLength: 1, maxLength: 4 }),
+  /** The last actions run in `Promise.all` with a wait that never ends, which their failure cuts off. */
+  hasOpenBranch: fc.constantFrom(false, false, false, true),
   end: fc.constantFrom("returns", "throws", "is cancelled"),
 });
 type Drawn<Of> = Of extends fc.Arbitrary<infer Value> ? Value : never;
 type Program = Drawn<typeof programs>;
+
+/** The indexes of the actions that run together. */
+function groupsOf({ actions: own }: Program): readonly (readonly number[])[] {
+  const groups: number[][] = [];
+  for (const [index, { isParallel }] of own.entries()) {
+    const last = groups.at(-1);
+    if (isParallel && last !== undefined) last.push(index);
+    else groups.push([index]);
+  }
+  return groups;
+}
+
+/** Parallel actions end in any order, and so are undone in any order. This sorts their entries by action, and keeps every other order. */
+function inOneOrder(result: Result): Result {
+  const groups = groupsOf(result.program);
+  const indexOf = (entry = ""): number => Number(/\d+/.exec(entry)?.[0] ?? -1);
+  const groupOf = (entry?: string) => groups.find((group) => group.includes(indexOf(entry)));
+  const sorted = (entries: readonly string[]): readonly string[] => {
+    const stretches: string[][] = [];
+    for (const entry of entries) {
+      const last = stretches.at(-1);
+      if (last !== undefined && groupOf(last[0]) === groupOf(entry)) last.push(entry);
+      else stretches.push([entry]);
+    }
+    return stretches.flatMap((stretch) => stretch.toSorted((a, b) => indexOf(a) - indexOf(b)));
+  };
+  const { steps, unresolved, effects = [] } = result;
+  // A wait is listed before or after the steps that start with it.
+  const waitsLast = Object.groupBy(steps, (step) => (step.startsWith("signal:") ? "waits" : "rest"));
+  return {
+    ...result,
+    steps: [...sorted(waitsLast.rest ?? []), ...(waitsLast.waits ?? [])],
+    unresolved: sorted(unresolved),
+    effects: sorted(effects),
+  };
+}
 
 const PROGRAMS = fc.sample(programs, { seed: SEED, numRuns: sized({ usual: 80, full: 1_000 }) });
 
@@ -67,6 +107,10 @@ function aWorld() {
     return OUTCOMES[outcome]();
   };
   const work = task({ name: "work", fatal: [Declined], run: attempt });
+  const child = durable({
+    name: "child",
+    run: (input: number[], ctx) => ctx.step("work", () => attempt(input), { maxAttempts: 1 }),
+  });
   const act = (
     ctx: WorkflowContext,
     program: number,
@@ -81,6 +125,8 @@ function aWorld() {
     };
     const compensate = undo === "by key" || undo === "settles key" ? { byKey: run } : run;
     const options = { ...(idempotent !== null && { idempotent }), ...(undo && { compensate }) };
+    if (kind === "child")
+      return ctx.call(`s${index}`, child, [program, index], undo ? { compensate: run } : {});
     if (kind === "call")
       return ctx.call(`s${index}`, work, [program, index], { ...options, maxAttempts: 1 });
     const own = { maxAttempts, retry: { baseMs: 0 }, fatal: [Declined] };
@@ -89,18 +135,27 @@ function aWorld() {
   const code = durable({
     name: "generated",
     async run(program: number, ctx) {
-      const { actions: own, end } = PROGRAMS[program] ?? assert.fail();
-      for (const [index, action] of own.entries())
-        try {
-          await act(ctx, program, index, action);
-        } catch (error) {
-          if (!action.isCaught) throw error;
-        }
+      const drawn = PROGRAMS[program] ?? assert.fail();
+      const { actions: own, end, hasOpenBranch } = drawn;
+      // A group fails only when all its actions have ended. Otherwise the timing would decide which of them are cancelled.
+      const together = async (group: readonly number[]): Promise<void> => {
+        const ends = await Promise.allSettled(
+          group.map((index) => act(ctx, program, index, own[index] ?? assert.fail())),
+        );
+        for (const [place, one] of ends.entries())
+          if (one.status === "rejected" && own[group[place] ?? 0]?.isCaught !== true)
+            throw one.reason;
+      };
+      const groups = groupsOf(drawn);
+      for (const group of groups) {
+        const isOpen = hasOpenBranch && group === groups.at(-1);
+        await Promise.all([together(group), isOpen && ctx.waitFor("never")]);
+      }
       if (end === "throws") throw new Fatal("no", { code: "thrown" });
       if (end === "is cancelled") await ctx.waitFor("never");
     },
   });
-  return { effects, attempt, work, code };
+  return { effects, attempt, work, child, code };
 }
 
 interface Result {
@@ -117,23 +172,25 @@ describe("a generated function", () => {
   const onServer: Result[] = [];
 
   before(async () => {
-    const { effects, work, code } = aWorld();
+    const { effects, work, child, code } = aWorld();
     const { runs } = baton.client;
-    await baton.worker({ tasks: [work], workflows: [code], fatal: [Banned] });
+    await baton.worker({ tasks: [work], workflows: [code, child], fatal: [Banned] });
     const play = async (program: Program, index: number): Promise<Result> => {
       const { id } = await runs.start(code, index);
       await until(async () => {
         const { state, steps } = await runs.get(id);
-        const isWaiting = steps[0]?.state === "pending" && steps.at(-1)?.signal === "never";
+        const open = steps.filter((step) => step.state === "running");
+        const isWaiting =
+          steps[0]?.state === "pending" && open.length === 1 && open[0]?.signal === "never";
         if (isWaiting) await runs.cancel(id);
         return isWaiting || state !== "running";
       });
       const { state, error, unresolved } = await runs.wait(id);
-      return {
+      return inOneOrder({
         ...{ program, state, code: error?.code ?? null, effects: effects[index] },
         steps: await baton.steps(id),
         unresolved: unresolved.map(({ step }) => step),
-      };
+      });
     };
     for (let from = 0; from < PROGRAMS.length; from += 20) {
       const some = PROGRAMS.slice(from, from + 20);
@@ -145,13 +202,14 @@ describe("a generated function", () => {
     const { effects, attempt, code } = aWorld();
 
     for (const [index, program] of PROGRAMS.entries()) {
-      const run = await testFunction(code, index, { calls: { work: attempt }, fatal: [Banned] });
+      const calls = { work: attempt, child: attempt };
+      const run = await testFunction(code, index, { calls, fatal: [Banned] });
       if (run.state === "running") await run.cancel();
 
       const { state, error, unresolved } = run;
       const steps = run.steps.map((step) => `${step.name} ${step.state}`);
       const result = { program, state, code: error?.code ?? null, steps, unresolved };
-      assert.deepEqual({ ...result, effects: effects[index] }, onServer[index]);
+      assert.deepEqual(inOneOrder({ ...result, effects: effects[index] }), onServer[index]);
     }
   });
 
@@ -163,8 +221,8 @@ describe("a generated function", () => {
       maxBuffer: Infinity,
     });
 
-    const results: object[] = JSON.parse(String(output));
+    const results: Omit<Result, "program">[] = JSON.parse(String(output));
     for (const [index, program] of PROGRAMS.entries())
-      assert.deepEqual({ program, ...results[index] }, onServer[index]);
+      assert.deepEqual(inOneOrder({ program, ...(results[index] ?? assert.fail()) }), onServer[index]);
   });
 });
