@@ -16,6 +16,7 @@ import { countRunning } from "./decider/count-running.ts";
 import { repairGraph, retryForParent } from "./decider/decided-repair.ts";
 import { prepareDoubt } from "./decider/doubts.ts";
 import { advanceResolving, resolve, showUnresolved } from "./decider/resolve.ts";
+import { passedState } from "./decider/readiness.ts";
 import { NOT_YET, RunDraft } from "./decider/run-draft.ts";
 import { UnknownValue } from "./decider/run-values.ts";
 import { handed, signalled, waitOver } from "./decider/wait.ts";
@@ -72,6 +73,10 @@ export function decide(
     }
     if (run.end === undefined) showUnresolved(run);
     draft.running = countRunning(run);
+    if (draft.kept !== undefined)
+      draft.keptWaiting = draft.kept.filter(
+        (step) => run.isKept(step) && passedState(run, step) !== "succeeded",
+      );
     return run.result();
   } catch (error) {
     if (error instanceof UnknownValue) return { kind: "needs", values: error.refs };

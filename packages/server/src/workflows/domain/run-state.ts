@@ -290,6 +290,8 @@ export interface RunState extends Inherited, RunNotices {
   skips?: number[];
   /** Succeeded steps that an operator has kept while a step before them runs again. Later steps wait for that earlier step through them. */
   kept?: number[];
+  /** Those of `kept` that later steps must not pass yet. See {@link disguiseKept} for how they are stored. */
+  keptWaiting?: number[];
   /** Of a child graph: the decisions from the retry of a run above it, until that retry continues it. */
   fromParent?: readonly RetryDecision[];
   /** The execution of the `set` step, see `packStep`, that wrote each variable. */
@@ -456,7 +458,8 @@ export function breakOff(state: RunState, error: JobError): RunState {
 }
 
 /** Leaves out what is empty: most members are, most of the time. */
-export function writeState(state: RunState): string {
+export function writeState(given: RunState): string {
+  const state = disguiseKept(given);
   const kept: Record<string, unknown> = {};
   let name: keyof RunState;
   for (name in state) if (name !== "steps" && !isEmpty(state[name])) kept[name] = state[name];
@@ -467,7 +470,48 @@ export function writeState(state: RunState): string {
 
 /** @param kept what {@link writeState} made, parsed */
 export function readState(kept: Partial<RunState>, program: Program): RunState {
-  return Object.assign(initialState(program), { variables: {} }, kept);
+  const state = Object.assign(initialState(program), { variables: {} }, kept);
+  const disguised = disguisedSteps(kept);
+  if (disguised.length === 0) return state;
+  const errors = { ...state.errors };
+  for (const step of disguised) delete errors[step];
+  return { ...state, errors, steps: storedStepStates(kept).toString() };
+}
+
+/** The states of the steps, for callers that do not need all of {@link readState}. */
+export function storedStepStates(stored: Partial<RunState>): StepStates {
+  const states = new StepStates(stored.steps ?? "");
+  for (const step of disguisedSteps(stored)) states.set(step, "succeeded");
+  return states;
+}
+
+/** What a server of 0.4 shows for a kept step. */
+const KEPT_ERROR = {
+  code: "change_refused",
+  message:
+    "An operator has kept the result of this step, and later steps must wait for the steps before it. This server cannot continue from there. Upgrade it, and then call baton runs resume for this run.",
+};
+
+/**
+ * A server of 0.4 does not know `kept`. If it saw such a step as succeeded, it would ship an order before the repeated charge has finished. So a
+ * kept step is stored as cancelled while later steps must wait. That server then neither runs the step nor passes it.
+ */
+function disguiseKept(state: RunState): RunState {
+  const { keptWaiting = [] } = state;
+  if (keptWaiting.length === 0) return state;
+  const [steps, errors] = [new StepStates(state.steps), { ...state.errors }];
+  for (const step of keptWaiting.filter((one) => steps.get(one) === "succeeded")) {
+    steps.set(step, "cancelled");
+    errors[step] = KEPT_ERROR;
+  }
+  return { ...state, errors, steps: steps.toString() };
+}
+
+/** A retry on a server of 0.4 runs such a step again. If it is really cancelled after that, it has an open execution. */
+function disguisedSteps({ keptWaiting, steps = "", open }: Partial<RunState>): readonly number[] {
+  return (keptWaiting ?? []).filter(
+    (step) => steps[step] === LETTERS.cancelled && open?.[step] === undefined,
+  );
 }
 
 /** `structuredClone` refuses exact numbers. */

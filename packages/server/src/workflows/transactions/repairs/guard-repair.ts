@@ -3,7 +3,7 @@ import type { Db } from "../../../db/db.ts";
 import { requireApprover, type Approver } from "../../domain/approvals/approvers.ts";
 import { graphOf, stepsFrom } from "../../domain/program-graph.ts";
 import { approvalOf, childOf, unpackStep, type Program, type Step } from "../../domain/program.ts";
-import { StepStates, type Repair } from "../../domain/run-state.ts";
+import { storedStepStates, type Repair, type StepState } from "../../domain/run-state.ts";
 import { runFull } from "../../store/run-read.ts";
 import { runProgramsBelow } from "../../store/run-tree.ts";
 import type { RunRow } from "../../store/run.ts";
@@ -41,7 +41,7 @@ export async function guardRepair(guard: Guard, program: Program, repair: Repair
   if (repair.kind !== "rerun") return;
   // Another input can change what was approved, or what is about to be.
   if (repair.input !== undefined) return guardRestart(guard, true);
-  const states = new StepStates(guard.row.state.steps ?? "");
+  const states = storedStepStates(guard.row.state);
   const reset = stepsFrom(program, repair.step);
   if (![...reset].some((number) => mayHaveWorked(program.steps[number], states.get(number))))
     return;
@@ -117,7 +117,7 @@ function leftOutAfter(program: Program, skipped: number): IsAffected {
 }
 
 /** Items and child runs can have done some of their work, however they ended. */
-function mayHaveWorked(step: Step | undefined, state: ReturnType<StepStates["get"]>): boolean {
+function mayHaveWorked(step: Step | undefined, state: StepState): boolean {
   const kind = step?.action.kind;
   if (kind === "job") return state === "succeeded" || state === "running";
   return (kind === "each" || kind === "run") && state !== "pending" && state !== "skipped";

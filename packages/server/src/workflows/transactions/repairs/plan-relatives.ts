@@ -17,7 +17,7 @@ import { nameInChild, namesOwnStep } from "../../domain/repairs/decisions.ts";
 import type { PlannedStep, Retry, RetryDecision } from "../../domain/repairs/retry-plan.ts";
 import { warnOfRepair } from "../../domain/repairs/dangers.ts";
 import { unpackStep } from "../../domain/program.ts";
-import { StepStates, type Repair } from "../../domain/run-state.ts";
+import { storedStepStates, type Repair } from "../../domain/run-state.ts";
 import { areEffectsGuarded, recordListForDecider } from "../../store/function-record.ts";
 import { runIsSuperseded } from "../../store/run-command.ts";
 import { runFull } from "../../store/run-read.ts";
@@ -174,7 +174,7 @@ function graphsBelow(
   top: RunRow,
   repair: Repair,
 ): Promise<ChildGraphs> {
-  const states = new StepStates(top.state.steps ?? "");
+  const states = storedStepStates(top.state);
   let own: Promise<Summary> | undefined;
   const isContinued = async ({ call_id: callId, top_step: step }: FailedBelow): Promise<boolean> =>
     top.state.function === undefined
@@ -222,7 +222,7 @@ async function functionsBelow(
       callerIds: [],
       isContinued: true,
     });
-  const states = new StepStates(top.state.steps ?? "");
+  const states = storedStepStates(top.state);
   for (const { id, caller_id: callerId, call_id: callId, top_step: step } of below) {
     const caller = found.get(callerId);
     const isDiscarded =
