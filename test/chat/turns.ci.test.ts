@@ -214,6 +214,21 @@ describe("a call", () => {
     );
   });
 
+  it("is not in doubt when prepare fails in its last attempt", async (t) => {
+    let prepared = 0;
+    const prepare = () => ((prepared += 1) === 2 ? Promise.reject(new Error("reset")) : {});
+    const { page, site, prompt } = await aChat(t, [call("pay")], {
+      tools: { pay: aTool(() => assert.fail("It has run.")) },
+      steps: { pay: { maxAttempts: 1 } },
+      prepare,
+    });
+
+    await page.sendMessage({ text: "pay" });
+
+    assert.match(prompt()?.at(-1) ?? "", /not available: reset$/);
+    assert.deepEqual(site.unresolved, []);
+  });
+
   it("runs with the computed defaults that were shown", async (t) => {
     const paid: unknown[] = [];
     const refund = aTool(

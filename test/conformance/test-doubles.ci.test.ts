@@ -85,7 +85,9 @@ function inOneOrder(result: Result): Result {
   };
   const { steps, unresolved, effects = [] } = result;
   // A wait is listed before or after the steps that start with it.
-  const waitsLast = Object.groupBy(steps, (step) => (step.startsWith("signal:") ? "waits" : "rest"));
+  const waitsLast = Object.groupBy(steps, (step) =>
+    step.startsWith("signal:") ? "waits" : "rest",
+  );
   return {
     ...result,
     steps: [...sorted(waitsLast.rest ?? []), ...(waitsLast.waits ?? [])],
@@ -223,6 +225,9 @@ describe("a generated function", () => {
 
     const results: Omit<Result, "program">[] = JSON.parse(String(output));
     for (const [index, program] of PROGRAMS.entries())
-      assert.deepEqual(inOneOrder({ program, ...(results[index] ?? assert.fail()) }), onServer[index]);
+      assert.deepEqual(
+        inOneOrder({ program, ...(results[index] ?? assert.fail()) }),
+        onServer[index],
+      );
   });
 });

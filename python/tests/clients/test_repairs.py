@@ -2,6 +2,8 @@ import pytest
 
 from batonq import BatonError, Decision, Fatal, RunFailedError, durable
 
+from .peers import listed, until
+
 
 def a_refunded_order(baton):
     effects = []
@@ -45,3 +47,33 @@ def test_a_misspelt_answer_is_refused(baton):
 
     with pytest.raises(BatonError, match="not_happened"):
         run.retry([Decision("charge", "no")])
+
+
+def test_a_pause_after_a_plain_retry_sends_the_step_of_its_command_as_a_field(baton):
+    outage = ["down"]
+
+    def ship():
+        if outage:
+            raise ConnectionError("The response was lost.")
+
+    @durable(name="alerting")
+    async def alerting(ctx) -> None:
+        try:
+            await ctx.step("ship", ship, max_attempts=1)
+        except Exception:
+            await ctx.step("alert $1", lambda: None)
+            raise
+        await ctx.step("bill", lambda: None)
+
+    baton.worker([alerting])
+    run = baton.client.runs.start(alerting)
+    with pytest.raises(RunFailedError):
+        run.result()
+    outage.clear()
+
+    run.retry()
+
+    [paused] = until(lambda: [one for one in listed(baton, "runs") if one["activity"] == "paused"])
+    assert f"baton runs retry {run.id} --happened 'alert $1'" in paused["pause"]["reason"]
+    results = [job.get("result") or {} for job in listed(baton)]
+    assert any(one.get("accept", {}).get("step") == "alert $1" for one in results)

@@ -9,13 +9,7 @@ import { originalMessageOf, StepFailed } from "../functions/step-failed.ts";
 import type { FinishedCall } from "./call-model.ts";
 import type { CallPlan, ModelOutput } from "./plan-calls.ts";
 import type { Claim, ClaimReply, Decision, ToolOutput } from "./protocol.ts";
-import {
-  acceptOutput,
-  checkTool,
-  runTool,
-  type Call,
-  type ToolResult,
-} from "./run-tool.ts";
+import { acceptOutput, checkTool, runTool, type Call, type ToolResult } from "./run-tool.ts";
 import type { Attempted, TurnSteps } from "./turn-steps.ts";
 import { isUnavailable, type RecordedError } from "./unavailable-tool.ts";
 import { brief } from "../functions/core/needed-time.ts";

@@ -180,7 +180,8 @@ export async function workflowModule(
     loops: {
       end_rollouts: unlessIdle(ROLLOUT_POLL_MS, async () => lease.isLeader && rollouts.passOnce()),
       end_key_deadlocks: unlessIdle(DEADLOCK_POLL_MS, async () => {
-        if (lease.isLeader) await runApart(db, "end_key_deadlocks", await keyDeadlockSteps(db, runs, announce));
+        if (lease.isLeader)
+          await runApart(db, "end_key_deadlocks", await keyDeadlockSteps(db, runs, announce));
       }),
     },
     due: {

@@ -275,7 +275,9 @@ describe("runs that react to their dead jobs on each other's ordered keys", () =
   }
 
   it("both end with a warning, and pass only the key that is not kept", async () => {
-    const [plain, keptA, keptB] = await Promise.all(["", "A", "B"].map((one) => declinedTransfers(one)));
+    const [plain, keptA, keptB] = await Promise.all(
+      ["", "A", "B"].map((one) => declinedTransfers(one)),
+    );
 
     assert.deepEqual(plain?.notes.toSorted(), ["A", "B"]);
     assert.deepEqual(keptA?.notes, ["B", "A"]);
@@ -349,7 +351,10 @@ describe("a run that has caught a failure, and waits for a run behind its ordere
 
       const [subject] = risk?.subjects ?? [];
       assert.equal(subject?.runId, id);
-      assert.equal(subject.repairs[0]?.command, `baton dlq skip ${subject.jobId} --namespace default`);
+      assert.equal(
+        subject.repairs[0]?.command,
+        `baton dlq skip ${subject.jobId} --namespace default`,
+      );
       await client.limits.skip(subject.jobId ?? "");
       assert.equal((await client.runs.wait(id)).state, "succeeded");
     });

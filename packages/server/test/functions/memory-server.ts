@@ -153,7 +153,7 @@ export class MemoryRun {
     const world = this.#world;
     const revision = (this.revision += 1);
     [this.state, this.end] = [run.state, run.end];
-    this.pause = run.isResumed || run.end ? undefined : (run.pause ?? this.pause);
+    this.pause = run.isResumed || run.end ? undefined : (run.pause?.reason ?? this.pause);
     for (const record of run.records) {
       const stored = { ...record, revision, number: this.records.length + 1, atMs: world.nowMs };
       this.records.push(JSON.parse(JSON.stringify(stored)));

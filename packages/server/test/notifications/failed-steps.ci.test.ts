@@ -32,7 +32,9 @@ describe("a message about a failed run", () => {
   before(async () => {
     receiver = await aReceiver(baton.cleanup);
     await baton.client.channels.apply({
-      channels: [{ name: "ops", kind: "webhook", url: receiver.url, secret: `whsec_${"A".repeat(32)}` }],
+      channels: [
+        { name: "ops", kind: "webhook", url: receiver.url, secret: `whsec_${"A".repeat(32)}` },
+      ],
       rules: [{ name: "failures", events: ["run_failed"], channels: ["ops"] }],
     });
     await baton.worker({ tasks: [charge], workflows });

@@ -6,7 +6,12 @@ import type { FaultCode } from "../faults.ts";
 export type Answer<Result> =
   | { readonly kind: "result"; readonly result: Result }
   /** The data, or what was asked of it, cannot be worked on. */
-  | { readonly kind: "refused"; readonly fault: FaultCode; readonly message: string; readonly detail?: string | undefined }
+  | {
+      readonly kind: "refused";
+      readonly fault: FaultCode;
+      readonly message: string;
+      readonly detail?: string | undefined;
+    }
   | { readonly kind: "failed"; readonly message: string };
 
 /** Readiness check: answered as soon as the module has loaded. */
@@ -18,7 +23,11 @@ export class Refused extends Error {
   /** Tells kinds of one fault apart. It becomes the `code` of the cause of the job's error. */
   readonly detail: string | undefined;
 
-  constructor(fault: FaultCode, message: string, options?: ErrorOptions & { readonly detail?: string }) {
+  constructor(
+    fault: FaultCode,
+    message: string,
+    options?: ErrorOptions & { readonly detail?: string },
+  ) {
     super(message, options);
     this.name = "Refused";
     this.fault = fault;

@@ -1,9 +1,6 @@
 /** The program of a thread that runs scripts and jq filters; script.ts and jq.ts start it. */
 import { raw } from "jq-wasm";
-import {
-  newQuickJSWASMModuleFromVariant,
-  type QuickJSWASMModule,
-} from "quickjs-emscripten-core";
+import { newQuickJSWASMModuleFromVariant, type QuickJSWASMModule } from "quickjs-emscripten-core";
 
 import { Refused, serve } from "../isolation/serve.ts";
 

@@ -51,7 +51,11 @@ export class ClosedPast {
     const shifted = shiftedLoop(this.#replay);
     if (shifted !== undefined) return shifted;
     const [effect, step] = this.#effects.deadEnd() ?? [];
-    return effect && step && offerToAccept(this.#replay, `${explain([effect], [step], undefined)}\n`, effect);
+    return (
+      effect &&
+      step &&
+      offerToAccept(this.#replay, `${explain([effect], [step], undefined)}\n`, effect)
+    );
   }
 
   /** Whether it stands where a step began that is declared as removed, and so may follow that one. */

@@ -102,7 +102,8 @@ export function shiftedLoop(replay: Replay): string | undefined {
     if (isLoop && isAction(kind) && !steps.has(ACCEPTED + name))
       return replay.offer(
         `Step ${list} has returned another list than before the retry, so the key or result of ${name} may go to another item. Cancel the run, and start one for the work that is left.\n` +
-        "Only if the earlier items have kept their positions:", `${base}*`
+          "Only if the earlier items have kept their positions:",
+        `${base}*`,
       );
   }
   return undefined;

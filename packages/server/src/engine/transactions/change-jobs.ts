@@ -144,14 +144,14 @@ export function checkRedrive(
 
 /** @returns its unique key @throws AppError job_not_found, job_not_dead */
 async function lockDead(tx: Db, namespaceId: number, jobId: string): Promise<string | null> {
-    const job = await lockMoving(tx, namespaceId, jobId, [store.finishedLock, store.jobLock]);
-    if (!("unique_key" in job) || job.state !== "dead") {
-      throw new AppError(
-        "job_not_dead",
-        `Cannot redrive job ${jobId}: it is ${job.state}, not dead.`,
-        { jobId, state: job.state },
-      );
-    }
+  const job = await lockMoving(tx, namespaceId, jobId, [store.finishedLock, store.jobLock]);
+  if (!("unique_key" in job) || job.state !== "dead") {
+    throw new AppError(
+      "job_not_dead",
+      `Cannot redrive job ${jobId}: it is ${job.state}, not dead.`,
+      { jobId, state: job.state },
+    );
+  }
   return job.unique_key;
 }
 

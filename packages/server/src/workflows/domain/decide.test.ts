@@ -256,6 +256,7 @@ describe("a run", () => {
       state: "failed",
       output: undefined,
       error: { code: "Error", message: "Step a failed: no money" },
+      failedStep: { name: "a", child: undefined },
     });
   });
 

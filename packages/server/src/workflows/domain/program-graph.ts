@@ -38,11 +38,11 @@ export function graphOf(program: Program): ProgramGraph {
   return graph;
 }
 
-/** A step, the steps in it, and all that depend on these, however indirectly. */
-export function stepsFrom(program: Program, first: number): ReadonlySet<number> {
+/** These steps, the steps in them, and all that depend on any of them, however indirectly. */
+export function stepsFrom(program: Program, firsts: Iterable<number>): ReadonlySet<number> {
   const { next, children } = graphOf(program);
   // It grows while it is walked.
-  const found = new Set([first]);
+  const found = new Set(firsts);
   for (const step of found) {
     for (const inner of children.get(step) ?? []) found.add(inner);
     for (let at: number | undefined = step; at !== undefined; at = program.steps[at]?.block) {

@@ -23,6 +23,7 @@ import {
 } from "./refusals.ts";
 import { resetSteps } from "./reset-steps.ts";
 import { abandonedSteps } from "./resolve.ts";
+import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { freeKey } from "./spent-keys.ts";
 
@@ -166,7 +167,7 @@ function apply(run: RunDraft, command: Repair): void {
   if (command.kind === "rerun") {
     const seeds = [command.step, ...askAgain(run, command.step)];
     resetSteps(run, { reset: seeds, isRerun: true });
-    for (const one of new Set(seeds.flatMap((seed) => [...stepsFrom(run.program, seed)]))) {
+    for (const one of stepsFrom(run.program, seeds)) {
       if (run.steps.get(one) === "pending") renew(run, "rerun", placeOf(run, one));
     }
   }
@@ -190,7 +191,7 @@ export interface RepairScope {
 }
 
 /** The steps from which a repair starts, apart from the step that a rerun or skip names. */
-export function scopeOf(run: RunDraft, command: Repair): RepairScope {
+export function scopeOf(run: GraphRun, command: Repair): RepairScope {
   const step = stepOf(command);
   const isFinally = step === undefined ? !hasMainWork(run) : run.isFinally(step);
   const guards = guardsIn(run, isFinally);
@@ -221,7 +222,7 @@ export function skipStep(run: RunDraft, step: number): void {
  */
 function askAgain(run: RunDraft, rerun: number): number[] {
   const { program } = run;
-  const repeated = stepsFrom(program, rerun);
+  const repeated = stepsFrom(program, [rerun]);
   const senders = [...repeated]
     .map((step) => JSON.stringify(run.stepAt(step).action))
     .filter((text) => /\blinks[.[]/.test(text));
@@ -233,13 +234,13 @@ function askAgain(run: RunDraft, rerun: number): number[] {
     if (!repeated.has(number) && !senders.some((text) => reference.test(text))) continue;
     run.voidLinks(number);
     if (repeated.has(number) || run.steps.get(number) !== "succeeded") continue;
-    if (!stepsFrom(program, number).isDisjointFrom(repeated)) again.push(number);
+    if (!stepsFrom(program, [number]).isDisjointFrom(repeated)) again.push(number);
   }
   return again;
 }
 
 /** Whether a retry has anything to do before `finally`. */
-function hasMainWork(run: RunDraft): boolean {
+function hasMainWork(run: GraphRun): boolean {
   const { undo } = run.state;
   return (
     guardsIn(run, false).length > 0 ||
@@ -258,7 +259,7 @@ function leaveEnd(run: RunDraft): void {
 }
 
 /** What is reset because steps were undone. */
-function undoneUnits(run: RunDraft): readonly number[] {
+function undoneUnits(run: GraphRun): readonly number[] {
   const isLoop = (block: number): boolean => run.stepAt(block).action.kind === "loop";
   return (run.state.undo?.undone ?? []).map(
     (step) => run.blocksAround(step).findLast(isLoop) ?? step,
@@ -266,14 +267,14 @@ function undoneUnits(run: RunDraft): readonly number[] {
 }
 
 /** The `end` steps that have run. */
-function guardsIn(run: RunDraft, isFinally: boolean): number[] {
+function guardsIn(run: GraphRun, isFinally: boolean): number[] {
   return stepsIn(run, isFinally, ["succeeded"]).filter(
     (step) => run.stepAt(step).action.kind === "end",
   );
 }
 
 /** The steps before `finally`, or those in it, that have one of these states. */
-function stepsIn(run: RunDraft, isFinally: boolean, states: readonly StepState[]): number[] {
+function stepsIn(run: GraphRun, isFinally: boolean, states: readonly StepState[]): number[] {
   return [...run.program.steps.keys()].filter(
     (step) =>
       run.isFinally(step) === isFinally &&

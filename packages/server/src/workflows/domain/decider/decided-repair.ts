@@ -2,6 +2,7 @@
 import type { Answer, Danger } from "@baton/sdk/internal";
 
 import { RefusedChange, UnchangedRun } from "../decision.ts";
+import { stepsFrom } from "../program-graph.ts";
 import {
   dangerOf,
   needsNewKey,
@@ -15,11 +16,12 @@ import type { PlannedStep, RetryDecision } from "../repairs/retry-plan.ts";
 import type { Repair } from "../run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";
 import { hasLeftovers } from "./compensate.ts";
-import { effectsOf, followersOf, type GraphEffect } from "./graph-effects.ts";
+import { effectsOf, type GraphEffect } from "./graph-effects.ts";
 import { keyOf, placeOf, renew } from "./keys.ts";
 import { planRetry } from "./plan-retry.ts";
 import { refusalOf } from "./refusals.ts";
 import { resetSteps } from "./reset-steps.ts";
+import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { freeKey } from "./spent-keys.ts";
 
@@ -39,7 +41,7 @@ export interface GraphPlan {
 }
 
 /** Changes nothing. @param childId of a run below the repaired one @throws RefusedChange if the decisions cannot be carried out */
-export function planGraphRepair(run: RunDraft, command: Repair, childId?: string): GraphPlan {
+export function planGraphRepair(run: GraphRun, command: Repair, childId?: string): GraphPlan {
   // Executions of Conductor keep Conductor's rules, and a run with unfinished compensations only finishes those.
   const isExempt = run.facts.dialect.isRepairPlain || hasLeftovers(run.state);
   const effects = isExempt ? [] : effectsOf(run, command);
@@ -76,7 +78,7 @@ export function repairGraph(
   const { state } = run;
   const { questions, undecided, warnings } = plan;
   const renewed = questions.filter(isRenewed).map(({ step }) => step);
-  const rerun = followersOf(run, command.kind === "rerun" ? [command.step] : []);
+  const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
   const repeated = new Set([...questions.filter(runsAgain).map(({ step }) => step), ...rerun]);
   const kept = new Set([...(state.kept ?? []), ...sparedSteps(run, questions)]);
   state.kept = [...kept.difference(repeated).difference(new Set(state.undo?.undone))];
@@ -85,8 +87,7 @@ export function repairGraph(
     // Without this list, a step that is in doubt and not idempotent refuses a retry.
     const asked = questions.filter((one) => one.decision ?? command.isDryRun);
     repair(run, command, new Set(asked.map(({ step }) => step)));
-    if (undecided.length > 0 && command.isDryRun !== true)
-      throw new UndecidedRepair(undecided);
+    if (undecided.length > 0 && command.isDryRun !== true) throw new UndecidedRepair(undecided);
     const isDeferred = (state.deferred?.length ?? 0) > deferredCount;
     if (isDeferred && questions.length > 0)
       throw new RefusedChange("The run is still stopping. Wait for its end, and decide then.");
@@ -136,8 +137,8 @@ function restartedSteps(questions: readonly Question[]): readonly number[] {
 }
 
 /** The succeeded steps that an operator keeps, although the repair resets them or a step before them. */
-function sparedSteps(run: RunDraft, questions: readonly Question[]): readonly number[] {
-  const behind = followersOf(run, restartedSteps(questions));
+function sparedSteps(run: GraphRun, questions: readonly Question[]): readonly number[] {
+  const behind = stepsFrom(run.program, restartedSteps(questions));
   return questions
     .filter((one) => answerOf(one) === "happened" && one.hasSucceeded)
     .filter(({ step, isDiscarded }) => isDiscarded || behind.has(step))
@@ -170,10 +171,10 @@ function requireAsked({ decisions = [], isBulk }: Repair, questions: readonly Qu
 }
 
 /** @throws RefusedChange */
-function requireConsistent(run: RunDraft, questions: readonly Question[]): void {
+function requireConsistent(run: GraphRun, questions: readonly Question[]): void {
   if (questions.some(({ decision }) => decision === undefined)) return;
   const spared = sparedSteps(run, questions);
-  const behind = followersOf(run, restartedSteps(questions));
+  const behind = stepsFrom(run.program, restartedSteps(questions));
   for (const question of questions) {
     const { step, name, isPartial, decision } = question;
     if (decision?.result !== undefined)
@@ -194,7 +195,7 @@ function requireConsistent(run: RunDraft, questions: readonly Question[]): void 
   );
 }
 
-function plannedQuestion(run: RunDraft, question: Question): PlannedStep {
+function plannedQuestion(run: GraphRun, question: Question): PlannedStep {
   const { step, name, danger, hasSucceeded } = question;
   const isJob = run.stepAt(step).action.kind === "job";
   const idempotencyKey = isJob ? keyOf(run, placeOf(run, step)) : undefined;

@@ -6,7 +6,7 @@ import type { Repair } from "../run-state.ts";
 import { scopeOf } from "./commands.ts";
 import { keyOf, placeOf } from "./keys.ts";
 import { isEnding } from "./refusals.ts";
-import type { RunDraft } from "./run-draft.ts";
+import type { GraphRun } from "./graph-run.ts";
 import { isKeySpent } from "./spent-keys.ts";
 
 export interface GraphEffect extends Effect {
@@ -18,17 +18,20 @@ export interface GraphEffect extends Effect {
 }
 
 /** Call it before the repair changes the run. */
-export function effectsOf(run: RunDraft, command: Repair): readonly GraphEffect[] {
+export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[] {
   const { isFinally, reset, continued } = scopeOf(run, command);
   const named = command.kind === "rerun" || command.kind === "skipped" ? command.step : undefined;
-  const rerun = followersOf(run, command.kind === "rerun" ? [command.step] : []);
+  const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
   const discarded = new Set([
     ...continued,
-    ...continued.flatMap((step) => [...followersOf(run, run.graph.next[step] ?? [])]),
-    ...followersOf(run, named === undefined ? reset : [...reset, named]),
+    ...stepsFrom(
+      run.program,
+      continued.flatMap((step) => run.graph.next[step] ?? []),
+    ),
+    ...stepsFrom(run.program, named === undefined ? reset : [...reset, named]),
   ]);
-  const reactions = followersOf(
-    run,
+  const reactions = stepsFrom(
+    run.program,
     [...discarded].filter((step) => step !== named && hasReacted(run, step)),
   );
   const undone = new Set(run.state.undo?.undone);
@@ -55,16 +58,8 @@ export function effectsOf(run: RunDraft, command: Repair): readonly GraphEffect[
   });
 }
 
-/** These steps, the steps in them, and all that depend on any of them. */
-export function followersOf(run: RunDraft, steps: readonly number[]): ReadonlySet<number> {
-  const found = new Set<number>();
-  for (const step of steps)
-    if (!found.has(step)) for (const one of stepsFrom(run.program, step)) found.add(one);
-  return found;
-}
-
 /** Whether a step has begun although, or because, a step before it has failed. */
-function hasReacted(run: RunDraft, step: number): boolean {
+function hasReacted(run: GraphRun, step: number): boolean {
   const { when, if: condition, action, reads = [] } = run.stepAt(step);
   if (["pending", "skipped", "blocked"].includes(run.steps.get(step))) return false;
   if (when === "failed" || when === "ended") return true;
@@ -73,7 +68,7 @@ function hasReacted(run: RunDraft, step: number): boolean {
 }
 
 /** A loop that has ended runs again only as a whole, so it counts in place of its steps. */
-function isWork(run: RunDraft, step: number): boolean {
+function isWork(run: GraphRun, step: number): boolean {
   const hasWork = (one: number): boolean =>
     ["job", "run", "each"].includes(run.stepAt(one).action.kind) ||
     run.childrenOf(one).some(hasWork);
@@ -86,7 +81,7 @@ function isWork(run: RunDraft, step: number): boolean {
 
 /** @returns undefined if the step has had no effect */
 function progressOf(
-  run: RunDraft,
+  run: GraphRun,
   step: number,
   isReaction: boolean,
 ): "succeeded" | "in_doubt" | "partial" | undefined {

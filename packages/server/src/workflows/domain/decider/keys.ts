@@ -5,20 +5,21 @@
 import { hash } from "node:crypto";
 
 import type { Keys, Place, Renewals, RunState } from "../run-state.ts";
+import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 
 /** Where a step is now. In a loop that has not begun, that is the first iteration. */
-export function placeOf(run: RunDraft, step: number, branch?: number): Place {
+export function placeOf(run: GraphRun, step: number, branch?: number): Place {
   const path = loopsAround(run, step).map((loop) => (run.state.loops[loop]?.iteration ?? 1) - 1);
   return { step, path: branch === undefined ? path : [...path, branch] };
 }
 
 /** Such as `charge[2]`. */
-export function nameOf(run: RunDraft, { step, path }: Place): string {
+export function nameOf(run: GraphRun, { step, path }: Place): string {
   return run.stepAt(step).name + path.map((index) => `[${index}]`).join("");
 }
 
-export function keyOf(run: RunDraft, place: Place): string {
+export function keyOf(run: GraphRun, place: Place): string {
   const { key = run.facts.id, keys } = run.state;
   return uuidOf(`${key} ${placeId(run, place)} ${countAt(run, keys?.undone, place)}`);
 }
@@ -28,7 +29,7 @@ export function compensationKey(stepKey: string): string {
 }
 
 /** Identifies a place within its run until a rerun or restart. Unlike its key, it survives compensation. */
-export function placeId(run: RunDraft, place: Place): string {
+export function placeId(run: GraphRun, place: Place): string {
   const { keys, executionsBefore = 0 } = run.state;
   return `${nameOf(run, place)} ${keys?.epoch ?? executionsBefore} ${countAt(run, keys?.rerun, place)}`;
 }
@@ -49,7 +50,7 @@ export interface Address {
 }
 
 /** Stands for the key of a place until a restart. Neighbouring items and iterations share a line. */
-export function keyAddress(run: RunDraft, place: Place): Address {
+export function keyAddress(run: GraphRun, place: Place): Address {
   const { rerun, undone } = run.state.keys ?? {};
   const { line, index } = addressOf(place);
   return { line: `${line}/${countAt(run, rerun, place)}/${countAt(run, undone, place)}`, index };
@@ -63,7 +64,7 @@ export function addToRanges(renewals: Renewals, { line, index }: Address): void 
   renewals[line] = [...others, [before?.[0] ?? index, after?.[1] ?? index]];
 }
 
-function countAt(run: RunDraft, renewals: Renewals | undefined, { step, path }: Place): number {
+function countAt(run: GraphRun, renewals: Renewals | undefined, { step, path }: Place): number {
   if (renewals === undefined) return 0;
   let count = 0;
   for (const around of [step, ...run.blocksAround(step)]) {
@@ -80,7 +81,7 @@ function addressOf({ step, path }: Place): Address {
   return { line: [step, ...path].slice(0, -1).join(" "), index: path.at(-1) ?? step };
 }
 
-function loopsAround(run: RunDraft, step: number): readonly number[] {
+function loopsAround(run: GraphRun, step: number): readonly number[] {
   return run
     .blocksAround(step)
     .filter((block) => run.stepAt(block).action.kind === "loop")

@@ -5,6 +5,7 @@ import { TOP, type Repair } from "../run-state.ts";
 import { hasBegun } from "./block.ts";
 import { hasLeftovers, stepWithLeftovers } from "./compensate.ts";
 import { isUnchosen } from "./reset-steps.ts";
+import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { spentRefusal, spentText } from "./spent-keys.ts";
 
@@ -105,7 +106,7 @@ function hasUndone({ state }: RunDraft): boolean {
   return (state.undo?.undone ?? []).length > 0;
 }
 
-export function isEnding({ state }: RunDraft): boolean {
+export function isEnding({ state }: GraphRun): boolean {
   return state.ending !== undefined || state.isClosing === true || state.undo?.undone !== undefined;
 }
 
@@ -126,6 +127,6 @@ export function isCompensation(run: RunDraft, command: Repair): boolean {
   return step !== undefined && run.stepAt(step).compensates !== undefined;
 }
 
-export function isTolerated(run: RunDraft, step: number): boolean {
+export function isTolerated(run: GraphRun, step: number): boolean {
   return run.blocksAround(step).some((block) => run.steps.get(block) === "ignored");
 }

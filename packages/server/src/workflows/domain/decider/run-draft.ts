@@ -15,23 +15,9 @@ import type {
   StepChange,
 } from "../decision.ts";
 import type { DialectFacts } from "../dialect.ts";
-import { graphOf, type ProgramGraph } from "../program-graph.ts";
-import {
-  approvalOf,
-  EXECUTIONS_MAX,
-  isBlock,
-  packStep,
-  type Program,
-  type Step,
-} from "../program.ts";
-import {
-  hasEnded,
-  runningStep,
-  StepStates,
-  type Ending,
-  type RunState,
-  type StepState,
-} from "../run-state.ts";
+import { approvalOf, EXECUTIONS_MAX, isBlock, packStep, type Program } from "../program.ts";
+import { hasEnded, runningStep, type Ending, type RunState, type StepState } from "../run-state.ts";
+import { GraphRun } from "./graph-run.ts";
 import { RunValues } from "./run-values.ts";
 
 /** Errors of failed steps that no other step reads. */
@@ -55,12 +41,7 @@ const OF_EXECUTIONS = [
   "requests",
 ] as const;
 
-export class RunDraft {
-  readonly program: Program;
-  readonly graph: ProgramGraph;
-  readonly facts: DialectFacts;
-  readonly state: RunState;
-  readonly steps: StepStates;
+export class RunDraft extends GraphRun<DialectFacts> {
   readonly values: RunValues;
   jobs: StartedJob[] = [];
   runs: StartedRun[] = [];
@@ -78,11 +59,7 @@ export class RunDraft {
   #failures: Map<number, StepChange["failure"]> | undefined;
 
   constructor(program: Program, facts: DialectFacts, state: RunState, known: KnownValues) {
-    this.program = program;
-    this.graph = graphOf(program);
-    this.facts = facts;
-    this.state = state;
-    this.steps = new StepStates(state.steps);
+    super(program, facts, state);
     this.values = new RunValues(this, known);
     this.#touched = new Uint8Array(program.steps.length);
   }
@@ -159,38 +136,6 @@ export class RunDraft {
     if (step < 0) return undefined;
     this.#touched[step] = 0;
     return step;
-  }
-
-  stepAt(number: number): Step {
-    const step = this.program.steps[number];
-    if (step === undefined) throw new Error(`the program has no step ${number}`);
-    return step;
-  }
-
-  /** The number behind the last step in a step. */
-  endOf(step: number): number {
-    return this.graph.end[step] ?? step;
-  }
-
-  childrenOf(block: number): readonly number[] {
-    return this.graph.children.get(block) ?? [];
-  }
-
-  /** The innermost first. */
-  blocksAround(step: number): readonly number[] {
-    const { block } = this.stepAt(step);
-    return block === undefined ? [] : [block, ...this.blocksAround(block)];
-  }
-
-  isFinally(step: number): boolean {
-    return step >= this.program.finallyFrom;
-  }
-
-  /** In the order of the program. */
-  runningSteps(): readonly number[] {
-    return Object.keys(this.state.open)
-      .map(Number)
-      .filter((step) => this.steps.get(step) === "running");
   }
 
   runningStep(packed: number): number | undefined {

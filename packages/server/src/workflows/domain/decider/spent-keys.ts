@@ -8,9 +8,10 @@ import type { Ended } from "../decision.ts";
 import type { Place, RunState } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";
 import { addToRanges, keyAddress, nameOf, placeOf, type Address } from "./keys.ts";
+import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 
-export function isKeySpent(run: RunDraft, place: Place): boolean {
+export function isKeySpent(run: GraphRun, place: Place): boolean {
   const { spent } = run.state;
   if (spent === undefined) return false;
   const { line, index } = keyAddress(run, place);

@@ -74,7 +74,11 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
     return void (run.end = { ...end, state: outcome, error, failedStep: failedStepIn(steps) });
   const isKnown = end.error?.code === COMPENSATION_FAILED;
   const message = `${unresolvedText(state)} ${isKnown ? "" : "The run ended because: "}${end.error?.message}`;
-  run.end = { ...end, error: { ...end.error, code: COMPENSATION_FAILED, message }, failedStep: null };
+  run.end = {
+    ...end,
+    error: { ...end.error, code: COMPENSATION_FAILED, message },
+    failedStep: null,
+  };
 }
 
 /** The step whose error the function has thrown. Unknown if the worker has recorded no causes, as those of early releases. */

@@ -2,7 +2,12 @@
 import { AppError } from "../../../base/errors.ts";
 import { RefusedChange, UnchangedRun } from "../decision.ts";
 import type { Repair } from "../run-state.ts";
-import { decisionFinder, decisionsOf, namesOwnStep, UndecidedRepair } from "../repairs/decisions.ts";
+import {
+  decisionFinder,
+  decisionsOf,
+  namesOwnStep,
+  UndecidedRepair,
+} from "../repairs/decisions.ts";
 import type { Retry } from "../repairs/retry-plan.ts";
 import { setUnresolved, warn } from "../repairs/unresolved.ts";
 import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";

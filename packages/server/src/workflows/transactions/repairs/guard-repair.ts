@@ -42,7 +42,7 @@ export async function guardRepair(guard: Guard, program: Program, repair: Repair
   // Another input can change what was approved, or what is about to be.
   if (repair.input !== undefined) return guardRestart(guard, true);
   const states = storedStepStates(guard.row.state);
-  const reset = stepsFrom(program, repair.step);
+  const reset = stepsFrom(program, [repair.step]);
   if (![...reset].some((number) => mayHaveWorked(program.steps[number], states.get(number))))
     return;
   // One decision would pay twice. An approval that is reset asks again.
@@ -107,7 +107,7 @@ async function guardSteps({ tx, programs, row, by }: Guard, isAffected: IsAffect
 
 /** The later steps that the run can leave out when a step has no output. Other approvals are still asked for. */
 function leftOutAfter(program: Program, skipped: number): IsAffected {
-  const after = stepsFrom(program, skipped);
+  const after = stepsFrom(program, [skipped]);
   return (number) => {
     const step = program.steps[number];
     if (step === undefined || number === skipped || !after.has(number)) return false;

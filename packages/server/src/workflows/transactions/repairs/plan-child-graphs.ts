@@ -1,7 +1,7 @@
 /** The graphs below a retried run. The retry continues them later, when no operator can be asked, so their questions are part of its plan. */
 import type { Transaction } from "../../../db/transaction.ts";
 import { planGraphRepair, type GraphPlan } from "../../domain/decider/decided-repair.ts";
-import { RunDraft } from "../../domain/decider/run-draft.ts";
+import { GraphRun } from "../../domain/decider/graph-run.ts";
 import { hasReactions } from "../../domain/decider/graph-effects.ts";
 import { warnOfRepair } from "../../domain/repairs/dangers.ts";
 import { nameInChild } from "../../domain/repairs/decisions.ts";
@@ -82,13 +82,10 @@ export async function planOfGraph(
 ): Promise<GraphPlan | undefined> {
   const program = await parts.programs.get(tx, programId);
   if (!isGraph(state, program)) return undefined;
-  // A plan reads only the states of steps, and evaluates nothing.
-  const facts = {
-    ...{ id, input: undefined, correlationId: undefined, startedMs: 0, nowMs: 0 },
-    ...{ isPaused: false, isWaiting: false, payloadBytesMax: 0, approvalUrl: () => "" },
-    dialect: parts.dialectOf(program),
-    budget: { characters: 0, changes: 0 },
-  };
-  const run = new RunDraft(program, facts, readState(state, program), () => undefined);
+  const run = new GraphRun(
+    program,
+    { id, dialect: parts.dialectOf(program) },
+    readState(state, program),
+  );
   return planGraphRepair(run, repair, childId);
 }

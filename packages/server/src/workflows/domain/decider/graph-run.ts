@@ -1,0 +1,55 @@
+/** The steps of a graph's run and their states. The plan of a repair reads only this. A decision needs more, and has a `RunDraft`. */
+import type { DialectFacts } from "../dialect.ts";
+import { graphOf, type ProgramGraph } from "../program-graph.ts";
+import type { Program, Step } from "../program.ts";
+import { StepStates, type RunState } from "../run-state.ts";
+
+type PlanFacts = Pick<DialectFacts, "id" | "dialect">;
+
+export class GraphRun<Facts extends PlanFacts = PlanFacts> {
+  readonly program: Program;
+  readonly graph: ProgramGraph;
+  readonly facts: Facts;
+  readonly state: RunState;
+  readonly steps: StepStates;
+
+  constructor(program: Program, facts: Facts, state: RunState) {
+    this.program = program;
+    this.graph = graphOf(program);
+    this.facts = facts;
+    this.state = state;
+    this.steps = new StepStates(state.steps);
+  }
+
+  stepAt(number: number): Step {
+    const step = this.program.steps[number];
+    if (step === undefined) throw new Error(`the program has no step ${number}`);
+    return step;
+  }
+
+  /** The number behind the last step in a step. */
+  endOf(step: number): number {
+    return this.graph.end[step] ?? step;
+  }
+
+  childrenOf(block: number): readonly number[] {
+    return this.graph.children.get(block) ?? [];
+  }
+
+  /** The innermost first. */
+  blocksAround(step: number): readonly number[] {
+    const { block } = this.stepAt(step);
+    return block === undefined ? [] : [block, ...this.blocksAround(block)];
+  }
+
+  isFinally(step: number): boolean {
+    return step >= this.program.finallyFrom;
+  }
+
+  /** In the order of the program. */
+  runningSteps(): readonly number[] {
+    return Object.keys(this.state.open)
+      .map(Number)
+      .filter((step) => this.steps.get(step) === "running");
+  }
+}

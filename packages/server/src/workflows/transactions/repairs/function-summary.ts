@@ -1,0 +1,66 @@
+/** Plans the repair of one function from its stored history, and keeps only what the plans of its relatives need. */
+import type { Transaction } from "../../../db/transaction.ts";
+import { resetsOf, stepsOf } from "../../domain/functions/history.ts";
+import { RepairPlan } from "../../domain/functions/repair-plan.ts";
+import { requestOf } from "../../domain/functions/repairs.ts";
+import { questionsOf } from "../../domain/functions/reset-steps.ts";
+import { stepKeyOf, type FunctionFacts } from "../../domain/functions/function-draft.ts";
+import { nameInChild } from "../../domain/repairs/decisions.ts";
+import type { PlannedStep, RetryDecision } from "../../domain/repairs/retry-plan.ts";
+import type { Repair } from "../../domain/run-state.ts";
+import { recordListForDecider } from "../../store/function-record.ts";
+import type { RunRow } from "../../store/run.ts";
+
+export type Row = Pick<RunRow, "id" | "state" | "generation">;
+
+/** What is needed of a plan. The histories of all children would not fit in memory. */
+export interface Summary {
+  readonly hasReaction: boolean;
+  /** It goes on only because the retry is a plain one. */
+  readonly isPlain: boolean;
+  readonly questions: readonly PlannedStep[];
+  readonly decisions: readonly RetryDecision[];
+  /** By the child runs of its discarded calls, whether they go on. */
+  readonly calls: ReadonlyMap<string | undefined, boolean>;
+}
+
+/** @param childId of a run below the repaired one that goes on */
+export async function summaryOf(
+  tx: Transaction,
+  { id, state, generation }: Row,
+  repair: Repair,
+  childId?: string,
+): Promise<Summary> {
+  const history = await historyOf(tx, id);
+  const named = "name" in repair ? history.steps.get(repair.name ?? "") : undefined;
+  const plan = new RepairPlan(history, {
+    ...requestOf(repair, named, state.function, childId),
+    isAll: state.function?.isOutdated,
+  });
+  if (childId !== undefined) plan.requireConsistent();
+  const calls = new Map<string | undefined, boolean>(
+    state.function?.continued?.map(([, calledId]) => [calledId, true]),
+  );
+  for (const step of plan.discarded) {
+    const isSettled = step === named || plan.decisions.get(step)?.answer === "happened";
+    if (step.kind === "workflow") calls.set(step.workId, !isSettled && !plan.hasNewKey(step));
+  }
+  const asked = questionsOf(plan, (name, round) =>
+    stepKeyOf({ id, generation, steps: history.steps }, name, round),
+  );
+  return {
+    hasReaction: plan.hasReaction,
+    isPlain: plan.tolerance !== undefined,
+    questions: asked.map((one) => ({ ...one, step: nameInChild(one.step, id) })),
+    decisions: [...new Set(plan.decisions.values())],
+    calls,
+  };
+}
+
+export async function historyOf(
+  tx: Transaction,
+  id: string,
+): Promise<Pick<FunctionFacts, "steps" | "resets">> {
+  const records = await recordListForDecider(tx, id);
+  return { steps: stepsOf(records), resets: resetsOf(records) };
+}

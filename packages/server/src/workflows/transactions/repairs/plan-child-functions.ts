@@ -1,0 +1,113 @@
+/** The functions below a repaired run. The repair continues them later, when no operator can be asked, so their questions are part of its plan. */
+import type { Transaction } from "../../../db/transaction.ts";
+import { valuesOwn } from "../../../engine/store/value-owner.ts";
+import type { PlannedStep } from "../../domain/repairs/retry-plan.ts";
+import { warnOfRepair } from "../../domain/repairs/dangers.ts";
+import { unpackStep } from "../../domain/program.ts";
+import { storedStepStates, type Repair } from "../../domain/run-state.ts";
+import { runIsSuperseded } from "../../store/run-command.ts";
+import { runFull } from "../../store/run-read.ts";
+import { runFinishedStateSet, runFunctionsBelow } from "../../store/run-tree.ts";
+import type { RunRow } from "../../store/run.ts";
+import { summaryOf, type Row, type Summary } from "./function-summary.ts";
+
+/** Each takes a read of its history. */
+const CHILDREN_MAX = 1_000;
+
+interface Relative extends Summary {
+  readonly row: Row;
+  /** The functions above it, and the repaired run. */
+  readonly callerIds: readonly string[];
+  readonly isContinued: boolean;
+}
+
+/**
+ * Gives each function that the repair continues its decisions.
+ *
+ * @param runs from {@link functionsBelow}
+ * @param isExposed whether a run above the repaired one, or below this function, has reacted to the failure
+ * @returns the steps that still need a decision
+ */
+export async function planChildFunctions(
+  tx: Transaction,
+  runs: ReadonlyMap<string, Relative>,
+  repair: Repair,
+  isExposed: (id: string) => boolean,
+): Promise<readonly PlannedStep[]> {
+  const questions: (readonly PlannedStep[])[] = [];
+  for (const [id, one] of runs) {
+    // The repaired run itself has no callers.
+    if (one.callerIds.length === 0 || !one.isContinued) continue;
+    const hasOuterReaction =
+      isExposed(id) || one.callerIds.some((callerId) => runs.get(callerId)?.hasReaction);
+    const plan = hasOuterReaction
+      ? await summaryOf(tx, one.row, { ...forChildren(repair), hasOuterReaction }, id)
+      : one;
+    questions.push(plan.questions);
+    await handDown(tx, one.row, plan, hasOuterReaction);
+  }
+  return questions.flat();
+}
+
+/** The functions whose failures the repair discards, by id. With the run itself, if it is a function that has any. */
+export async function functionsBelow(
+  tx: Transaction,
+  top: RunRow,
+  repair: Repair,
+): Promise<ReadonlyMap<string, Relative>> {
+  const found = new Map<string, Relative>();
+  const below = await runFunctionsBelow(tx, top.id, CHILDREN_MAX + 1);
+  if (below.length === 0) return found;
+  if (below.length > CHILDREN_MAX)
+    warnOfRepair(
+      top.state,
+      `Only ${CHILDREN_MAX} of its failed child runs were checked for effects that other runs have reversed.`,
+    );
+  if (top.state.function !== undefined)
+    found.set(top.id, {
+      ...(await summaryOf(tx, top, repair)),
+      row: top,
+      callerIds: [],
+      isContinued: true,
+    });
+  const states = storedStepStates(top.state);
+  for (const { id, caller_id: callerId, call_id: callId, top_step: step } of below) {
+    const caller = found.get(callerId);
+    const isDiscarded =
+      caller?.calls.has(callId) ??
+      (callerId === top.id && ["failed", "cancelled"].includes(states.get(unpackStep(step).step)));
+    const row = isDiscarded ? await runFull(tx, top.namespace_id, id) : undefined;
+    if (row === undefined || (!caller?.calls.has(id) && (await runIsSuperseded(tx, id)))) continue;
+    const isContinued =
+      caller === undefined || (caller.isContinued && caller.calls.get(callId) === true);
+    const summary = await (isContinued
+      ? summaryOf(tx, row, forChildren(repair), id)
+      : summaryOf(tx, row, { kind: "retried" }));
+    found.set(id, {
+      ...summary,
+      row,
+      callerIds: [callerId, ...(caller?.callerIds ?? [])],
+      isContinued,
+    });
+  }
+  return found;
+}
+
+function forChildren(repair: Repair): Repair {
+  return repair.kind === "retried" ? repair : { kind: "retried" };
+}
+
+async function handDown(
+  tx: Transaction,
+  { id, state }: Row,
+  { decisions, isPlain }: Summary,
+  hasOuterReaction: boolean,
+): Promise<void> {
+  if (decisions.length === 0 && !isPlain) return;
+  await valuesOwn(
+    tx,
+    decisions.map(({ result: input }) => ({ id, input })),
+  );
+  const own = { ...state.function, fromParent: { decisions, hasOuterReaction, isPlain } };
+  await runFinishedStateSet(tx, id, JSON.stringify({ ...state, function: own }));
+}

@@ -1,0 +1,55 @@
+/** The runs above a child that is repaired by itself. They have taken its failure, and may have reversed its effects. */
+import type { Transaction } from "../../../db/transaction.ts";
+import { hasLeftovers } from "../../domain/decider/compensate.ts";
+import { RefusedChange } from "../../domain/decision.ts";
+import { warnOfRepair } from "../../domain/repairs/dangers.ts";
+import type { Repair } from "../../domain/run-state.ts";
+import { runFull } from "../../store/run-read.ts";
+import type { RunRow } from "../../store/run.ts";
+import { isItem } from "../advance-runs.ts";
+import type { RunParts } from "../run-parts.ts";
+import { planOfGraph } from "./plan-child-graphs.ts";
+import { summaryOf } from "./function-summary.ts";
+
+/**
+ * A child is repaired by itself, although its parent, a graph, has reacted to its failure. The parent may have refunded its own steps or
+ * the child's, and only a retry of the parent can ask about both.
+ *
+ * @throws RefusedChange
+ */
+export async function guardGraphAbove(
+  tx: Transaction,
+  parts: RunParts,
+  top: RunRow,
+  repair: Repair,
+): Promise<void> {
+  const { parent_id: parentId, is_parent_told: isTold } = top;
+  if (parentId === null || !isTold || hasLeftovers(top.state)) return;
+  const parent = await runFull(tx, top.namespace_id, parentId);
+  if (parent === undefined || parent.outcome === "succeeded") return;
+  const { reaction } =
+    (await planOfGraph(tx, parts, parent, { kind: "retried", isPlain: true })) ?? {};
+  if (reaction === undefined) return;
+  const text = `Its parent ${parentId} has reacted to the failure with the step ${reaction}, which may have reversed earlier effects.`;
+  // The repair of an item continues its parent too.
+  if (repair.isPlain !== true && repair.kind !== "redriven" && isItem(top))
+    throw new RefusedChange(`${text} Retry the parent instead.`);
+  warnOfRepair(top.state, text);
+}
+
+/** Whether a function above the child has reacted to its failure. It warns the child if it goes on alone. */
+export async function hasReactionAbove(tx: Transaction, top: RunRow): Promise<boolean> {
+  for (let id = top.is_parent_told && !isItem(top) ? top.parent_id : null; id !== null;) {
+    const row = await runFull(tx, top.namespace_id, id);
+    if (row === undefined) break;
+    const isFunction = row.state.function !== undefined;
+    if (isFunction || row.state.undo?.undone !== undefined)
+      warnOfRepair(
+        top.state,
+        `Its parent ${top.parent_id} has already taken its failure. This run goes on alone, also if the runs above it have undone their steps.`,
+      );
+    if (isFunction && (await summaryOf(tx, row, { kind: "retried" })).hasReaction) return true;
+    id = row.parent_id;
+  }
+  return false;
+}
