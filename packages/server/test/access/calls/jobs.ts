@@ -282,8 +282,8 @@ export const JOB_CASES = {
     shows: [
       rest("GET /api/v1/jobs/{id}/redrive-plan", { param: deadId }),
       rpc(RunServiceService.planRedrive, dead),
-    ].map((call) => ({ ...call, sign: () => "stepCount" })),
-    renew: aDeadJob,
+      // With a renewal of its own, a call is not tried on every job. Only a dead one has a plan.
+    ].map((call) => ({ ...call, sign: () => "stepCount", renew: aDeadJob })),
   },
   jobSkip: {
     changes: [
