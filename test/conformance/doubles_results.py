@@ -68,7 +68,9 @@ def act(ctx, index, action):
 async def together(ctx, group):
     ends = await asyncio.gather(*(act(ctx, *one) for one in group), return_exceptions=True)
     for (_, action), end in zip(group, ends, strict=True):
-        if isinstance(end, BaseException) and not (isinstance(end, StepFailed) and action["isCaught"]):
+        if isinstance(end, BaseException) and not (
+            isinstance(end, StepFailed) and action["isCaught"]
+        ):
             raise end
 
 
@@ -92,7 +94,9 @@ async def generated(ctx, program):
 
 def result_of(program):
     effects.clear()
-    run = MemoryRun(generated.prepare(program), calls={work: attempt, child: attempt}, fatal=[Banned])
+    run = MemoryRun(
+        generated.prepare(program), calls={work: attempt, child: attempt}, fatal=[Banned]
+    )
     if run.state == "running":
         run.cancel()
     return {

@@ -52,7 +52,10 @@ export async function decideRun(
 }
 
 /** Sets `RunState.failure`. A child has ended before its parent, so it has named its own step already. */
-async function noteFailedStep(tx: Transaction, { row, state, end }: Pick<DecidedRun, "row" | "state" | "end">): Promise<void> {
+async function noteFailedStep(
+  tx: Transaction,
+  { row, state, end }: Pick<DecidedRun, "row" | "state" | "end">,
+): Promise<void> {
   delete state.failure;
   if (end?.error === undefined || end.failedStep === undefined) return;
   const { name = null, child } = end.failedStep ?? {};

@@ -22,14 +22,10 @@ async function run(type: CalledType, input: object, limits = {}): Promise<TaskEn
   assert.ok(task !== undefined);
   const [context, inputText] = [testContext(), JSON.stringify(job.input)];
   try {
-    const result = await runTask(
-      task,
-      Object.assign({}, job.input, limits),
-      {
-        ...context,
-        ctx: { ...context.ctx, inputText },
-      },
-    );
+    const result = await runTask(task, Object.assign({}, job.input, limits), {
+      ...context,
+      ctx: { ...context.ctx, inputText },
+    });
     return systemEnd(type, { result });
   } catch (error) {
     return systemEnd(type, { error: toWireError(error, String(memberOf(error, ["code"]))) });
