@@ -100,15 +100,18 @@ describe("the redrive of a job", () => {
 
   it("has a dry run for a job without a run, which is refused like the redrive", async () => {
     const { client } = baton;
-    const failing = task({ name: "failing", run: (_: null) => Promise.reject(new Fatal("No.")) });
+    const failing = task({
+      name: "failing",
+      run: (text: string) => Promise.reject(new Fatal(text)),
+    });
     await baton.worker({ tasks: [failing] });
-    const dead = await client.enqueue(failing, null, { uniqueKey: "one" });
+    const dead = await client.enqueue(failing, "No.", { uniqueKey: "one" });
     await assert.rejects(dead.result());
 
     const plan = await client.planRedrive(dead.id);
 
     assert.deepEqual(plan, { steps: [], stepCount: 0, isKnown: true, warnings: [] });
-    const holder = await client.enqueue(failing, null, { uniqueKey: "one", delayMs: 3_600_000 });
+    const holder = await client.enqueue(failing, "No.", { uniqueKey: "one", delayMs: 3_600_000 });
     await assert.rejects(client.planRedrive(dead.id), { code: "unique_conflict" });
     await assert.rejects(client.planRedrive(holder.id), { code: "job_not_dead" });
   });

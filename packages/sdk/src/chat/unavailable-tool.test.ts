@@ -9,7 +9,8 @@ import { isUnavailable, unavailableTool } from "./unavailable-tool.ts";
 describe("a tool call whose prepare has failed", () => {
   const isRecognised = (thrown: Error, message = thrown.message): boolean => {
     const failed = new StepFailed("tool", { ...toWireError(thrown), message });
-    return isUnavailable({ ...failed, message: originalMessageOf(failed) });
+    const { code, causeCode } = failed;
+    return isUnavailable({ code, causeCode, message: originalMessageOf(failed) });
   };
 
   it("is recognised from its record, whatever its message says", () => {

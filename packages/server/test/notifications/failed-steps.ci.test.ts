@@ -13,7 +13,7 @@ describe("a message about a failed run", () => {
   const baton = new TestedBaton();
   // The text of a provider, which looks like Baton's own.
   const decline = () => Promise.reject(new Fatal("Step 3 of 3-D Secure failed: declined"));
-  const charge = task({ name: "charge", run: (_: null) => decline() });
+  const charge = task({ name: "charge", run: decline });
   const aFunction = (name: string, run: (ctx: WorkflowContext) => Promise<unknown>) =>
     durable({ name, run: (_: null, ctx) => run(ctx) });
   const workflows = [

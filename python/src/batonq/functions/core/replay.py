@@ -44,7 +44,7 @@ class Replay(Generic[Own]):
         self.unrecorded: OrderedDict[str, Own] = OrderedDict()
         #: Recorded steps to which the code adds a compensation, or from which it drops one.
         self.changed_undos: dict[str, None] = {}
-        #: By the reasons that `offer` has made, their parts, from which the server writes a command.
+        #: By each reason that `offer` has made, its parts. The server writes a command from them.
         self._offers: dict[str, dict[str, str]] = {}
         #: A heap of the stops, and of the final records of open steps.
         self._ready: list[tuple[int, int, str]] = []
