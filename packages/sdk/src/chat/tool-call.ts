@@ -9,15 +9,9 @@ import { originalMessageOf, StepFailed } from "../functions/step-failed.ts";
 import type { FinishedCall } from "./call-model.ts";
 import type { CallPlan, ModelOutput } from "./plan-calls.ts";
 import type { Claim, ClaimReply, Decision, ToolOutput } from "./protocol.ts";
-import {
-  acceptOutput,
-  checkTool,
-  runTool,
-  UNAVAILABLE,
-  type Call,
-  type ToolResult,
-} from "./run-tool.ts";
+import { acceptOutput, checkTool, runTool, type Call, type ToolResult } from "./run-tool.ts";
 import type { Attempted, TurnSteps } from "./turn-steps.ts";
+import { isUnavailable, type RecordedError } from "./unavailable-tool.ts";
 import { brief } from "../functions/core/needed-time.ts";
 
 const STOPPED =
@@ -212,10 +206,11 @@ export class ToolCall {
     await this.#end(attempted, isUnresolved);
   }
 
-  #isInDoubt({ code, message }: Pick<StepFailed, "code" | "message">): boolean {
+  #isInDoubt(error: RecordedError): boolean {
+    const { code } = error;
     const { readOnly = false, idempotent = false } = this.#plan;
     // Only `prepare` has failed: an attempt that had reached the tool would have been the last.
-    const isUnrun = !idempotent && code === "RetryAfter" && message.startsWith(UNAVAILABLE);
+    const isUnrun = !idempotent && isUnavailable(error);
     if (readOnly || isUnrun || code === "skipped") return false;
     return INTERRUPTED.has(code) || this.#steps.isInDoubt(this.#name);
   }

@@ -14,6 +14,7 @@ import {
   ListJobsRequest,
   ListLogsRequest,
   RedriveRequest,
+  RunServiceService,
   WatchRequest,
 } from "@baton/sdk/contract";
 
@@ -276,6 +277,13 @@ export const JOB_CASES = {
       rpc(MasterServiceService.retryFromDlq, dead),
     ],
     renew: aDeadJob,
+  },
+  redrivePlan: {
+    shows: [
+      rest("GET /api/v1/jobs/{id}/redrive-plan", { param: deadId }),
+      rpc(RunServiceService.planRedrive, dead),
+      // With a renewal of its own, a call is not tried on every job. Only a dead one has a plan.
+    ].map((call) => ({ ...call, sign: () => "stepCount", renew: aDeadJob })),
   },
   jobSkip: {
     changes: [

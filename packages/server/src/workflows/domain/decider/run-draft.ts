@@ -15,23 +15,9 @@ import type {
   StepChange,
 } from "../decision.ts";
 import type { DialectFacts } from "../dialect.ts";
-import { graphOf, type ProgramGraph } from "../program-graph.ts";
-import {
-  approvalOf,
-  EXECUTIONS_MAX,
-  isBlock,
-  packStep,
-  type Program,
-  type Step,
-} from "../program.ts";
-import {
-  hasEnded,
-  runningStep,
-  StepStates,
-  type Ending,
-  type RunState,
-  type StepState,
-} from "../run-state.ts";
+import { approvalOf, EXECUTIONS_MAX, isBlock, packStep, type Program } from "../program.ts";
+import { hasEnded, runningStep, type Ending, type RunState, type StepState } from "../run-state.ts";
+import { GraphRun } from "./graph-run.ts";
 import { RunValues } from "./run-values.ts";
 
 /** Errors of failed steps that no other step reads. */
@@ -55,12 +41,7 @@ const OF_EXECUTIONS = [
   "requests",
 ] as const;
 
-export class RunDraft {
-  readonly program: Program;
-  readonly graph: ProgramGraph;
-  readonly facts: DialectFacts;
-  readonly state: RunState;
-  readonly steps: StepStates;
+export class RunDraft extends GraphRun<DialectFacts> {
   readonly values: RunValues;
   jobs: StartedJob[] = [];
   runs: StartedRun[] = [];
@@ -78,11 +59,7 @@ export class RunDraft {
   #failures: Map<number, StepChange["failure"]> | undefined;
 
   constructor(program: Program, facts: DialectFacts, state: RunState, known: KnownValues) {
-    this.program = program;
-    this.graph = graphOf(program);
-    this.facts = facts;
-    this.state = state;
-    this.steps = new StepStates(state.steps);
+    super(program, facts, state);
     this.values = new RunValues(this, known);
     this.#touched = new Uint8Array(program.steps.length);
   }
@@ -159,38 +136,6 @@ export class RunDraft {
     if (step < 0) return undefined;
     this.#touched[step] = 0;
     return step;
-  }
-
-  stepAt(number: number): Step {
-    const step = this.program.steps[number];
-    if (step === undefined) throw new Error(`the program has no step ${number}`);
-    return step;
-  }
-
-  /** The number behind the last step in a step. */
-  endOf(step: number): number {
-    return this.graph.end[step] ?? step;
-  }
-
-  childrenOf(block: number): readonly number[] {
-    return this.graph.children.get(block) ?? [];
-  }
-
-  /** The innermost first. */
-  blocksAround(step: number): readonly number[] {
-    const { block } = this.stepAt(step);
-    return block === undefined ? [] : [block, ...this.blocksAround(block)];
-  }
-
-  isFinally(step: number): boolean {
-    return step >= this.program.finallyFrom;
-  }
-
-  /** In the order of the program. */
-  runningSteps(): readonly number[] {
-    return Object.keys(this.state.open)
-      .map(Number)
-      .filter((step) => this.steps.get(step) === "running");
   }
 
   runningStep(packed: number): number | undefined {
@@ -292,7 +237,7 @@ export class RunDraft {
     if (isOptional || isPermissive || this.program.isFailFast !== true || this.isFinally(step))
       return;
     if (this.blocksAround(step).some((block) => this.stepAt(block).isOptional === true)) return;
-    this.stop({ state: "failed", error: this.failureOf(step, error) });
+    this.stop({ state: "failed", error: this.failureOf(step, error), failed: step });
   }
 
   keepError(step: number, { code, message }: JobError, { isNeeded = false } = {}): void {
@@ -309,11 +254,15 @@ export class RunDraft {
 
   /** The failure of the step that started first among those of these that failed. */
   firstFailure(steps: readonly number[]): JobError | undefined {
-    const { open } = this.state;
-    const [first] = steps
-      .filter((step) => this.steps.get(step) === "failed")
-      .sort((a, b) => (open[a] ?? 0) - (open[b] ?? 0));
+    const first = this.firstFailed(steps);
     return first === undefined ? undefined : this.failureOf(first);
+  }
+
+  firstFailed(steps: readonly number[]): number | undefined {
+    const { open } = this.state;
+    return steps
+      .filter((step) => this.steps.get(step) === "failed")
+      .sort((a, b) => (open[a] ?? 0) - (open[b] ?? 0))[0];
   }
 
   /** Ends the run before all its steps have run. */
