@@ -210,7 +210,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     files: ["**"],
-    except: ["engine/transactions/turns.ts"],
+    except: ["engine/transactions/insert-jobs.ts"],
     never: ["engine/store/jobs/job-insert.ts"],
     allowsTypes: true,
     why: "a job that passes no admission has no keys, limits or order",

@@ -191,3 +191,8 @@ export function fingerprintOf(spec: JobSpec): Fingerprints {
 export function isWithoutDefinition({ origin, retry }: TaskDefinition): boolean {
   return origin === undefined && retry?.isTimeoutFatal === true;
 }
+
+/** Whether an ordered limit applies to the job. */
+export function isOrdered({ extra }: { readonly extra: NewJobExtra | undefined }): boolean {
+  return extra?.orderedKeys !== undefined;
+}

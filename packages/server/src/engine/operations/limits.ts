@@ -18,9 +18,9 @@ import { limitList, limitPut, limitUse } from "../store/limits/job-limit.ts";
 import { resourceLock } from "../store/namespace.ts";
 import { inactiveLimitExists } from "../store/manifests/inactive-declaration.ts";
 import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
-import { skipDeadJob } from "../transactions/turns.ts";
 import type { EngineContext } from "./context.ts";
 import { checkJobId, OF_JOB, requireJob } from "./job-policy.ts";
+import { skipDeadJob } from "../transactions/wake-ordered-keys.ts";
 
 export const LIMITS = {
   /** By name, with the keys that are used most. */

@@ -9,7 +9,7 @@ import { waitingKeys } from "../store/limits/waiting.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { locksOf } from "./key-locks.ts";
 import { changeKeys } from "./permits.ts";
-import { wakeTurns } from "./turns.ts";
+import { wakeTurns } from "./wake-ordered-keys.ts";
 
 /**
  * Keeps jobs with keys of limits from starting, or lets them go on.

@@ -2,13 +2,13 @@
 import { newJobId } from "../../../base/job-id.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { PermitsOfJob } from "../../domain/job-limit.ts";
-import { isWithoutDefinition, queueOf } from "../../domain/new-job.ts";
+import { isWithoutDefinition, queueOf, isOrdered } from "../../domain/new-job.ts";
 import { wantsText } from "../../domain/wants.ts";
 import { jobTakeBack } from "../../store/jobs/job-change.ts";
 import { refersToValues, valuesOwn } from "../../store/value-owner.ts";
 import { NO_EFFECTS, type Effects } from "../../transactions/effects.ts";
 import type { OwnedJob } from "../../transactions/job-owner.ts";
-import { inheritTurns, isOrdered } from "../../transactions/turns.ts";
+import { inheritTurns } from "../../transactions/turns.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
 import type { Placement } from "./place.ts";

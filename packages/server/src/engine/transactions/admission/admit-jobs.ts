@@ -10,7 +10,6 @@ import { receiptInsert, type Receipt } from "../../store/jobs/receipt.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../effects.ts";
 import { decideStarts } from "../permits.ts";
 import { findPlaces, takePlaces } from "../place-shared.ts";
-import { insertInOrder, isOrdered } from "../turns.ts";
 import { ALL_WAIT, decideCapped, settleCapped } from "./admit-capped.ts";
 import { holdDebounced, replaceDebounced } from "./debounce-jobs.ts";
 import {
@@ -29,6 +28,8 @@ import {
   type KeyOptions,
 } from "./job-keys.ts";
 import { acceptPresent, refuseOvertaken, untilNotOvertaken } from "./repeats.ts";
+import { isOrdered } from "../../domain/new-job.ts";
+import { insertAdmitted } from "../insert-jobs.ts";
 
 interface Exemptions {
   /** Its jobs wait at a full limit, whatever `whenFull` says: a step or tick has no answer to a refusal. */
@@ -131,14 +132,14 @@ async function insertCertain(
     for (const { id, state } of rows) verdicts.set(id, { kind: "accepted", state });
   };
   if (!jobs.some(needsItsState))
-    return void (await insertInOrder(tx.unawaited(note), jobs, false, receipts));
+    return void (await insertAdmitted(tx.unawaited(note), jobs, false, receipts));
   const places = await findPlaces(tx, jobs);
   const starting = await decideStarts(tx, jobs);
   for (const job of jobs) {
     if (!starting.ids.has(job.id)) job.workerId = undefined;
     verdicts.set(job.id, job.workerId === undefined ? QUEUED : RUNNING);
   }
-  note(await insertInOrder(tx, jobs, false, receipts));
+  note(await insertAdmitted(tx, jobs, false, receipts));
   const states = jobs.map(({ id }) => stateOf(verdicts.get(id)));
   await Promise.all([
     starting.take(jobs.filter((_, index) => states[index] === "running")),

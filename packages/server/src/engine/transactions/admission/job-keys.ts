@@ -2,8 +2,8 @@
 import type { Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
 import * as store from "../../store/jobs/job-enqueue.ts";
-import { insertInOrder } from "../turns.ts";
 import { jobsOf, undecided, type Entrant, type Verdict, type Verdicts } from "./entrant.ts";
+import { insertAdmitted } from "../insert-jobs.ts";
 
 export interface KeyOptions {
   /** Of all jobs that have keys. */
@@ -64,7 +64,7 @@ export async function insertUnlessHeld(
 ): Promise<void> {
   let rest = entrants;
   for (let tries = 0; tries < INSERT_TRIES && rest.length > 0; tries += 1) {
-    for (const { id, state } of await insertInOrder(tx, jobsOf(rest), true))
+    for (const { id, state } of await insertAdmitted(tx, jobsOf(rest), true))
       verdicts.set(id, { kind: "accepted", state });
     await findUniqueHolders(tx, undecided(rest, verdicts), verdicts);
     rest = undecided(rest, verdicts);

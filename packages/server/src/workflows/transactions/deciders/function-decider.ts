@@ -5,7 +5,6 @@ import { newJobId } from "../../../base/job-id.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { namespaceNames } from "../../../engine/store/namespace.ts";
 import { mergeEffects } from "../../../engine/transactions/effects.ts";
-import { skipDeadJob } from "../../../engine/transactions/turns.ts";
 import {
   CHILD_COMPENSATION_FAILED,
   COMPENSATION_FAILED,
@@ -56,6 +55,7 @@ import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_STEPS } from "./function-steps.ts";
 import { pinToWorker, writePin } from "./pin-runs.ts";
 import { subscribeRuns } from "../messages/subscribe-runs.ts";
+import { skipDeadJob } from "../../../engine/transactions/wake-ordered-keys.ts";
 
 export const FUNCTION_DECIDER: Decider = {
   ...FUNCTION_STEPS,

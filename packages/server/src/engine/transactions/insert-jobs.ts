@@ -1,0 +1,44 @@
+/** Inserts the jobs that the admission has accepted. This is the only caller of the insert statement. */
+import { LEASE_BATCH_MAX } from "../../base/limits.ts";
+import type { Db } from "../../db/db.ts";
+import { isOrdered } from "../domain/new-job.ts";
+import { TURN_PREFIX } from "../domain/permits.ts";
+import { jobInsert, type InsertedJob, type NewJob } from "../store/jobs/job-insert.ts";
+import type { Receipt } from "../store/jobs/receipt.ts";
+import { turnTake } from "../store/limits/turn.ts";
+
+/** Inserts jobs, and gives each ordered job its ticket. @param db a transaction, if any job is ordered */
+export function insertAdmitted(
+  db: Db,
+  jobs: readonly NewJob[],
+  skipConflicts: boolean,
+  receipts: readonly Receipt[] = [],
+): Promise<readonly InsertedJob[]> {
+  if (!jobs.some(isOrdered)) return jobInsert(db, jobs, skipConflicts, receipts);
+  const ids = jobs.filter(isOrdered).map(({ id }) => id);
+  return Promise.all([
+    jobInsert(db, withWaits(jobs), skipConflicts, receipts),
+    turnTake(db, ids, "last"),
+  ]).then(([rows]) => rows);
+}
+
+/**
+ * Lets jobs wait from the start that follow another of the same insert, so that a bulk for one key does not stand before other keys.
+ * Where they can share a batch, enough stay in line to fill one.
+ * A predecessor from another insert could end without seeing them: a lease decides about those, under the key's lock.
+ */
+function withWaits(jobs: readonly NewJob[]): readonly NewJob[] {
+  const taken = new Map<string, number>();
+  return jobs.map((job) => {
+    const { orderedKeys = [], uniqueKey, batchesTurns } = job.extra ?? {};
+    const key = orderedKeys.find(
+      (one) => (taken.get(one) ?? 0) >= (batchesTurns ? LEASE_BATCH_MAX : 1),
+    );
+    // With a unique key, it may not be inserted.
+    if (uniqueKey === undefined)
+      for (const one of orderedKeys) taken.set(one, (taken.get(one) ?? 0) + 1);
+    return key === undefined
+      ? job
+      : { ...job, extra: { ...job.extra, waitsFor: TURN_PREFIX + key } };
+  });
+}
