@@ -5,13 +5,13 @@ import { LeaseLost, type Fatal, type HandlerContext, type Task } from "@baton/sd
 import type { NewStepRecord } from "@baton/sdk/contract";
 
 import { ACTIVATION, type Activation } from "../../packages/sdk/src/worker/checkpoints.ts";
-import { approvalSignal } from "../../packages/server/src/workflows/domain/approvals/approval-link.ts";
 import type { StartedJob } from "../../packages/server/src/workflows/domain/decision.ts";
 import {
   BYTES_MAX,
   MemoryRun,
   type World,
 } from "../../packages/server/test/functions/memory-server.ts";
+import { approvalSignal } from "../../packages/server/src/workflows/domain/approval-signal.ts";
 
 export type NewWorker = () => Pick<Task, "run"> | undefined;
 

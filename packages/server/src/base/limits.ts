@@ -406,3 +406,9 @@ export const STEP_NUMBERS = 2 ** 14;
 
 /** Changes of steps, jobs and child runs that a look at one run reads. */
 export const RUN_HISTORY_MAX = 20_000;
+
+/** How long the state of an inactive declaration is kept. */
+export const INACTIVE_DAYS = 30;
+
+/** For a worker that declares no grace period, and has not left in order. A container usually restarts within this time. */
+export const GRACE_MS_DEFAULT = 30_000;

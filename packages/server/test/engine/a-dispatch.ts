@@ -82,7 +82,7 @@ export async function aDispatch(
   const random = (): number => 0.5;
   const outcomes = new Outcomes({ db, owners, lanes, workers, announce, now, random, onError });
   const stops = new Stops({ db, lanes, workers, outcomes, now, onError });
-  const check = new SubmitCheck({ lanes, payloadBytesMax: 1024 * 1024, onError });
+  const check = new SubmitCheck({ db, lanes, payloadBytesMax: 1024 * 1024, onError });
   const submissions = new Submissions({
     db,
     check,

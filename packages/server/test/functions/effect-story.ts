@@ -1,13 +1,13 @@
 /** One generated story: a function, and the commands, kills and deployments that hit it. The bank audits each of its ends. */
 import { audit, auditAnswers, decideByBooks } from "../../src/torture/effects/bank.ts";
 import * as plans from "../../src/torture/effects/order-plan.ts";
-import { approvalSignal } from "../../src/workflows/domain/approvals/approval-link.ts";
 import { RefusedChange } from "../../src/workflows/domain/decision.ts";
 import { nameInChild } from "../../src/workflows/domain/repairs/decisions.ts";
 import { Deployments } from "./deployments.ts";
 import type { MemoryRun } from "./memory-server.ts";
 import { MemorySite, type Foreign, type Sdks } from "./memory-site.ts";
 import { storyReport } from "./story-report.ts";
+import { approvalSignal } from "../../src/workflows/domain/approval-signal.ts";
 
 const TURNS_MAX = 20_000;
 const RETRIES_MAX = 4;

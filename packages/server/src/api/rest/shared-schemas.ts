@@ -8,7 +8,6 @@ import {
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import { SearchPage } from "../../app/domain/search-view.ts";
 import { BulkChange, BulkChangeWithJobs } from "../../engine/domain/bulk-change.ts";
-import { HoldSchema } from "../../engine/domain/holds.ts";
 import { PauseSchema } from "../../engine/domain/pause.ts";
 import { Diagnosis, Loop } from "../../engine/domain/views/health-view.ts";
 import {
@@ -76,6 +75,7 @@ import {
 import { Settings } from "./settings.ts";
 import { TaskList } from "./tasks.ts";
 import { Home } from "../../homes/domain/home.ts";
+import { HoldSchema } from "../../engine/domain/wait-reason-view.ts";
 
 /**
  * Schemas that others refer to by `$id`. The app adds all of them before its first scope: a scope of

@@ -1,13 +1,9 @@
 /** Statements about inactive subscriptions, and about the events that they have missed. See docs/deployment-reference.md#missed-events. */
-import { COUNT_MAX } from "../../base/limits.ts";
+import { COUNT_MAX, INACTIVE_DAYS } from "../../base/limits.ts";
 import { isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { bigintArray, uuidArray } from "../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../db/sql.ts";
-import {
-  INACTIVE_DAYS,
-  RESTART_MS_MAX,
-  type Inactive,
-} from "../../engine/domain/manifests/manifest.ts";
+import { RESTART_MS_MAX, type Inactive } from "../../engine/domain/manifests/manifest.ts";
 import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
 import { isAsked, namespaceName, type RiskRow } from "../../engine/store/risk.ts";
 import type { Deactivation } from "../domain/gap.ts";

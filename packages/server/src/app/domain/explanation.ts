@@ -13,11 +13,9 @@ import {
   type Moment,
 } from "../../engine/domain/forecast.ts";
 import {
-  HoldSchema,
   holdsOf,
   limitHold,
   pauseHold,
-  type Hold,
   type LaneFacts,
   type LimitFacts,
 } from "../../engine/domain/holds.ts";
@@ -26,6 +24,7 @@ import type { Pause } from "../../engine/domain/pause.ts";
 import type { JobView } from "../../engine/domain/views/job-view.ts";
 import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
 import type { RunView, StepView } from "../../workflows/domain/run-view.ts";
+import { HoldSchema, type Hold } from "../../engine/domain/wait-reason-view.ts";
 
 export const EXPLAINED_KINDS = ["job", "run", "queue"] as const;
 

@@ -7,7 +7,6 @@ import { RISK_PAYLOADS } from "../../engine/domain/views/risk-view.ts";
 import { setAsideHas } from "../../engine/store/set-aside.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
-import type { Hold } from "../../engine/domain/holds.ts";
 import type { JobView } from "../../engine/domain/views/job-view.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { OF_JOB, requireJob } from "../../engine/operations/job-policy.ts";
@@ -27,6 +26,7 @@ import {
   type Explanation,
   type QueueFacts,
 } from "../domain/explanation.ts";
+import type { Hold } from "../../engine/domain/wait-reason-view.ts";
 
 /** Waiting jobs of one task are counted up to here: up to seconds of PostgreSQL's time. */
 const WAITING_MAX = 1_000_000;

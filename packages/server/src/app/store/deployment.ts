@@ -5,9 +5,9 @@ import { readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
 import { FUNCTION_TASK_PREFIX } from "../../engine/domain/job.ts";
 import type { Mapping } from "../../engine/domain/manifests/templates.ts";
 import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../../engine/domain/workers/code-versions.ts";
-import { isOpen } from "../../engine/store/hold.ts";
 import type { FunctionVersionView, ManifestView } from "../domain/deployments/deployment-view.ts";
 import { isActiveSchedule } from "../../engine/store/pause.ts";
+import { isOpen } from "../../engine/store/worker.ts";
 
 const WORKERS_MAX = 20;
 const VERSIONS_MAX = 1_000;

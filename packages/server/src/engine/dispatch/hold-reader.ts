@@ -1,13 +1,7 @@
 /** Says why jobs do not run: reads the facts, a short while at most old, and lets engine/domain/holds.ts decide. */
 import type { Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
-import {
-  holdsOf,
-  limitWithin,
-  type Hold,
-  type LaneFacts,
-  type LimitFacts,
-} from "../domain/holds.ts";
+import { holdsOf, limitWithin, type LaneFacts, type LimitFacts } from "../domain/holds.ts";
 import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
 import { queueOf } from "../domain/new-job.ts";
 import { SUSPECT_CRASHES } from "../domain/suspects.ts";
@@ -22,6 +16,7 @@ import { laneKey } from "../transactions/make-lanes.ts";
 import type { Lane } from "./lane.ts";
 import type { Lanes } from "./lanes.ts";
 import type { Workers } from "./workers/workers.ts";
+import type { Hold } from "../domain/wait-reason-view.ts";
 
 export interface HoldReaderOptions {
   /** For reads: with a bound on how long a statement takes. */

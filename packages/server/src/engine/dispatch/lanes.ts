@@ -7,10 +7,9 @@ import { refuse } from "../../base/pages.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
-import { ANYWHERE, OLDER_INPUTS_LABEL } from "../domain/wants.ts";
+import { ANYWHERE } from "../domain/wants.ts";
 import * as store from "../store/lane.ts";
 import { hasServerWithoutAtMostOnce, upgradeUnfinished } from "../store/old-server.ts";
-import { runningSchemas } from "../store/running-schema.ts";
 import {
   laneKey,
   laneRefusals,
@@ -20,7 +19,7 @@ import {
 } from "../transactions/make-lanes.ts";
 import { JobLimits } from "./job-limits.ts";
 import { Lane } from "./lane.ts";
-import type { RunningSchemas } from "./submit/input-check.ts";
+import { laneHeld } from "../store/pause.ts";
 
 /** A call that waits for new lanes. */
 interface MakeCall {
@@ -77,7 +76,7 @@ export class Lanes {
     this.hasAtMostOnce = false;
     const [lanes, held, tasks] = await Promise.all([
       store.laneList(this.#db, LANES_MAX),
-      store.laneHeld(this.#db),
+      laneHeld(this.#db),
       store.taskRecent(this.#db, TASKS_MAX),
       this.limits.load(),
     ]);
@@ -95,7 +94,7 @@ export class Lanes {
 
   /** Reads which lanes are held. Jobs of those that no longer are can be leased from now on. */
   async loadHeld(): Promise<void> {
-    this.#setHeld(await store.laneHeld(this.#db));
+    this.#setHeld(await laneHeld(this.#db));
   }
 
   /** Calls `listener` for each lane that becomes known from now on. */
@@ -216,18 +215,6 @@ export class Lanes {
     );
   }
 
-  /** Reads the input schemas of the running versions of a task. Without the database, it finds none. */
-  runningSchemas(namespaceId: number): RunningSchemas {
-    return async (task) => {
-      const all = await runningSchemas(this.#db, namespaceId, task).catch(() => []);
-      return all.flatMap(({ schema, workers }) => {
-        const running = workers.filter(({ isRunning }) => isRunning);
-        const allowsOthers = running.some(({ labels }) => OLDER_INPUTS_LABEL in labels);
-        return running.length === 0 ? [] : { schema, allowsOthers };
-      });
-    };
-  }
-
   /** Reads these definitions anew. */
   async refreshTasks(namespaceId: number, names: readonly string[]): Promise<void> {
     const { tasks } = this.#names(namespaceId);
@@ -282,7 +269,7 @@ export class Lanes {
     return lane;
   }
 
-  #setHeld(rows: Awaited<ReturnType<typeof store.laneHeld>>): void {
+  #setHeld(rows: Awaited<ReturnType<typeof laneHeld>>): void {
     const held = new Set(rows.map(({ id }) => id));
     for (const lane of this.#byId.values()) lane.setHeld(held.has(lane.id));
   }

@@ -2,8 +2,8 @@
 import { sql, type Db, type Statement } from "../../db/sql.ts";
 import { GROUPS_MAX, type RiskQuery } from "../domain/risk-list.ts";
 import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../domain/workers/code-versions.ts";
-import { isOpen } from "./hold.ts";
 import { isAsked, isAskedWork, namespaceName, type RiskRow } from "./risk.ts";
+import { isOpen } from "./worker.ts";
 
 /** The connected workers that have the `version` of the `workflow` in the relation `pin`. */
 const workersOfPin: Statement = sql`baton.worker

@@ -13,14 +13,13 @@ import { isWorkerPaused } from "./pause.ts";
 import { keepersOf } from "./limits/kept-place.ts";
 import { overdueHolderOf } from "./limits/overdue-attempt.ts";
 import { blockerOf } from "./limits/dead-turn.ts";
+import { isOpen } from "./worker.ts";
 
 /** Facts about jobs of one task in one queue. */
 export interface LaneFactsRow extends LaneName {
   readonly facts: LaneFacts;
 }
 
-/** The condition that a worker is connected and wants jobs. */
-export const isOpen = sql`(worker.gone_at is null and worker.detached_at is null and not worker.is_draining)`;
 /** The condition that a worker is given jobs. */
 const takesJobs = sql`(${isOpen} and not ${isWorkerPaused})`;
 

@@ -121,11 +121,6 @@ export async function nameCounts(
   return rows[0] ?? { queues: 0, tasks: 0, lanes: 0 };
 }
 
-/** The lanes whose jobs a pause keeps from starting, of all namespaces. */
-export function laneHeld(db: Db): Promise<readonly { readonly id: number }[]> {
-  return db.query(sql`select id from baton.lane where is_held`, "lane_held");
-}
-
 /**
  * Queues with their numbers of live jobs, each counted up to `most` for each lane and no further.
  *

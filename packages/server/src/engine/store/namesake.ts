@@ -4,8 +4,8 @@ import { sql } from "../../db/sql.ts";
 import { GROUPS_MAX, type RiskQuery } from "../domain/risk-list.ts";
 import type { WorkerHello } from "../domain/worker-hello.ts";
 import { NAMESAKES_MAX, type Namesake } from "../domain/workers/namesakes.ts";
-import { isOpen } from "./hold.ts";
 import { isAsked, type RiskRow } from "./risk.ts";
+import { isOpen } from "./worker.ts";
 
 /** Those of a worker's tasks that other workers define elsewhere. */
 export function namesakesOf(

@@ -204,3 +204,8 @@ function toPause({ reason, until, then_stops: thenStops, ...row }: PauseRow): Pa
     ...(thenStops && { thenStops }),
   };
 }
+
+/** The lanes whose jobs a pause keeps from starting, of all namespaces. */
+export function laneHeld(db: Db): Promise<readonly { readonly id: number }[]> {
+  return db.query(sql`select id from baton.lane where is_held`, "lane_held");
+}

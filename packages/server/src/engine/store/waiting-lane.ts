@@ -5,8 +5,8 @@ import { FOUND_MAX, type RiskQuery } from "../domain/risk-list.ts";
 import { BEHIND_MS_MIN } from "../domain/risks.ts";
 import type { Labels } from "../domain/wants.ts";
 import { CODE_LABEL_PREFIX } from "../domain/workers/code-versions.ts";
-import { isOpen } from "./hold.ts";
 import { isAsked, isAskedTask, namespaceName } from "./risk.ts";
+import { isOpen } from "./worker.ts";
 
 const isQueued = sql`job.lane_id = lane.id and job.is_in_line and job.state = 'queued'`;
 

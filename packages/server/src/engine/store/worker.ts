@@ -462,3 +462,6 @@ export async function workerList(db: Db, namespaceId: number): Promise<readonly 
     seenAt: row.seen_at,
   }));
 }
+
+/** The condition that a worker is connected and wants jobs. */
+export const isOpen = sql`(worker.gone_at is null and worker.detached_at is null and not worker.is_draining)`;

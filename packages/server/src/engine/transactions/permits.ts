@@ -14,7 +14,6 @@ import {
 import { batchPermitLeave } from "../store/batches/batch-permit.ts";
 import type { NewJob } from "../store/jobs/job-insert.ts";
 import { jobTake } from "../store/jobs/job-lease.ts";
-import { laneHeld } from "../store/lane.ts";
 import { limitGet, type ClockedLimit } from "../store/limits/job-limit.ts";
 import { keptPlaceAdd, keptPlaceDelete } from "../store/limits/kept-place.ts";
 import * as store from "../store/limits/permit.ts";
@@ -22,6 +21,7 @@ import { waitingReturn } from "../store/limits/waiting.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
 import { locksOf } from "./key-locks.ts";
 import { wakeFirst } from "./turns.ts";
+import { laneHeld } from "../store/pause.ts";
 
 /** New jobs that may be inserted as leased. */
 export interface Starting {

@@ -14,7 +14,6 @@ import { readJson } from "../../base/json/exact-json.ts";
 import { RUN_VARIABLES_CHARACTERS_MAX, STEP_NUMBERS } from "../../base/limits.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import { nearestName } from "../../base/nearest-name.ts";
-import { approvalSignal } from "./approvals/approval-link.ts";
 import { orderProblems } from "./check-order.ts";
 import type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./definition.ts";
 import { partInput } from "./part-input.ts";
@@ -27,13 +26,14 @@ import {
   type RunAction,
   type Step,
   type StepAction,
+  FUNCTION_NAME,
+  OUTLINE_CONDITION,
 } from "./program.ts";
 import { readUntil } from "./read-until.ts";
 import { jobOf } from "./step-job.ts";
 import { dependenciesOf, isInside, type Dependencies } from "./step-order.ts";
-import { OUTLINE_CONDITION } from "./interpreter.ts";
-import { FUNCTION_NAME } from "./functions/function-state.ts";
 import { rulesOf } from "./messages/event-rules.ts";
+import { approvalSignal } from "./approval-signal.ts";
 
 const ITERATIONS_MAX_DEFAULT = 1_000;
 /** Names that templates can use in every step. */

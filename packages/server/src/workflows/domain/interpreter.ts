@@ -7,7 +7,7 @@ import type { JobError, JobState } from "../../engine/domain/job.ts";
 import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
 import type { Ended, Happening, RunEnd, StartedRun } from "./decision.ts";
 import type { Journal, ReadPayloads } from "./journal.ts";
-import type { Program, Step } from "./program.ts";
+import type { Program } from "./program.ts";
 import type { RunState, StepState } from "./run-state.ts";
 
 export interface Interpreter {
@@ -99,14 +99,4 @@ export interface RunHost {
   wakeAt(dueMs: number): void;
   /** Shows the state of a step of the outline. */
   mark(place: WorkPlace, state: StepState, error?: JobError): void;
-}
-
-/** The condition of every step of an outline. It is no boolean, so a server of 0.1.0 fails the run in place of running the steps. */
-export const OUTLINE_CONDITION = '"This workflow needs a newer server."';
-
-export function isOutline({
-  steps,
-  dialect,
-}: Pick<Program, "dialect"> & { readonly steps: readonly Pick<Step, "if">[] }): boolean {
-  return dialect !== undefined && steps[0]?.if === OUTLINE_CONDITION;
 }

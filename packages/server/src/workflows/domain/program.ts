@@ -330,3 +330,16 @@ export interface TakenRules {
     | { readonly from: string; readonly keys: readonly (string | null)[] }
     | undefined;
 }
+
+/** The step that shows the job of the function itself. No step of a function can have this name. */
+export const FUNCTION_NAME = "(function)";
+
+/** The condition of every step of an outline. It is no boolean, so a server of 0.1.0 fails the run in place of running the steps. */
+export const OUTLINE_CONDITION = '"This workflow needs a newer server."';
+
+export function isOutline({
+  steps,
+  dialect,
+}: Pick<Program, "dialect"> & { readonly steps: readonly Pick<Step, "if">[] }): boolean {
+  return dialect !== undefined && steps[0]?.if === OUTLINE_CONDITION;
+}

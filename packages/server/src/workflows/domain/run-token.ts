@@ -5,8 +5,8 @@ import { AppError } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
 import { show, type SpecProblem } from "../../base/names.ts";
 import type { Permission } from "../../base/scope.ts";
-import { approvedStep } from "./approvals/approval-link.ts";
 import type { Address, KeyAddress } from "./messages/message.ts";
+import { approvedStep } from "./approval-signal.ts";
 
 const KINDS = ["streams", "messages", "state"] as const;
 export type GrantKind = (typeof KINDS)[number];

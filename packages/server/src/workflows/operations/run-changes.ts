@@ -14,7 +14,6 @@ import { checkRedrive } from "../../engine/transactions/change-jobs.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
 import { withRequestId } from "../../engine/transactions/request-ids.ts";
 import { requireValues } from "../../engine/dispatch/require-values.ts";
-import { approvedStep } from "../domain/approvals/approval-link.ts";
 import { decisionText } from "../domain/approvals/approvers.ts";
 import type { RetryPlanView } from "../domain/run-view.ts";
 import { readDecisions, type GivenDecision } from "../domain/repairs/decisions.ts";
@@ -43,6 +42,7 @@ import { deciderOf } from "../transactions/deciders/choose-decider.ts";
 import type { LockedRun } from "../transactions/deciders/decider.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { requireRun } from "./run-reads.ts";
+import { approvedStep } from "../domain/approval-signal.ts";
 
 export interface Signal {
   readonly name: string;

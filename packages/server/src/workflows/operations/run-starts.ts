@@ -29,6 +29,7 @@ import {
   type KeyedRun,
 } from "../transactions/start-keyed-runs.ts";
 import type { WorkflowContext } from "./context.ts";
+import { runningVersionsIn } from "../../engine/dispatch/running-versions.ts";
 
 const STARTS = {
   ...DEFINES,
@@ -191,7 +192,7 @@ async function prepareRuns(
       input: request.input,
       isNew: "definition" in request,
     })),
-    context.lanes.runningSchemas(namespaceId),
+    runningVersionsIn(context.db, namespaceId),
   );
   const runs = found.flatMap((run, place) => {
     try {

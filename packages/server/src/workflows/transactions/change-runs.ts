@@ -6,7 +6,6 @@ import { AppError } from "../../base/errors.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
-import { approvedStep } from "../domain/approvals/approval-link.ts";
 import {
   ForbiddenChange,
   RefusedChange,
@@ -18,6 +17,7 @@ import { advanceRuns } from "./advance-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
 import type { RunParts } from "./run-parts.ts";
+import { approvedStep } from "../domain/approval-signal.ts";
 
 /** The run that a caller changes. */
 export interface ChangedRun {

@@ -6,7 +6,7 @@ import type { Caller } from "../../base/scope.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { namespaceNames } from "../../engine/store/namespace.ts";
 import type { Effects } from "../../engine/transactions/effects.ts";
-import { approvalSignal, type Approval } from "../domain/approvals/approval-link.ts";
+import type { Approval } from "../domain/approvals/approval-link.ts";
 import { readDecision } from "../domain/approvals/approvers.ts";
 import type { Decision } from "../domain/decision.ts";
 import type { ApprovalView } from "../domain/run-view.ts";
@@ -16,6 +16,7 @@ import { changeRun, runNotFound } from "./change-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { lockWaitingItem } from "./hand-signals.ts";
 import type { RunParts } from "./run-parts.ts";
+import { approvalSignal } from "../domain/approval-signal.ts";
 
 export type DecidedApproval = Pick<ApprovalView, "namespace" | "runId" | "step"> &
   Pick<Decision, "isApproved">;

@@ -9,9 +9,8 @@ import {
 } from "../../engine/store/old-server.ts";
 import { compileWorkflow, hashOf } from "../domain/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
-import { isOutline } from "../domain/interpreter.ts";
 import { rulesOf } from "../domain/messages/event-rules.ts";
-import type { Program } from "../domain/program.ts";
+import { type Program, isOutline } from "../domain/program.ts";
 import { programInsert } from "../store/workflow.ts";
 
 /** The same for a caller, who can wait for the end of a rolling upgrade. @throws AppError invalid_workflow, unavailable */

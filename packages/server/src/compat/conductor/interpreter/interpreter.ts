@@ -4,8 +4,8 @@
  */
 import { buffer, remember } from "../../../workflows/domain/decider/wait.ts";
 import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/domain/decision.ts";
-import { isOutline, type RunHost } from "../../../workflows/domain/interpreter.ts";
-import { unpackStep } from "../../../workflows/domain/program.ts";
+import type { RunHost } from "../../../workflows/domain/interpreter.ts";
+import { unpackStep, isOutline } from "../../../workflows/domain/program.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { asObject } from "../domain/system-output.ts";

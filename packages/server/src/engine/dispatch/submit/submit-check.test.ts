@@ -278,6 +278,7 @@ describe("SubmitCheck", () => {
 
 function aSubmitCheck(db: TroubledDatabase): SubmitCheck {
   return new SubmitCheck({
+    db,
     lanes: new Lanes(db),
     payloadBytesMax: PAYLOAD_BYTES_MAX,
     onError: assert.ifError,

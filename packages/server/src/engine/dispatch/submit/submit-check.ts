@@ -22,8 +22,11 @@ import type { LaneName } from "../../store/lane.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
 import { InputCheck } from "./input-check.ts";
+import { runningVersionsIn } from "../running-versions.ts";
+import type { Db } from "../../../db/db.ts";
 
 export interface SubmitCheckOptions {
+  readonly db: Db;
   readonly lanes: Lanes;
   readonly payloadBytesMax: number;
   readonly onError: (error: unknown) => void;
@@ -184,7 +187,12 @@ export class SubmitCheck {
     const isSame = names.every((name) => taskOf(name)?.inputSchema === used.get(name));
     if (isSame && unfit.values().every(({ code }) => code !== "invalid_input")) return unfit;
     const again = isSame ? [...unfit.keys()] : specs;
-    return this.#inputs.checkJobs(namespaceId, again, taskOf, lanes.runningSchemas(namespaceId));
+    return this.#inputs.checkJobs(
+      namespaceId,
+      again,
+      taskOf,
+      runningVersionsIn(this.#options.db, namespaceId),
+    );
   }
 
   /** @param name of the lane that was made: the task's definition may have changed since */

@@ -67,6 +67,7 @@ describe("submits with keys", () => {
       db,
       now: () => 0,
       check: new SubmitCheck({
+        db,
         lanes: dispatch.lanes,
         payloadBytesMax: 1_000,
         onError: assert.ifError,

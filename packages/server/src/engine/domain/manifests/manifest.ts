@@ -178,9 +178,6 @@ export interface Inactive extends Named {
   readonly since: Date;
 }
 
-/** How long the state of an inactive declaration is kept. */
-export const INACTIVE_DAYS = 30;
-
 /** If older code has displaced a declaration for longer, that was no restart. What it has missed is then not delivered unasked: a reminder may be wrong by now. */
 export const RESTART_MS_MAX = 10 * 60_000;
 

@@ -6,9 +6,8 @@
  */
 import { compareVersions } from "../../../base/compare-versions.ts";
 import { isNamed, isSibling, type Choice, type Manifest, type Presence } from "./manifest.ts";
+import { GRACE_MS_DEFAULT } from "../../../base/limits.ts";
 
-/** For a worker that declares no grace period, and has not left in order. A container usually restarts within this time. */
-export const GRACE_MS_DEFAULT = 30_000;
 /** A rollout stops the replaced workers within this time after it has started their successors. */
 const HANDOVER_MS_MAX = 60_000;
 

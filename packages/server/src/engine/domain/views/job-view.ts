@@ -10,8 +10,8 @@ import {
   type View,
   withDefault,
 } from "../../../base/schema.ts";
-import { HoldSchema } from "../holds.ts";
 import { JOB_STATES, OUTCOMES } from "../job.ts";
+import { HoldSchema } from "../wait-reason-view.ts";
 
 export const State = Type.Enum(JOB_STATES, { type: "string" });
 

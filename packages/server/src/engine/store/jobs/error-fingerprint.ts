@@ -81,3 +81,8 @@ export function isInErrorGroup(fingerprint: string): Statement {
   const own = fingerprintOf(task, errorMember(sql`job.error`, "code"), errorMessageStart);
   return sql`case when job.state = 'dead' then ${own} = ${fingerprint} and ${isGrouped} end`;
 }
+
+/** The condition that an error has one of these codes. By its text: `->>` fails for JSON that contains a NUL anywhere. */
+export function hasCode(error: Statement, ...codes: readonly string[]): Statement {
+  return sql`coalesce(${error}::text ~ ${`"code":"(${codes.join("|")})"`}, false)`;
+}

@@ -10,8 +10,8 @@ import { insertJobEvents } from "../event.ts";
 import { inNamespace, isOfNamespace } from "../namespace.ts";
 import { rarerConditions } from "./job-filter.ts";
 import { hasNoOwner, ownerColumns, type OwnerColumns } from "./owner.ts";
-import { hasCode } from "./suspect.ts";
 import { awaitsTick, TICK_POLL } from "./awaited-tick.ts";
+import { hasCode } from "./error-fingerprint.ts";
 
 export interface LockedJob {
   readonly id: string;

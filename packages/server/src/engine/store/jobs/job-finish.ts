@@ -19,7 +19,7 @@ import { incidentInsert } from "../risk.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
 import { startByBeforeLease } from "./lease-transition.ts";
 import { hasNoOwner, isPlain, ownerColumns, type OwnerColumns } from "./owner.ts";
-import { hasCode } from "./suspect.ts";
+import { hasCode } from "./error-fingerprint.ts";
 
 export interface SucceededAttempt {
   readonly jobId: string;

@@ -28,8 +28,9 @@ import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
 import { runsLongWith, runsWith } from "./lease-batch.ts";
 import { jobColumns, leaseTransition } from "./lease-transition.ts";
 import type { OwnerColumns } from "./owner.ts";
-import { hasCode, isSuspect } from "./suspect.ts";
+import { isSuspect } from "./suspect.ts";
 import { fitsInto, type TimeFit } from "./time-fit.ts";
+import { hasCode } from "./error-fingerprint.ts";
 
 /** What its worker is told of a job, without its input. */
 interface JobRow {

@@ -2,6 +2,7 @@
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { AttemptRef, JobError } from "../../domain/job.ts";
+import { hasCode } from "./error-fingerprint.ts";
 
 /** The condition that a row called `job` is a suspect. A literal, so that prepared statements use the index `job_suspect`. */
 export const isSuspect: Statement = sql`job.crash_count >= 2`;
@@ -72,9 +73,4 @@ export async function attemptExplainLoss(
        set error = explained.error
       from explained
      where job.id = any(array(select id from locked)) and job.id = explained.job_id`);
-}
-
-/** The condition that an error has one of these codes. By its text: `->>` fails for JSON that contains a NUL anywhere. */
-export function hasCode(error: Statement, ...codes: readonly string[]): Statement {
-  return sql`coalesce(${error}::text ~ ${`"code":"(${codes.join("|")})"`}, false)`;
 }

@@ -5,10 +5,11 @@ import { hashText } from "../../../base/hash-text.ts";
 import { bigintArray, textArray } from "../../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
 import type { Manifest, Outline } from "../../domain/manifests/manifest.ts";
-import { GRACE_MS_DEFAULT, type StoredManifest } from "../../domain/manifests/standing.ts";
-import { isOpen } from "../hold.ts";
+import type { StoredManifest } from "../../domain/manifests/standing.ts";
 import { isWorkerPaused } from "../pause.ts";
 import { hasVersion } from "./choice.ts";
+import { isOpen } from "../worker.ts";
+import { GRACE_MS_DEFAULT } from "../../../base/limits.ts";
 
 /** Longer than a worker waits for its welcome. */
 const arrivalEnd = sql`baton.clock() + interval '15 seconds'`;

@@ -12,18 +12,6 @@ export interface Approval {
   readonly generation?: number | undefined;
 }
 
-/** The signal that carries the decision about an approval step. */
-export function approvalSignal(step: string): string {
-  return `${APPROVAL}${step}`;
-}
-
-/** The approval step that a signal is about. */
-export function approvedStep(signal: string): string | undefined {
-  return signal.startsWith(APPROVAL) ? signal.slice(APPROVAL.length) : undefined;
-}
-
-const APPROVAL = "approval:";
-
 /** How long a link can be used. */
 export const APPROVAL_LINK_MS = 30 * 86_400_000;
 

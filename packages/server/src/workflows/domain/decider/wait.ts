@@ -3,7 +3,6 @@ import { storableText } from "../../../base/cut-text.ts";
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { JobError } from "../../../engine/domain/job.ts";
-import { approvedStep } from "../approvals/approval-link.ts";
 import { readDecision, requireApprover } from "../approvals/approvers.ts";
 import { RefusedChange, type Happening } from "../decision.ts";
 import { approvalOf, type WaitAction } from "../program.ts";
@@ -15,6 +14,7 @@ import { succeed } from "./compensate.ts";
 import { keepReceived, receivedBefore, type Received } from "./received.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asText } from "./run-values.ts";
+import { approvedStep } from "../approval-signal.ts";
 
 /** Signals of one name that wait for a step, and ids of signals that are remembered. */
 const KEPT_SIGNALS_MAX = 100;

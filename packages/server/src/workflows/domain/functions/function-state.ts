@@ -5,9 +5,6 @@ import type { Retry } from "../repairs/retry-plan.ts";
 import type { UnresolvedStep } from "../repairs/unresolved.ts";
 import type { RecordHead } from "./history.ts";
 
-/** The step that shows the job of the function itself. No step of a function can have this name. */
-export const FUNCTION_NAME = "(function)";
-
 /** The numbers of steps by which jobs, timers and child runs name their place. See `packStep`. */
 export const FUNCTION_STEP = 0;
 /** It is past the program's `finallyFrom`, so child runs that start here survive the cancellation of their ancestors. */

@@ -12,7 +12,7 @@ import type { Retry } from "../repairs/retry-plan.ts";
 import { setUnresolved, warn } from "../repairs/unresolved.ts";
 import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";
 import type { FunctionDraft, FunctionFacts } from "./function-draft.ts";
-import { FUNCTION_NAME, waitsOf } from "./function-state.ts";
+import { waitsOf } from "./function-state.ts";
 import {
   stepsKeptAhead,
   compensationOf,
@@ -33,6 +33,7 @@ import {
 import { RepairPlan, type RepairRequest } from "./repair-plan.ts";
 import { accept, questionsOf, recordResult, reset, resetSteps } from "./reset-steps.ts";
 import { holdsForwarded } from "./signals.ts";
+import { FUNCTION_NAME } from "../program.ts";
 
 /** Only a deployment cures these, and then a retry has nothing to repeat. */
 const CODES_OF_BUGS =

@@ -1,12 +1,12 @@
 /** The steps of a durable function as callers see them. */
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { AttemptView } from "../../../engine/domain/views/job-view.ts";
-import { unpackStep } from "../program.ts";
+import { unpackStep, FUNCTION_NAME } from "../program.ts";
 import type { RunHistoryEntryView } from "../run-history.ts";
 import type { StepState } from "../run-state.ts";
 import type { RunSummary, StepKind, StepView } from "../run-view.ts";
 import type { StepJob } from "../view-steps.ts";
-import { FUNCTION_NAME, waitsOf, type FunctionState } from "./function-state.ts";
+import { waitsOf, type FunctionState } from "./function-state.ts";
 import {
   isMarker,
   isFinal,

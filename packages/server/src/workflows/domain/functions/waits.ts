@@ -1,7 +1,6 @@
 /** What a durable function waits for on the server: calls, timers, signals and approvals. */
 import { hash } from "node:crypto";
 
-import { approvedStep } from "../approvals/approval-link.ts";
 import { readDecision, requireApprover } from "../approvals/approvers.ts";
 import { isDuplicate, rejectionOf, remember } from "../decider/wait.ts";
 import { RefusedChange, type Ended, type Happening } from "../decision.ts";
@@ -19,6 +18,7 @@ import {
 import { compensationOf, type RecordedStep, type RecordHead } from "./history.ts";
 import { arrivalsOf, giveBack, handSignal, keepSignal, nextArrival } from "./signals.ts";
 import { posted } from "./publish.ts";
+import { approvedStep } from "../approval-signal.ts";
 
 type Signalled = Extract<Happening, { readonly kind: "signalled" }>;
 

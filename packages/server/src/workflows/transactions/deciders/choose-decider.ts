@@ -1,8 +1,7 @@
 /** The one place that knows which decider a run has. */
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasServerOf010 } from "../../../engine/store/old-server.ts";
-import { isOutline } from "../../domain/interpreter.ts";
-import type { Program } from "../../domain/program.ts";
+import { type Program, isOutline } from "../../domain/program.ts";
 import type { RunState } from "../../domain/run-state.ts";
 import type { RunParts } from "../run-parts.ts";
 import type { Decider, LockedRun } from "./decider.ts";

@@ -3,12 +3,11 @@ import { RUN_HISTORY_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import {
   CLEAN_UP_STEP,
-  FUNCTION_NAME,
   FUNCTION_STEP,
   waitingApproval,
 } from "../../domain/functions/function-state.ts";
 import { attemptsIn, incidentsIn, viewFunction } from "../../domain/functions/view-function.ts";
-import { unpackStep } from "../../domain/program.ts";
+import { unpackStep, FUNCTION_NAME } from "../../domain/program.ts";
 import { readState } from "../../domain/run-state.ts";
 import { NO_HISTORY, viewSteps } from "../../domain/view-steps.ts";
 import { recordList, recordsOfStep } from "../../store/function-record.ts";
