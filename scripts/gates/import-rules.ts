@@ -92,7 +92,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   { files: ["startup"], never: ["compat", "main.ts", "cli"], why: "main.ts runs these steps" },
   {
     files: ["embed"],
-    only: ["base", "db", "config", "embed", "cli/run/supported-node.ts"],
+    only: ["base", "db", "config", "embed"],
     why: "applications and forwarding replicas do not load the server",
   },
   { files: ["main.ts"], never: ["cli"], why: "the CLI starts the server" },

@@ -40,7 +40,7 @@ export const SUITES: readonly Suite[] = [
       "packages/sdk/src/worker/isolate/resolver-options.ts",
       "docs/{embedding,testing}.md",
       `${SERVER}/{index.ts,testing.ts,v2*.ts,cli/baton.ts,db/embedded/binaries.ts}`,
-      `${SERVER}/cli/run/{compile-cache,node-version,relaunch,supported-node}.ts`,
+      `${SERVER}/{cli/run/{compile-cache,relaunch},base/node/*}.ts`,
       "packages/tasks/src/{import-file,find-tsconfig,is-native-module}.ts",
     ],
   },

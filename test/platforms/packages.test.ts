@@ -4,7 +4,7 @@ import { it } from "node:test";
 
 import { platformOf } from "@baton/sdk/internal";
 
-import { PRIVATE_NODES } from "../../packages/server/src/cli/run/supported-node.ts";
+import { PRIVATE_NODES } from "../../packages/server/src/base/node/supported-node.ts";
 import { packagedNode } from "../../scripts/launch/platform.mjs";
 import { isNewEnough } from "../../scripts/launch/runtime.mjs";
 

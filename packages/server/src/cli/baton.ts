@@ -3,7 +3,7 @@
 import module from "node:module";
 
 import { compileCacheDirectory } from "./run/compile-cache.ts";
-import { nodeVersionProblem } from "./run/node-version.ts";
+import { nodeVersionProblem } from "../base/node/node-version.ts";
 
 if (nodeVersionProblem(process.versions.node) === undefined) {
   module.enableCompileCache(compileCacheDirectory());

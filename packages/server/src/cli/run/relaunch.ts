@@ -5,7 +5,7 @@ import { constants } from "node:os";
 import { PLATFORM } from "@baton/sdk/internal";
 
 import { onParentExit } from "./parent.ts";
-import { supportedNode } from "./supported-node.ts";
+import { supportedNode } from "../../base/node/supported-node.ts";
 
 /** Runs this command again on a Node that is new enough, and passes signals on. @returns its exit code */
 export async function relaunch(): Promise<number> {

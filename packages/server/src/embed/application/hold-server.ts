@@ -11,7 +11,7 @@ import { connectPrivately, resolverOptions, setOutboxProof } from "@baton/sdk/in
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { outputTo, relayOutput } from "../../base/host/detached-output.ts";
-import { supportedNode } from "../../cli/run/supported-node.ts";
+import { supportedNode } from "../../base/node/supported-node.ts";
 import {
   PASSWORD_QUESTION,
   type EmbedRequest,
