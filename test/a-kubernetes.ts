@@ -10,7 +10,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 
-import { freePorts } from "../packages/server/src/cli/cluster/free-ports.ts";
+import { freePorts } from "../packages/server/src/local-cluster/free-ports.ts";
 import { aProgramLog } from "../packages/server/test/program-log.ts";
 import { condaProgram, lacksCondaPrograms } from "./conda-program.ts";
 import type { Stage } from "./stage.ts";

@@ -13,7 +13,7 @@ import { describe, it, type TestContext } from "node:test";
 import { createWorker, task } from "@baton/sdk";
 import { EventSource } from "undici";
 
-import { freePorts } from "../packages/server/src/cli/cluster/free-ports.ts";
+import { freePorts } from "../packages/server/src/local-cluster/free-ports.ts";
 import { installPackage } from "../packages/server/test/install-package.ts";
 import { until } from "../packages/server/test/until.ts";
 import { aClient, aSite } from "./a-site.ts";

@@ -4,7 +4,7 @@ import { describe, it, type TestContext } from "node:test";
 
 import { createWorker, task } from "@baton/sdk";
 
-import { freePorts } from "../packages/server/src/cli/cluster/free-ports.ts";
+import { freePorts } from "../packages/server/src/local-cluster/free-ports.ts";
 import { aNginx, documentedBlocks, lacksNginx } from "./a-nginx.ts";
 import { aSite } from "./a-site.ts";
 import { aStage } from "./stage.ts";

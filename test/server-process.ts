@@ -5,7 +5,7 @@ import path from "node:path";
 
 import type pg from "pg";
 
-import { freePorts } from "../packages/server/src/cli/cluster/free-ports.ts";
+import { freePorts } from "../packages/server/src/local-cluster/free-ports.ts";
 import {
   openDataDirectory,
   POSTGRES_USER,

@@ -6,7 +6,7 @@ import { describe, it, type TestContext } from "node:test";
 
 import { createClient, type Client } from "@baton/sdk";
 
-import { freePorts } from "../packages/server/src/cli/cluster/free-ports.ts";
+import { freePorts } from "../packages/server/src/local-cluster/free-ports.ts";
 import { aServer } from "../packages/server/test/cli.ts";
 import { until } from "../packages/server/test/until.ts";
 import { aNginx, documentedBlocks, lacksNginx } from "./a-nginx.ts";

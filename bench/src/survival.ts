@@ -12,8 +12,11 @@ import { parseArgs } from "node:util";
 import { createClient, type Client } from "@baton/sdk";
 import Table from "cli-table3";
 
-import { onFreePorts, usualPlan } from "../../packages/server/src/cli/cluster/cluster-plan.ts";
-import { startCluster, stopCluster } from "../../packages/server/src/cli/cluster/local-cluster.ts";
+import { onFreePorts, usualPlan } from "../../packages/server/src/local-cluster/cluster-plan.ts";
+import {
+  startCluster,
+  stopCluster,
+} from "../../packages/server/src/local-cluster/local-cluster.ts";
 import { JournalReader, type JournalEntry } from "../../packages/server/src/torture/journal.ts";
 import { LOAD_TASK, type LoadInput } from "../../packages/server/src/torture/load-job.ts";
 import {

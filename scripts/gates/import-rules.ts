@@ -104,6 +104,8 @@ export const IMPORT_RULES: readonly ImportRule[] = [
         "plugins/start-plugins.ts",
         "startup/{server-plugins,share-settings}.ts",
         "torture",
+        "local-cluster",
+        "proxy",
         "manual",
         "embed",
       ],
@@ -116,10 +118,20 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     why: "it is a client of the SDK, which also starts servers and checks files",
   },
   {
+    files: ["local-cluster"],
+    only: ["local-cluster", "base", "db/embedded", "proxy", "api/ports.ts"],
+    why: "both the CLI and the torture test start clusters",
+  },
+  {
+    files: ["proxy"],
+    only: ["proxy", "base", "workflows/domain"],
+    why: "it only writes the configuration of a proxy",
+  },
+  {
     files: ["torture"],
     only: [
       ...["torture", "base", "db/embedded", "workflows/domain/{definition,run-state}.ts"],
-      "cli/{cluster,output,failure.ts}",
+      "local-cluster",
     ],
     why: "it tests a local cluster from outside, and its models share no logic with the server",
   },

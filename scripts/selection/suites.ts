@@ -78,7 +78,7 @@ export const SUITES: readonly Suite[] = [
     name: "installations",
     tests: [`${SERVER_TESTS}/homes/*.slow.test.ts`],
     inputs: [
-      `${SERVER}/{homes,cli/proxy,cli/cluster,torture/installations}/**`,
+      `${SERVER}/{homes,proxy,local-cluster,cli/cluster,torture/installations}/**`,
       `${SERVER}/app/entrance.ts`,
       "python/src/batonq/tunnel.py",
     ],

@@ -7,7 +7,7 @@ import type { TestContext } from "node:test";
 
 import { createNodeServer } from "../../packages/server/src/api/http/node-server.ts";
 import { acceptTunnels } from "../../packages/server/src/api/http/tunnel.ts";
-import { freePorts } from "../../packages/server/src/cli/cluster/free-ports.ts";
+import { freePorts } from "../../packages/server/src/local-cluster/free-ports.ts";
 import { aNginx, documentedBlocks } from "../a-nginx.ts";
 import { aStage, type Stage } from "../stage.ts";
 

@@ -12,7 +12,7 @@ import { createClient, createWorker, task, type ClientOptions } from "@baton/sdk
 import { Client } from "@grpc/grpc-js";
 
 import { resolveConnection } from "../../packages/sdk/src/transport/connection.ts";
-import { freePorts } from "../../packages/server/src/cli/cluster/free-ports.ts";
+import { freePorts } from "../../packages/server/src/local-cluster/free-ports.ts";
 import { aServer, runCli, startCli } from "../../packages/server/test/cli.ts";
 import { aDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
 import { until } from "../../packages/server/test/until.ts";

@@ -7,7 +7,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 
-import { freePorts } from "../../packages/server/src/cli/cluster/free-ports.ts";
+import { freePorts } from "../../packages/server/src/local-cluster/free-ports.ts";
 import { installPackage } from "../../packages/server/test/install-package.ts";
 import { until } from "../../packages/server/test/until.ts";
 import type { Stage } from "../stage.ts";

@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 
 import type * as Sdk from "@baton/sdk";
 
-import { freePorts } from "../../packages/server/src/cli/cluster/free-ports.ts";
+import { freePorts } from "../../packages/server/src/local-cluster/free-ports.ts";
 import { commandOf, entryPointsOf, type ReleaseCommit } from "../../scripts/revisions.ts";
 import { startProgram, type RunningProgram } from "../child-process.ts";
 import { tellLogOnFailure } from "../log-tail.ts";

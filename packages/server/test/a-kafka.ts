@@ -11,7 +11,7 @@ import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 
-import { freePorts } from "../src/cli/cluster/free-ports.ts";
+import { freePorts } from "../src/local-cluster/free-ports.ts";
 import { aProgramLog } from "./program-log.ts";
 
 const VERSION = "3.9.1";

@@ -5,7 +5,7 @@ import { describe, it, type TestContext } from "node:test";
 import { createClient } from "@baton/sdk";
 import pg from "pg";
 
-import { freePorts } from "../src/cli/cluster/free-ports.ts";
+import { freePorts } from "../src/local-cluster/free-ports.ts";
 import { startCli } from "./cli.ts";
 import { aDatabaseConnection, databaseUrl } from "./database.ts";
 import { untilLockWaits } from "./lock-waits.ts";

@@ -7,7 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
 
-import { freePorts } from "../src/cli/cluster/free-ports.ts";
+import { freePorts } from "../src/local-cluster/free-ports.ts";
 import { postgresAccount } from "../src/db/embedded/account.ts";
 import { installPackage } from "./install-package.ts";
 import { aProgramLog } from "./program-log.ts";

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
-import { freePorts } from "../../../packages/server/src/cli/cluster/free-ports.ts";
+import { freePorts } from "../../../packages/server/src/local-cluster/free-ports.ts";
 import { aDirectory } from "../../../packages/server/test/a-directory.ts";
 import { emptyProject, run } from "../../../scripts/release/project.ts";
 import type { Destinations } from "../../../scripts/release/publish/destinations.ts";

@@ -4,11 +4,11 @@ import { createInterface } from "node:readline/promises";
 import type { Client, JobFilter } from "@baton/sdk";
 import type { Command } from "commander";
 
-import { usageError } from "./failure.ts";
 import { filterText, isFiltered, type FilterFlags } from "./input/filter-options.ts";
 import { parseInteger } from "./input/option-values.ts";
 import { note } from "./output/output.ts";
 import { openProgress } from "./output/progress.ts";
+import { usageError } from "../base/shell/cli-error.ts";
 
 /** Options of {@link withManyOptions}. */
 export interface ManyFlags {

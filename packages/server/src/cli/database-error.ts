@@ -1,6 +1,6 @@
 /** What PostgreSQL or the way to it says becomes an error for the person who set DATABASE_URL. */
 import { CONNECTION_FAILED, isCertificateError, isFull } from "../db/errors.ts";
-import { CliError } from "./failure.ts";
+import { CliError } from "../base/shell/cli-error.ts";
 
 /**
  * Runs `work`.

@@ -5,7 +5,8 @@ import { BatonError } from "@baton/sdk";
 
 import { AppError, ERRORS } from "../base/errors.ts";
 import { EXIT, EXIT_MEANINGS, exitCodeOf } from "./exit-codes.ts";
-import { describeFailure, failureText, usageError } from "./failure.ts";
+import { describeFailure, failureText } from "./failure.ts";
+import { usageError } from "../base/shell/cli-error.ts";
 
 describe("describeFailure", () => {
   const ends: readonly (readonly [unknown, number])[] = [

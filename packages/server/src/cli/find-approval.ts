@@ -1,7 +1,6 @@
 /** Finds the approval that `baton runs approve` means when it names no step. */
 import type { Client } from "@baton/sdk";
-
-import { CliError } from "./failure.ts";
+import { CliError } from "../base/shell/cli-error.ts";
 
 /** Approvals that the error names; the search ends there. */
 const FOUND_MAX = 20;

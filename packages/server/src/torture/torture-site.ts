@@ -6,9 +6,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { PLATFORM } from "@baton/sdk/internal";
 
-import { stopInBackground } from "../cli/cluster/background-process.ts";
-import { addressOf, onFreePorts, usualPlan } from "../cli/cluster/cluster-plan.ts";
-import { startCluster } from "../cli/cluster/local-cluster.ts";
+import { stopInBackground } from "../local-cluster/background-process.ts";
+import { addressOf, onFreePorts, usualPlan } from "../local-cluster/cluster-plan.ts";
+import { startCluster } from "../local-cluster/local-cluster.ts";
 import { aDatabaseVictim, type DatabaseVictim } from "./database-victim.ts";
 import { aFakeClock, fakeTimeLibrary, type FakeClock } from "./fake-clock.ts";
 import type { Victims } from "./faults.ts";

@@ -8,8 +8,7 @@ import type { Client } from "@baton/sdk";
 
 import { BAD_ITEMS, plantBadItems } from "./bad-items.ts";
 import { prepareFlood } from "./hurting/bulk-flood.ts";
-import { usageError } from "../cli/failure.ts";
-import { countText } from "../cli/output/count-text.ts";
+import { countText } from "../base/count-text.ts";
 import { ConductorLoad } from "./loads/conductor-load.ts";
 import { driveOrders } from "./effects/order-runs.ts";
 import { Failures } from "./failures.ts";
@@ -33,6 +32,7 @@ import { findRepeats, repeatFaults, withoutRetriedSteps } from "./costs/repeats.
 import { runFaults } from "./run-faults.ts";
 import { tickFaults } from "./tick-faults.ts";
 import { TorturedRuns } from "./tortured-runs.ts";
+import { usageError } from "../base/shell/cli-error.ts";
 
 export interface TortureOptions extends TortureRun {
   readonly client: Client;

@@ -6,7 +6,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 
-import { freePorts } from "../../src/cli/cluster/free-ports.ts";
+import { freePorts } from "../../src/local-cluster/free-ports.ts";
 import { installPackage } from "../install-package.ts";
 import { aProgramLog } from "../program-log.ts";
 import { until } from "../until.ts";

@@ -7,7 +7,7 @@ import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
 
-import { freePort } from "../../src/cli/cluster/free-ports.ts";
+import { freePort } from "../../src/local-cluster/free-ports.ts";
 import { MasterServiceService as master } from "../../src/compat/gen/conductor/master.ts";
 import { OrchestratorService } from "../../src/compat/gen/orchestrator/orchestrator.ts";
 import { aDirectory } from "../a-directory.ts";

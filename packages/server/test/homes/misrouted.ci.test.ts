@@ -6,7 +6,7 @@ import { before, describe, it } from "node:test";
 
 import { createOutbox, createWorker, task } from "@baton/sdk";
 
-import { freePort } from "../../src/cli/cluster/free-ports.ts";
+import { freePort } from "../../src/local-cluster/free-ports.ts";
 import { aPool } from "../a-pool.ts";
 import { logger } from "../outbox/an-outbox.ts";
 import { suiteCleanup } from "../suite.ts";

@@ -15,9 +15,9 @@ import { createWorker, task } from "@baton/sdk";
 import { Agent, fetch } from "undici";
 
 import { lacksPython, pythonEnvironment } from "../../../../test/python-environment.ts";
-import { freePort } from "../../src/cli/cluster/free-ports.ts";
-import { PROXY_PROGRAMS } from "../../src/cli/cluster/local-proxy.ts";
-import { planProxy, type ProxyPlan } from "../../src/cli/proxy/proxy-plan.ts";
+import { freePort } from "../../src/local-cluster/free-ports.ts";
+import { PROXY_PROGRAMS } from "../../src/local-cluster/local-proxy.ts";
+import { planProxy, type ProxyPlan } from "../../src/proxy/proxy-plan.ts";
 import { randomOf } from "../../src/torture/random.ts";
 import { sealToken } from "../../src/workflows/domain/run-token.ts";
 import { installPackage } from "../install-package.ts";

@@ -4,7 +4,7 @@ import { it } from "node:test";
 import { createClient, createOutbox, task } from "@baton/sdk";
 
 import { aPool } from "../a-pool.ts";
-import { freePorts } from "../../src/cli/cluster/free-ports.ts";
+import { freePorts } from "../../src/local-cluster/free-ports.ts";
 import { startEmbeddedPostgres } from "../../src/db/embedded/embedded.ts";
 import { temporaryDataDirectory } from "../../src/db/embedded/temporary-directory.ts";
 import { startCli } from "../cli.ts";

@@ -11,7 +11,7 @@ import { S3 } from "@aws-sdk/client-s3";
 
 import { condaProgram } from "../../../../test/conda-program.ts";
 import { localServer } from "../../../tasks/test/local-server.ts";
-import { freePort } from "../../src/cli/cluster/free-ports.ts";
+import { freePort } from "../../src/local-cluster/free-ports.ts";
 import { aProgramLog } from "../program-log.ts";
 import { until } from "../until.ts";
 

@@ -1,4 +1,4 @@
-import { freePorts } from "../../../../packages/server/src/cli/cluster/free-ports.ts";
+import { freePorts } from "../../../../packages/server/src/local-cluster/free-ports.ts";
 import { aPool } from "../../../../packages/server/test/a-pool.ts";
 import { databaseUrl } from "../../../../packages/server/test/database.ts";
 import { startTestPostgres } from "../../../../packages/server/test/run-postgres.ts";

@@ -1,11 +1,11 @@
 /** What people see when a cluster has started: what runs where, and what to try. */
 import path from "node:path";
 
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { commandName, paint } from "../output/terminal.ts";
 import { durationText } from "../output/time-text.ts";
-import { addressOf, installationsOf, type ClusterPlan } from "./cluster-plan.ts";
-import type { ClusterProcess } from "./cluster-process.ts";
+import { addressOf, installationsOf, type ClusterPlan } from "../../local-cluster/cluster-plan.ts";
+import type { ClusterProcess } from "../../local-cluster/cluster-process.ts";
 
 export interface ClusterFacts {
   readonly plan: ClusterPlan;

@@ -2,11 +2,11 @@ import type { Calendar } from "@baton/sdk";
 import { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
-import { CliError } from "../failure.ts";
 import { hintText } from "../output/hint-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { sheetText, tableText, type Column } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 /** `baton calendars` */
 export function createCommand(): Command {

@@ -5,7 +5,7 @@ import { Command } from "commander";
 
 import { loopsText } from "../cluster/loops-text.ts";
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
-import { INSTALLATIONS, nextPlan, usualPlan } from "../cluster/cluster-plan.ts";
+import { INSTALLATIONS, nextPlan, usualPlan } from "../../local-cluster/cluster-plan.ts";
 import { clusterProblems } from "../cluster/cluster-problems.ts";
 import { clusterText } from "../cluster/cluster-screen.ts";
 import {
@@ -13,15 +13,15 @@ import {
   readPlan,
   startCluster,
   stopCluster,
-} from "../cluster/local-cluster.ts";
-import { usageError } from "../failure.ts";
+} from "../../local-cluster/local-cluster.ts";
 import { parseInteger, parseOneMore } from "../input/option-values.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { forTerminal, printable } from "../output/terminal.ts";
 import { agoText } from "../output/time-text.ts";
 import { openSteps } from "../run/dev-screen.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 interface DirectoryFlags {
   readonly directory?: string;

@@ -1,6 +1,5 @@
 import { Command } from "commander";
 
-import { usageError } from "../failure.ts";
 import { parseInteger, parseOneMore } from "../input/option-values.ts";
 import {
   configOf,
@@ -9,6 +8,7 @@ import {
   type SettingFlags,
 } from "../input/setting-options.ts";
 import { runDev } from "../run/run-dev.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 interface Flags {
   readonly tasks?: readonly string[];

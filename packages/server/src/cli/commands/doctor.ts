@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { reasonOf } from "../../base/error-reason.ts";
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { findingPage, manualLine } from "../output/manual-link.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
 import { subjectLines } from "../output/risk-text.ts";

@@ -1,6 +1,5 @@
 import { Command } from "commander";
-
-import { usageError } from "../failure.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 /** The help of `baton embed`. baton.ts runs the command itself. */
 export function createCommand(): Command {

@@ -6,9 +6,9 @@ import { Argument, Command, InvalidArgumentError } from "commander";
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import type { Column } from "../output/table.ts";
-import { haproxyConfig } from "../proxy/haproxy.ts";
-import { nginxConfig } from "../proxy/nginx.ts";
-import { planProxy, type Upstreams } from "../proxy/proxy-plan.ts";
+import { haproxyConfig } from "../../proxy/haproxy.ts";
+import { nginxConfig } from "../../proxy/nginx.ts";
+import { planProxy, type Upstreams } from "../../proxy/proxy-plan.ts";
 import { tableCommand } from "../resource-commands.ts";
 
 interface ProxyFlags extends ClientFlags {

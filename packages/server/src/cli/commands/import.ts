@@ -2,7 +2,6 @@ import { Command } from "commander";
 
 import { clientCommand } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
-import { usageError } from "../failure.ts";
 import { ConductorApi } from "../import/conductor-api.ts";
 import { definitionsOfFolder, definitionsOfServer } from "../import/conductor-definitions.ts";
 import {
@@ -17,6 +16,7 @@ import { hintText } from "../output/hint-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { apiKeyFor } from "../saved-keys.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 /** `baton import` */
 export function createCommand(): Command {

@@ -4,11 +4,11 @@ import { readFile, writeFile } from "node:fs/promises";
 import { Command } from "commander";
 
 import { reasonOf } from "../../base/error-reason.ts";
-import { CliError, usageError } from "../failure.ts";
 import { readProject } from "../init/read-project.ts";
 import { starterFor, type StarterFile } from "../init/starter.ts";
 import { note, writeLine } from "../output/output.ts";
 import { commandName } from "../output/terminal.ts";
+import { usageError, CliError } from "../../base/shell/cli-error.ts";
 
 /** `baton init` */
 export function createCommand(): Command {

@@ -10,10 +10,10 @@ import { defaultDataDirectory } from "../../db/embedded/data-directory.ts";
 import { superviseEmbeddedPostgres } from "../../db/embedded/supervise.ts";
 import { migrate, migrationStatus } from "../../db/migrate.ts";
 import { explainingDatabaseErrors } from "../database-error.ts";
-import { usageError } from "../failure.ts";
 import { configOf, withSettingOptions, type SettingFlags } from "../input/setting-options.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { tableText } from "../output/table.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 interface Flags extends SettingFlags {
   readonly status?: true;

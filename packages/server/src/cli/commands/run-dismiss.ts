@@ -6,12 +6,12 @@ import { Command, Option } from "commander";
 
 import { UNRESOLVED_REASONS } from "../../workflows/domain/repairs/unresolved.ts";
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { CliError, usageError } from "../failure.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { note, writeJson, writeLine, writeView } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
+import { usageError, CliError } from "../../base/shell/cli-error.ts";
 
 interface DismissFlags
   extends ClientFlags, RunFilterFlags, Pick<UnresolvedFilter, "step" | "reason"> {

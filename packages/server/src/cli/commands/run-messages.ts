@@ -3,12 +3,12 @@ import type { RunAddress, RunMessage } from "@baton/sdk";
 import type { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
-import { CliError } from "../failure.ts";
 import { readText, STDIN } from "../input/input.ts";
 import { parseDuration } from "../input/option-values.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { printable } from "../output/terminal.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 interface MessageFlags extends ClientFlags {
   readonly key?: string;

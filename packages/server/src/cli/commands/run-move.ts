@@ -2,12 +2,12 @@
 import type { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
-import { CliError, usageError } from "../failure.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
 import { tableText } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
 import { CHANGE_COLUMNS } from "./run-triage.ts";
+import { usageError, CliError } from "../../base/shell/cli-error.ts";
 
 interface MoveFlags extends ClientFlags {
   readonly workflow?: string;

@@ -4,16 +4,16 @@ import { Argument, Command } from "commander";
 
 import { RUN_ACTIVITIES, RUN_STATES } from "../../workflows/domain/run-schemas.ts";
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { CliError } from "../failure.ts";
 import { decisionsOf, withDecisionOptions, type DecisionFlags } from "../input/decision-options.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
 import { stepText } from "../output/run-text.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
 import { agoText } from "../output/time-text.ts";
 import { tableCommand } from "../resource-commands.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 export function stepCommand(): Command {
   return clientCommand("step", "Shows a step with its stack, its attempts and its whole output.")

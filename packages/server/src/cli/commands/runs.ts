@@ -4,7 +4,6 @@ import { RUN_OPTIONS } from "@baton/sdk/internal";
 import { Command } from "commander";
 
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { CliError } from "../failure.ts";
 import { onlyApproval } from "../find-approval.ts";
 import { decisionsOf, withDecisionOptions, type DecisionFlags } from "../input/decision-options.ts";
 import { readText, STDIN } from "../input/input.ts";
@@ -31,6 +30,7 @@ import {
 import { dismissCommand } from "./run-dismiss.ts";
 import { askCommand, sendCommand, stateCommand } from "./run-messages.ts";
 import { moveCommand } from "./run-move.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 const SHOWN_DEFAULT = 20;
 

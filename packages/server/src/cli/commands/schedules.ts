@@ -4,7 +4,6 @@ import { Command } from "commander";
 
 import { expectedZone } from "../../base/time/time-zone.ts";
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { usageError } from "../failure.ts";
 import { optionsOfFlags, withOptionFlags } from "../input/option-flags.ts";
 import { limitOption, take } from "../input/list-limit.ts";
 import { parseInstant, parseInstantOrAge, parseInteger } from "../input/option-values.ts";
@@ -17,7 +16,7 @@ import {
   type PolicyFlags,
   type RuleFlags,
 } from "../input/rule-options.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { hintText } from "../output/hint-text.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
@@ -31,6 +30,7 @@ import {
 } from "../output/schedule-text.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 const PLANNED_SHOWN_MAX = 50;
 const PREVIEW_DEFAULT = 10;

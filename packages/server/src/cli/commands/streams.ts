@@ -3,13 +3,13 @@ import { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
-import { CliError } from "../failure.ts";
 import { parseInteger } from "../input/option-values.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { note, writeJsonLine, writeLine, writeView } from "../output/output.ts";
 import { StreamPrinter } from "../output/stream-printer.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { warn } from "../output/warnings.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 type Owner = { readonly runId: string } | { readonly jobId: string };
 type Listed = Awaited<ReturnType<Client["streams"]["list"]>>[number];

@@ -2,11 +2,10 @@ import { createClient } from "@baton/sdk";
 import { PLATFORM } from "@baton/sdk/internal";
 import { Command, Option } from "commander";
 
-import { INSTALLATIONS } from "../cluster/cluster-plan.ts";
+import { INSTALLATIONS } from "../../local-cluster/cluster-plan.ts";
 import { EXIT } from "../exit-codes.ts";
-import { usageError } from "../failure.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { note, writeLine } from "../output/output.ts";
 import { faultTable } from "../../torture/costs/fault-table.ts";
 import { openInstallations } from "../../torture/installations/site.ts";
@@ -14,6 +13,7 @@ import { tortureInstallations } from "../../torture/installations/torture-instal
 import { JournalReader } from "../../torture/journal.ts";
 import { inTemporaryPlace, openTortureSite, type TortureSite } from "../../torture/torture-site.ts";
 import { torture, type TortureRun, type Verdict } from "../../torture/torture.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 interface Flags {
   readonly duration: number;

@@ -4,7 +4,7 @@ import { Command } from "commander";
 import { LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { limitOption, take } from "../input/list-limit.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { agoText } from "../output/time-text.ts";

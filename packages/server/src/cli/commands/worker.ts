@@ -2,7 +2,6 @@ import { Command, Option } from "commander";
 
 import { isServiceVariable } from "../../config/config.ts";
 import { tlsOf, withConnectionOptions, type ConnectionFlags } from "../client.ts";
-import { usageError } from "../failure.ts";
 import {
   parseDuration,
   parseInstantOrDuration,
@@ -15,6 +14,7 @@ import { runWorker } from "../run/run-worker.ts";
 import { LOG_LEVELS, readWorkerSettings, SLOTS_MAX, workerLabels } from "../run/worker-settings.ts";
 import { runWatcher } from "../watch/run-watcher.ts";
 import { openWatcherLink } from "../watch/watcher-link.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 const METRICS_PORT = "BATON_WORKER_METRICS_PORT";
 

@@ -4,15 +4,15 @@ import { Command } from "commander";
 
 import type { WorkflowDefinition } from "../../workflows/domain/definition.ts";
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
-import { CliError } from "../failure.ts";
 import { parseInteger, parseList } from "../input/option-values.ts";
 import { missingParts } from "../input/workflow-parts.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { hintText } from "../output/hint-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { paint, printable } from "../output/terminal.ts";
 import { agoText } from "../output/time-text.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 const VERSION_MAX = 2 ** 31 - 1;
 

@@ -1,6 +1,6 @@
 /** Calls to a server with Conductor's API. */
 import { isJsonObject, readJson } from "../../base/json/exact-json.ts";
-import { CliError } from "../failure.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 const TIMEOUT_MS = 30_000;
 

@@ -5,8 +5,8 @@ import path from "node:path";
 import { reasonOf } from "../../base/error-reason.ts";
 import { isJsonObject, readJson, rounded } from "../../base/json/exact-json.ts";
 import { decodeText } from "../../config/decode-text.ts";
-import { CliError } from "../failure.ts";
 import type { ConductorApi } from "./conductor-api.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 /** In the order in which they are imported: workflows name tasks, and schedules name workflows. */
 export const DEFINITION_KINDS = [

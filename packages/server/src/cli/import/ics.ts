@@ -10,10 +10,10 @@ import { show } from "../../base/names.ts";
 import { isDate, YEAR_END } from "../../base/time/days.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import { CALENDAR_DATES_MAX } from "../../base/limits.ts";
-import { CliError } from "../failure.ts";
 import { readInput } from "../input/input.ts";
 import { note } from "../output/output.ts";
 import { warn } from "../output/warnings.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 /** Some rules that never match keep the library searching. */
 const TIMEOUT_MS = 20_000;

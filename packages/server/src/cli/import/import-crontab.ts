@@ -9,7 +9,7 @@ import { refuseProblems } from "../input/definitions.ts";
 import { ScheduleEntry } from "../../schedules/domain/schedules-file.ts";
 import { readText, STDIN } from "../input/input.ts";
 import { requestOf } from "../input/schedule-file.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { schedulesText } from "../output/schedule-text.ts";
 import { commandName } from "../output/terminal.ts";

@@ -4,10 +4,9 @@ import type { AppliedSchedule, Client } from "@baton/sdk";
 import { isJsonObject } from "../../base/json/exact-json.ts";
 import { problemText, type Definition, type FileProblem } from "../../config/definition-file.ts";
 import { useClient, type ClientFlags } from "../client.ts";
-import { CliError } from "../failure.ts";
 import { readDefinitionFile } from "../input/definitions.ts";
 import { requestOf } from "../input/schedule-file.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { withPlainOptions } from "../output/json-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { schedulesText } from "../output/schedule-text.ts";
@@ -20,6 +19,7 @@ import {
   problemsOf,
   type ImportedSchedule,
 } from "./imported-schedule.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 export interface KubernetesFlags extends ClientFlags {
   readonly prefix: string;

@@ -5,8 +5,8 @@ import { checkName } from "../../base/names.ts";
 import type { FileProblem, Place } from "../../config/definition-file.ts";
 import { NO_KINDS } from "../../schedules/domain/custom-ticks.ts";
 import { checkSchedule } from "../../schedules/domain/schedule-spec.ts";
-import { usageError } from "../failure.ts";
 import type { ScheduleEntry } from "../../schedules/domain/schedules-file.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 export interface ImportedSchedule {
   /** As `baton schedules apply` reads it. */

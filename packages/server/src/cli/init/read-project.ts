@@ -5,7 +5,7 @@ import path from "node:path";
 import { z } from "zod";
 
 import { reasonOf } from "../../base/error-reason.ts";
-import { CliError } from "../failure.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 /** What decides the form of the starter files. */
 export interface Project {

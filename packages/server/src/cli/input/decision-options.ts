@@ -2,8 +2,8 @@
 import type { RetryDecision } from "@baton/sdk";
 import type { Command } from "commander";
 
-import { CliError } from "../failure.ts";
 import { parseJsonText } from "../output/json-text.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 export interface DecisionFlags {
   readonly notHappened?: readonly string[];

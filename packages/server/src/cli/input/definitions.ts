@@ -11,10 +11,10 @@ import {
   type DefinitionFile,
   type FileProblem,
 } from "../../config/definition-file.ts";
-import { CliError } from "../failure.ts";
 import { withPlainOptions } from "../output/json-text.ts";
 import { warn } from "../output/warnings.ts";
 import { readInput } from "./input.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 const PROBLEMS_SHOWN_MAX = 100;
 

@@ -4,8 +4,8 @@ import { parseEnv } from "node:util";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { decodeText } from "../../config/decode-text.ts";
-import { CliError, usageError } from "../failure.ts";
 import { warn } from "../output/warnings.ts";
+import { usageError, CliError } from "../../base/shell/cli-error.ts";
 
 export const ENV_FILE_OPTION = "--env-file";
 const SETTING = /^(?:BATON_|DATABASE_URL$)/;

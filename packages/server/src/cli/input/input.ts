@@ -5,7 +5,7 @@ import { TextDecoder } from "node:util";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { decodeText } from "../../config/decode-text.ts";
-import { CliError, usageError } from "../failure.ts";
+import { usageError, CliError } from "../../base/shell/cli-error.ts";
 
 /** Far above what a server takes; a file by mistake must not fill the memory. */
 export const INPUT_BYTES_MAX = 128 * 1024 * 1024;

@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 
 import fc from "fast-check";
 
-import { CliError } from "../failure.ts";
 import { checkJobLines, readJobLines, type JobLine } from "./job-lines.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 const NO_DEFAULTS = { task: undefined, options: {} };
 

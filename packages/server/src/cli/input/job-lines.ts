@@ -7,11 +7,11 @@ import { z } from "zod";
 
 import { readTyped } from "../../base/json/typed-values.ts";
 import { show, type SpecProblem } from "../../base/names.ts";
-import { CliError } from "../failure.ts";
 import { parseJsonText, withPlainOptions } from "../output/json-text.ts";
 import { decodeUtf8, INPUT_BYTES_MAX } from "./input.ts";
 import { JobObject } from "./job-line-shape.ts";
 import { WrongLines } from "./wrong-lines.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 /** One line that is not empty. */
 export interface JobLine {

@@ -2,11 +2,11 @@
 import { TextDecoder } from "node:util";
 import { markedEncoding } from "@baton/sdk/internal";
 
-import { CliError, usageError } from "../failure.ts";
 import { warn } from "../output/warnings.ts";
 import { readChunks, requireFile, STDIN } from "./input.ts";
 import { checkJobLines, readJobLines, type JobSource, type LineDefaults } from "./job-lines.ts";
 import { isTableOptionGiven, type TableFlags } from "./table-options.ts";
+import { usageError, CliError } from "../../base/shell/cli-error.ts";
 
 /** Checks all jobs, where the file can be read twice. @throws CliError that names the wrong lines */
 export async function openJobSource(

@@ -4,13 +4,13 @@ import { readTable, TableError, type ReadTable, type TableOptions } from "@baton
 import { show } from "../../base/names.ts";
 import { readNumber } from "../../base/json/exact-json.ts";
 import { memberNamed } from "../../base/json/typed-values.ts";
-import { CliError, usageError } from "../failure.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { warn } from "../output/warnings.ts";
 import { readChunks, readInput } from "./input.ts";
 import { JOB_SCHEMA, jobOf, type JobLine, type JobSource, type LineDefaults } from "./job-lines.ts";
 import type { TableFlags } from "./table-options.ts";
 import { WrongLines } from "./wrong-lines.ts";
+import { usageError, CliError } from "../../base/shell/cli-error.ts";
 
 interface TableSource {
   readonly path: string;

@@ -3,7 +3,6 @@ import { JOB_OPTIONS, type Option, type OptionTable, type OptionValues } from "@
 import { Option as Flag, type Command } from "commander";
 
 import { optionText } from "../../base/option-text.ts";
-import { usageError } from "../failure.ts";
 import {
   parseBoolean,
   parseDuration,
@@ -12,6 +11,7 @@ import {
   parseList,
   parseWantedLabel,
 } from "./option-values.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 /** Adds a flag for each option. @param subject heads them in the help */
 export function withOptionFlags(

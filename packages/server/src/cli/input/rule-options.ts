@@ -3,7 +3,6 @@ import type { Instant, SchedulePolicy, ScheduleRule } from "@baton/sdk";
 import { InvalidArgumentError, Option, type Command } from "commander";
 
 import { reasonOf } from "../../base/error-reason.ts";
-import { usageError } from "../failure.ts";
 import {
   parseDuration,
   parseRuleInstant,
@@ -11,6 +10,7 @@ import {
   parseList,
   parseOneMore,
 } from "./option-values.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 const DIALECTS = ["standard", "quartz", "spring"] as const;
 const SKIPPED_TIMES = ["run_at_jump", "shift", "skip"] as const;

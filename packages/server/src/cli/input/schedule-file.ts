@@ -7,9 +7,9 @@ import {
   SchedulesFile,
   type ScheduleEntry,
 } from "../../schedules/domain/schedules-file.ts";
-import { usageError } from "../failure.ts";
 import { readShapedFile, withLines } from "./definitions.ts";
 import { isModuleFile } from "./input.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 export interface ScheduleFile {
   readonly calendars: readonly Calendar[];

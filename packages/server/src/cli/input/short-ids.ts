@@ -3,7 +3,7 @@ import type { Client } from "@baton/sdk";
 import type { Command } from "commander";
 
 import type { ClientFlags } from "../client.ts";
-import { CliError } from "../failure.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 type IdKind = "job" | "run" | "job|run";
 

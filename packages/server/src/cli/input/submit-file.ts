@@ -8,14 +8,14 @@ import {
 import { JOB_OPTIONS } from "@baton/sdk/internal";
 
 import { useClient, type ClientFlags } from "../client.ts";
-import { CliError } from "../failure.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { writeJson, writeJsonLine, writeLine } from "../output/output.ts";
 import { openProgress } from "../output/progress.ts";
 import type { JobSource, LineDefaults } from "./job-lines.ts";
 import { openJobSource } from "./job-source.ts";
 import { optionsOfFlags } from "./option-flags.ts";
 import type { TableFlags } from "./table-options.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 export interface SubmitFileOptions extends ClientFlags, TableFlags {
   readonly dryRun?: true;

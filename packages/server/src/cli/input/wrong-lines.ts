@@ -1,6 +1,6 @@
 /** Lines of a file that are no jobs: all are counted, and the first are told. */
-import { CliError } from "../failure.ts";
-import { countText } from "../output/count-text.ts";
+import { countText } from "../../base/count-text.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 /** Lines that an error names. */
 const NAMED_MAX = 100;

@@ -5,8 +5,8 @@ import { BatonError, type Client, type RetryDecision } from "@baton/sdk";
 import { ANSWERS, DANGER_TEXTS, DANGERS } from "@baton/sdk/internal";
 import { z } from "zod";
 
-import { CliError } from "../failure.ts";
 import { clientTool, type ClientTool } from "./client-tool.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 const ACTION_NAMES = ["retry_runs", "cancel_runs", "redrive_jobs", "cancel_jobs"] as const;
 /** As many as one answer shows. */

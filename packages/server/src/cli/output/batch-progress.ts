@@ -3,12 +3,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { BatonError, type Client, type JobCounts, type JobFilter, type JobState } from "@baton/sdk";
 
-import { CliError } from "../failure.ts";
-import { countText } from "./count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { hintText } from "./hint-text.ts";
 import { writeLine } from "./output.ts";
 import { openProgress } from "./progress.ts";
 import { printable } from "./terminal.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 const LOOK_EVERY_MS = 500;
 /** Pauses are so many times as long as a count takes, so that a large one does not keep PostgreSQL busy. */

@@ -1,7 +1,7 @@
 /** Explanations as text: what holds something, what ends that, and when it goes on. */
 import type { Explanation, Forecast, Hold } from "@baton/sdk";
 
-import { countText } from "./count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { relationTexts } from "./relations.ts";
 import { riskText } from "./risk-text.ts";
 import { paint, printable, withCommandName } from "./terminal.ts";

@@ -2,7 +2,7 @@
 import type { Attempt, ErrorGroup, Hold, Job, JobError, JobState } from "@baton/sdk";
 
 import { rounded } from "../../base/json/exact-json.ts";
-import { countText } from "./count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { sheetText, tableText, type Column } from "./table.ts";
 import { paint, printable, type Style, withCommandName } from "./terminal.ts";
 import { agoText, durationText } from "./time-text.ts";

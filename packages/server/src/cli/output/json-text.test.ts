@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import type { CliError } from "../failure.ts";
 import { parseJsonText } from "./json-text.ts";
+import type { CliError } from "../../base/shell/cli-error.ts";
 
 describe("parseJsonText", () => {
   const places: readonly (readonly [string, string, { line: number; column: number }])[] = [

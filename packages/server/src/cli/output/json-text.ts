@@ -2,7 +2,7 @@
 import { isJsonObject, readJson, rounded } from "../../base/json/exact-json.ts";
 import { findJsonFault } from "../../base/json/json-fault.ts";
 import { depthExceededAt } from "../../base/json/json-text.ts";
-import { CliError } from "../failure.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 
 /** Servers take 200. */
 const DEPTH_MAX = 1_000;

@@ -2,7 +2,7 @@
 import type { PlannedStep, RetryPlan, Run, UnresolvedStep } from "@baton/sdk";
 import { DANGER_TEXTS, DANGERS } from "@baton/sdk/internal";
 
-import { countText } from "./count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { hintText } from "./hint-text.ts";
 import { tableText, type Column } from "./table.ts";
 import { printable } from "./terminal.ts";

@@ -1,7 +1,7 @@
 /** Risks as text: their subjects, and the commands that repair them. */
 import type { Risk } from "@baton/sdk";
 
-import { countText } from "./count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { paint, printable, withCommandName } from "./terminal.ts";
 import { agoText } from "./time-text.ts";
 

@@ -10,7 +10,7 @@ import type {
 } from "@baton/sdk";
 import { activityText } from "@baton/sdk/internal";
 
-import { countText } from "./count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { ATTEMPT_COLUMNS } from "./job-text.ts";
 import { logLineText } from "./log-line-text.ts";
 import { unresolvedStepsText } from "./repair-text.ts";

@@ -3,7 +3,7 @@ import { isNested } from "../../base/json/exact-json.ts";
 import { compileWorkflow } from "../../workflows/domain/compile-workflow.ts";
 import type { WorkflowDefinition } from "../../workflows/domain/definition.ts";
 import type { Program, Step, StepAction } from "../../workflows/domain/program.ts";
-import { countText } from "./count-text.ts";
+import { countText } from "../../base/count-text.ts";
 import { stepLines, type GraphStep } from "./step-graph.ts";
 import { stepLinesText, type Cell } from "./step-lines-text.ts";
 import { durationText } from "./time-text.ts";

@@ -4,7 +4,7 @@
  */
 import { requireFreePorts } from "../../api/ports.ts";
 import { isLoopback, type Config } from "../../config/config.ts";
-import { usageError } from "../failure.ts";
+import { usageError } from "../../base/shell/cli-error.ts";
 
 export interface PortFacts {
   /** The variable PORT. */

@@ -16,7 +16,6 @@ import { readWorkerPlugins } from "../../config/worker-file.ts";
 import { startPlugins } from "../../plugins/start-plugins.ts";
 import { startTracing } from "../../telemetry/tracing.ts";
 import { EXIT, type ExitCode } from "../exit-codes.ts";
-import { CliError, usageError } from "../failure.ts";
 import { withCommandName } from "../output/terminal.ts";
 import { apiKeyFor } from "../saved-keys.ts";
 import { replaceDefinitions } from "../watch/replace-definitions.ts";
@@ -25,6 +24,7 @@ import { endsWithin, openLifetime, PARENT_GONE } from "./lifetime.ts";
 import { createLogger } from "./log.ts";
 import { watchStrayErrors } from "./stray-errors.ts";
 import type { WorkerSettings } from "./worker-settings.ts";
+import { usageError, CliError } from "../../base/shell/cli-error.ts";
 
 export interface RunWorkerOptions {
   /** Passed on to the SDK. */

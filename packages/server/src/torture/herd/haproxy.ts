@@ -3,9 +3,9 @@ import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import path from "node:path";
 
-import { startInBackground, stopInBackground } from "../../cli/cluster/background-process.ts";
-import { freePorts } from "../../cli/cluster/free-ports.ts";
-import { isServing, untilReady } from "../../cli/cluster/readiness.ts";
+import { startInBackground, stopInBackground } from "../../local-cluster/background-process.ts";
+import { freePorts } from "../../local-cluster/free-ports.ts";
+import { isServing, untilReady } from "../../local-cluster/readiness.ts";
 
 export interface Haproxy extends AsyncDisposable {
   /** `http://host:port` */

@@ -4,8 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Client } from "@baton/sdk";
 
-import { logFileOf } from "../../cli/cluster/background-process.ts";
-import { countText } from "../../cli/output/count-text.ts";
+import { logFileOf } from "../../local-cluster/background-process.ts";
+import { countText } from "../../base/count-text.ts";
 import type { Failures } from "../failures.ts";
 import { secondsText } from "../costs/fault-table.ts";
 import { whileSlow, type Fault, type Kinds, type OwnCluster, type Victims } from "../faults.ts";

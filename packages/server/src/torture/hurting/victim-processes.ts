@@ -1,5 +1,5 @@
 /** Kills, halts, stops and restarts the servers and workers of a torture, and notes each outage. */
-import { pidInBackground, stopInBackground } from "../../cli/cluster/background-process.ts";
+import { pidInBackground, stopInBackground } from "../../local-cluster/background-process.ts";
 import type { Outage, OutageLog } from "../costs/outages.ts";
 
 export interface VictimProcessesOptions {

@@ -9,10 +9,10 @@ import {
   installationsOf,
   onFreePorts,
   usualPlan,
-} from "../../cli/cluster/cluster-plan.ts";
-import { startCluster, stopCluster } from "../../cli/cluster/local-cluster.ts";
-import { namespaceOf } from "../../cli/cluster/local-installations.ts";
-import { startProxy } from "../../cli/cluster/local-proxy.ts";
+} from "../../local-cluster/cluster-plan.ts";
+import { startCluster, stopCluster } from "../../local-cluster/local-cluster.ts";
+import { namespaceOf } from "../../local-cluster/local-installations.ts";
+import { startProxy } from "../../local-cluster/local-proxy.ts";
 import { childrenOf, waitUntilGone } from "../../db/embedded/postmaster.ts";
 import { sendSignal } from "../database-victim.ts";
 import { SLOTS, TASK_FILE, type Place } from "../torture-site.ts";

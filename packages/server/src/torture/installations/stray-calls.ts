@@ -1,7 +1,7 @@
 /** Calls that go to the wrong installation on purpose, and installations that race for new namespaces. */
 import { BatonError, task, type Client } from "@baton/sdk";
 
-import { namespaceOf } from "../../cli/cluster/local-installations.ts";
+import { namespaceOf } from "../../local-cluster/local-installations.ts";
 import { Background } from "../background.ts";
 import { Failures } from "../failures.ts";
 import { LOAD_TASK, loadJob } from "../load-job.ts";

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Client } from "@baton/sdk";
 
-import { namespaceOf, STANDBY } from "../../cli/cluster/local-installations.ts";
+import { namespaceOf, STANDBY } from "../../local-cluster/local-installations.ts";
 import type { FaultKind, Faults } from "../faults.ts";
 import { checkHistory } from "../history.ts";
 import { hurt } from "../hurting/hurt.ts";

@@ -2,10 +2,10 @@ import { createClient } from "@baton/sdk";
 import { Command } from "commander";
 
 import { tlsOf, withConnectionOptions, type ConnectionFlags } from "../../client.ts";
-import { usageError } from "../../failure.ts";
 import { readHidden } from "../../input/hidden-input.ts";
 import { note } from "../../output/output.ts";
 import { saveKey } from "../../saved-keys.ts";
+import { usageError } from "../../../base/shell/cli-error.ts";
 
 interface LoginFlags extends ConnectionFlags {
   readonly forget?: true;

@@ -2,10 +2,10 @@ import type { Quota } from "@baton/sdk";
 import { Command, Option } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
-import { usageError } from "../../failure.ts";
 import { parseInteger } from "../../input/option-values.ts";
 import { writeLine, writeView } from "../../output/output.ts";
 import { sheetText } from "../../output/table.ts";
+import { usageError } from "../../../base/shell/cli-error.ts";
 
 /** `baton quota` */
 export function createCommand(): Command {

@@ -4,7 +4,6 @@ import { decodeJwt, decodeProtectedHeader } from "jose";
 import type { Config } from "../../../config/config.ts";
 import { loadConfig } from "../../../config/load-config.ts";
 import { checkToken, makeToken } from "../../../config/own-tokens.ts";
-import { usageError } from "../../failure.ts";
 import { readHidden } from "../../input/hidden-input.ts";
 import { parseDuration, parseList } from "../../input/option-values.ts";
 import {
@@ -16,6 +15,7 @@ import { note, writeJson, writeLine } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
 import { agoText } from "../../output/time-text.ts";
+import { usageError } from "../../../base/shell/cli-error.ts";
 
 const DURATION_MS_DEFAULT = 24 * 3_600_000;
 /** What a token says. */

@@ -11,9 +11,8 @@ import { Command, Option } from "commander";
 
 import { COUNT_MAX } from "../../../base/limits.ts";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
-import { CliError } from "../../failure.ts";
 import { limitOption, take } from "../../input/list-limit.ts";
-import { countText } from "../../output/count-text.ts";
+import { countText } from "../../../base/count-text.ts";
 import { hintText } from "../../output/hint-text.ts";
 import { parseJsonText } from "../../output/json-text.ts";
 import { optionsOfFlags, withOptionFlags } from "../../input/option-flags.ts";
@@ -22,6 +21,7 @@ import { tableText, type Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
 import { agoText } from "../../output/time-text.ts";
 import { tableCommand } from "../../resource-commands.ts";
+import { CliError } from "../../../base/shell/cli-error.ts";
 
 /** `baton app-events` */
 export function createCommand(): Command {

@@ -13,12 +13,12 @@ import { loadTasks, loadWorkflows, taskPlugin, TasksNotLoaded } from "@baton/tas
 import { readWorkerPlugins } from "../../../config/worker-file.ts";
 import { startPlugins } from "../../../plugins/start-plugins.ts";
 import { useClient, type ClientFlags } from "../../client.ts";
-import { CliError, usageError } from "../../failure.ts";
-import { countText } from "../../output/count-text.ts";
+import { countText } from "../../../base/count-text.ts";
 import { note, writeJson, writeLine } from "../../output/output.ts";
 import { paint, printable, printableLines } from "../../output/terminal.ts";
 import { createLogger } from "../../run/log.ts";
 import { changeLines } from "./change-text.ts";
+import { usageError, CliError } from "../../../base/shell/cli-error.ts";
 
 interface Finding extends FunctionCheck {
   readonly workflow: string;

@@ -3,7 +3,6 @@ import { Command } from "commander";
 
 import { changeMany, STEP_JOBS, withManyOptions, type ManyFlags } from "../../change-many.ts";
 import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
-import { usageError } from "../../failure.ts";
 import {
   filterOf,
   isFiltered,
@@ -11,8 +10,9 @@ import {
   withFilterOptions,
   type FilterFlags,
 } from "../../input/filter-options.ts";
-import { countText } from "../../output/count-text.ts";
+import { countText } from "../../../base/count-text.ts";
 import { note, writeJson, writeLine } from "../../output/output.ts";
+import { usageError } from "../../../base/shell/cli-error.ts";
 
 type Flags = ClientFlags & FilterFlags & ManyFlags & { readonly reason?: string };
 

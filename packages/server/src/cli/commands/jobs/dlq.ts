@@ -3,7 +3,6 @@ import { Command } from "commander";
 
 import { changeMany, STEP_JOBS, withManyOptions, type ManyFlags } from "../../change-many.ts";
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../../client.ts";
-import { usageError } from "../../failure.ts";
 import {
   filterOf,
   isFiltered,
@@ -11,13 +10,14 @@ import {
   type FilterFlags,
 } from "../../input/filter-options.ts";
 import { parseInteger } from "../../input/option-values.ts";
-import { countText } from "../../output/count-text.ts";
+import { countText } from "../../../base/count-text.ts";
 import { hintText } from "../../output/hint-text.ts";
 import { deadJobsText, errorGroupsText } from "../../output/job-text.ts";
 import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
 import { retryPlanText } from "../../output/repair-text.ts";
 import { printable } from "../../output/terminal.ts";
 import { printJobs, withPageOptions, type PageFlags } from "./list.ts";
+import { usageError } from "../../../base/shell/cli-error.ts";
 
 /** `baton dlq` */
 export function createCommand(): Command {

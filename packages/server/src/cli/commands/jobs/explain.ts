@@ -3,11 +3,11 @@ import type { Command } from "commander";
 
 import { isUuid } from "../../../base/job-id.ts";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
-import { CliError } from "../../failure.ts";
 import { fullId, isShortId } from "../../input/short-ids.ts";
 import { explanationText } from "../../output/explanation-text.ts";
 import { HOLDS_PAGE, manualLine } from "../../output/manual-link.ts";
 import { note, writeJson, writeLine } from "../../output/output.ts";
+import { CliError } from "../../../base/shell/cli-error.ts";
 
 /** `baton explain` */
 export function createCommand(): Command {

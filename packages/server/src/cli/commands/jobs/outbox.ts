@@ -7,7 +7,6 @@ import { isUuid } from "../../../base/job-id.ts";
 import { sdkLogger } from "../../../base/sdk-logger.ts";
 import { openPlainPool } from "../../../db/plain-pool.ts";
 import { tlsOf, withConnectionOptions, type ConnectionFlags } from "../../client.ts";
-import { CliError, usageError } from "../../failure.ts";
 import { parseDuration, parseInteger } from "../../input/option-values.ts";
 import { note, writeJson, writeLine, writeRawLine, writeView } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
@@ -16,6 +15,7 @@ import { openLifetime } from "../../run/lifetime.ts";
 import { createLogger } from "../../run/log.ts";
 import { apiKeyFor } from "../../saved-keys.ts";
 import { passwordByCommand } from "../../../db/login/password.ts";
+import { usageError, CliError } from "../../../base/shell/cli-error.ts";
 
 interface Flags {
   readonly databaseUrl?: string;

@@ -3,7 +3,6 @@ import { JOB_OPTIONS } from "@baton/sdk/internal";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
-import { CliError, usageError } from "../../failure.ts";
 import { readInput, readText, STDIN } from "../../input/input.ts";
 import { optionsOfFlags, withOptionFlags } from "../../input/option-flags.ts";
 import { parseDuration } from "../../input/option-values.ts";
@@ -18,6 +17,7 @@ import { parseJsonText } from "../../output/json-text.ts";
 import { note, redrawNote, writeJson, writeLine, writeView } from "../../output/output.ts";
 import { warn } from "../../output/warnings.ts";
 import { endsWithin } from "../../run/lifetime.ts";
+import { usageError, CliError } from "../../../base/shell/cli-error.ts";
 
 interface Flags extends ClientFlags, TableFlags {
   readonly inputContentType?: string;

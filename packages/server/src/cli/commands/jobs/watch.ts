@@ -3,7 +3,6 @@ import { JobFailedError } from "@baton/sdk";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
-import { usageError } from "../../failure.ts";
 import {
   filterOf,
   isFiltered,
@@ -18,6 +17,7 @@ import { note, writeJsonLine, writeLine, writeViewLine } from "../../output/outp
 import { printable } from "../../output/terminal.ts";
 import { clockText } from "../../output/time-text.ts";
 import { warn } from "../../output/warnings.ts";
+import { usageError } from "../../../base/shell/cli-error.ts";
 
 type Flags = ClientFlags & FilterFlags & { readonly after?: number };
 

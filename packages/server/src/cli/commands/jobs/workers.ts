@@ -4,14 +4,14 @@ import type { Client, WorkerView } from "@baton/sdk";
 import { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
-import { CliError } from "../../failure.ts";
-import { countText } from "../../output/count-text.ts";
+import { countText } from "../../../base/count-text.ts";
 import { hintText } from "../../output/hint-text.ts";
 import { note, writeLine, writeView } from "../../output/output.ts";
 import type { Column } from "../../output/table.ts";
 import { commandName, printable, type Style } from "../../output/terminal.ts";
 import { agoText } from "../../output/time-text.ts";
 import { tableCommand } from "../../resource-commands.ts";
+import { CliError } from "../../../base/shell/cli-error.ts";
 
 /** `baton workers` */
 export function createCommand(): Command {

@@ -5,7 +5,6 @@ import path from "node:path";
 
 import type { Home } from "@baton/sdk";
 
-import { CliError } from "../failure.ts";
 import { haproxyConfig } from "../proxy/haproxy.ts";
 import { nginxConfig } from "../proxy/nginx.ts";
 import { planProxy, type Listener, type ProxyPlan } from "../proxy/proxy-plan.ts";
@@ -18,6 +17,7 @@ import {
 import type { ClusterProxy, ClusterServer } from "./cluster-plan.ts";
 import type { ClusterProcess } from "./cluster-process.ts";
 import { isServing, requirePortsOf, untilReady } from "./readiness.ts";
+import { CliError } from "../base/shell/cli-error.ts";
 
 interface ProxyProgram {
   readonly configOf: (plan: ProxyPlan) => string;

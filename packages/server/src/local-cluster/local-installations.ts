@@ -2,11 +2,11 @@
 import { rm } from "node:fs/promises";
 import path from "node:path";
 
-import { DEFAULT_NAMESPACE } from "../../base/scope.ts";
-import { socketUrlOf } from "../../db/embedded/answering.ts";
-import { startEmbeddedPostgres, type EmbeddedPostgres } from "../../db/embedded/embedded.ts";
-import { runningPostmaster } from "../../db/embedded/postmaster.ts";
-import { REPLICATION_SETTINGS, startStandby } from "../../db/embedded/standby.ts";
+import { DEFAULT_NAMESPACE } from "../base/scope.ts";
+import { socketUrlOf } from "../db/embedded/answering.ts";
+import { startEmbeddedPostgres, type EmbeddedPostgres } from "../db/embedded/embedded.ts";
+import { runningPostmaster } from "../db/embedded/postmaster.ts";
+import { REPLICATION_SETTINGS, startStandby } from "../db/embedded/standby.ts";
 import { INSTALLATIONS, installationsOf, type ClusterPlan } from "./cluster-plan.ts";
 import type { ClusterProcess } from "./cluster-process.ts";
 import { stopPostgres, type DatabaseCluster } from "./database-cluster.ts";

@@ -1,10 +1,10 @@
 /** What precedes and follows the start of a process of a local cluster. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { requireFreePorts } from "../../api/ports.ts";
-import { CliError } from "../failure.ts";
+import { requireFreePorts } from "../api/ports.ts";
 import type { BackgroundProcess } from "./background-process.ts";
 import type { ClusterProxy } from "./cluster-plan.ts";
+import { CliError } from "../base/shell/cli-error.ts";
 
 /** A process that ends is noticed at once; this is for slow machines. */
 const START_MS_MAX = 180_000;

@@ -10,8 +10,8 @@
  */
 import type { Home } from "@baton/sdk";
 
-import { DEFAULT_NAMESPACE } from "../../base/scope.ts";
-import { usageError } from "../failure.ts";
+import { DEFAULT_NAMESPACE } from "../base/scope.ts";
+import { usageError } from "../base/shell/cli-error.ts";
 
 /** By installation: `host:port` of its servers. */
 export type Upstreams = ReadonlyMap<string, readonly string[]>;

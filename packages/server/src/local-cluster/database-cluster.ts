@@ -12,10 +12,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { z } from "zod";
 
-import type { Account } from "../../db/embedded/account.ts";
-import { openDataDirectory, POSTGRES_USER } from "../../db/embedded/data-directory.ts";
-import { runningPostmaster, stopPostmaster } from "../../db/embedded/postmaster.ts";
-import { CliError } from "../failure.ts";
+import type { Account } from "../db/embedded/account.ts";
+import { openDataDirectory, POSTGRES_USER } from "../db/embedded/data-directory.ts";
+import { runningPostmaster, stopPostmaster } from "../db/embedded/postmaster.ts";
 import {
   logFileOf,
   pidInBackground,
@@ -25,6 +24,7 @@ import {
 } from "./background-process.ts";
 import type { DatabaseNode } from "./cluster-plan.ts";
 import type { ClusterProcess } from "./cluster-process.ts";
+import { CliError } from "../base/shell/cli-error.ts";
 
 export interface DatabaseCluster {
   /** Names all servers; connections follow the primary. */

@@ -3,8 +3,8 @@ import { chmodSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { it } from "node:test";
 
-import { aDirectory } from "../../../test/a-directory.ts";
-import { PLATFORMS, POSIX } from "../../../test/platforms.ts";
+import { aDirectory } from "../../test/a-directory.ts";
+import { PLATFORMS, POSIX } from "../../test/platforms.ts";
 import { pidInBackground, startInBackground, stopInBackground } from "./background-process.ts";
 
 const POWERSHELL = "System32/WindowsPowerShell/v1.0/powershell.exe";

@@ -4,8 +4,8 @@ import os from "node:os";
 import path from "node:path";
 import { it } from "node:test";
 
-import { startEmbeddedPostgres } from "../../db/embedded/embedded.ts";
-import { isAlive } from "../../db/embedded/postmaster.ts";
+import { startEmbeddedPostgres } from "../db/embedded/embedded.ts";
+import { isAlive } from "../db/embedded/postmaster.ts";
 import { usualPlan } from "./cluster-plan.ts";
 import { stopDatabaseCluster } from "./database-cluster.ts";
 

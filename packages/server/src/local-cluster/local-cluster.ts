@@ -7,10 +7,10 @@ import path from "node:path";
 
 import { createClient, type Home } from "@baton/sdk";
 
-import { socketUrlOf } from "../../db/embedded/answering.ts";
-import { defaultDataDirectory } from "../../db/embedded/data-directory.ts";
-import { startEmbeddedPostgres } from "../../db/embedded/embedded.ts";
-import { countText } from "../output/count-text.ts";
+import { socketUrlOf } from "../db/embedded/answering.ts";
+import { defaultDataDirectory } from "../db/embedded/data-directory.ts";
+import { startEmbeddedPostgres } from "../db/embedded/embedded.ts";
+import { countText } from "../base/count-text.ts";
 import {
   logFileOf,
   pidInBackground,

@@ -6,7 +6,7 @@ import { it } from "node:test";
 
 import { createClient } from "@baton/sdk";
 
-import { runCli } from "../../../test/cli.ts";
+import { runCli } from "../../test/cli.ts";
 import { addressOf } from "./cluster-plan.ts";
 import { readPlan } from "./local-cluster.ts";
 

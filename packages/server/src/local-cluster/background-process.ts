@@ -10,9 +10,9 @@ import path from "node:path";
 
 import { PLATFORM } from "@baton/sdk/internal";
 
-import type { Account } from "../../db/embedded/account.ts";
-import { commandLine, isAlive, waitUntilGone } from "../../db/embedded/postmaster.ts";
-import { CliError } from "../failure.ts";
+import type { Account } from "../db/embedded/account.ts";
+import { commandLine, isAlive, waitUntilGone } from "../db/embedded/postmaster.ts";
+import { CliError } from "../base/shell/cli-error.ts";
 
 export interface BackgroundProgram {
   /** Unique in its cluster, and one of its own arguments. */
