@@ -53,8 +53,13 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     files: ["outbox"],
-    only: [...CORE, "outbox", "access/module.ts", "app", "api/grpc"],
-    why: "it turns entries into the requests of a relay, and passes them through the pipeline",
+    only: [...CORE, "outbox", "access/module.ts", "app", "requests"],
+    why: "it reads entries as the requests that a relay would send, and passes them through the pipeline",
+  },
+  {
+    files: ["requests"],
+    only: ["requests", "base", "**/domain"],
+    why: "both the APIs and the outbox read requests with it",
   },
   {
     files: ["settings"],

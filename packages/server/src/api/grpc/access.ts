@@ -2,7 +2,7 @@
 import { AccessServiceDefinition } from "@baton/sdk/contract";
 import { forDisplay } from "../../app/display.ts";
 import type { Method, MethodContext } from "./methods.ts";
-import { presentText } from "./present.ts";
+import { presentText } from "../../requests/present.ts";
 import { serve } from "./serve.ts";
 
 export function accessMethods(context: MethodContext): readonly Method[] {

@@ -4,7 +4,7 @@ import { forDisplay } from "../../app/display.ts";
 import { checkJsonText } from "../../base/json/json-text.ts";
 import type { ChannelsView } from "../../notifications/operations/channels.ts";
 import type { Method, MethodContext } from "./methods.ts";
-import { presentText, requireJson } from "./present.ts";
+import { presentText, requireJson } from "../../requests/present.ts";
 import { serve } from "./serve.ts";
 
 export function channelMethods(context: MethodContext): readonly Method[] {

@@ -4,7 +4,7 @@ import { EXPLAINED_KINDS } from "../../app/domain/explanation.ts";
 import { memberOf } from "../../base/pages.ts";
 import { PAUSABLE_KINDS } from "../../engine/domain/pause.ts";
 import type { Method, MethodContext } from "./methods.ts";
-import { presentText } from "./present.ts";
+import { presentText } from "../../requests/present.ts";
 import { serve } from "./serve.ts";
 
 export function holdMethods(context: MethodContext): readonly Method[] {

@@ -2,7 +2,7 @@
 import { LimitServiceDefinition } from "@baton/sdk/contract";
 import { LimitDefinition } from "../../engine/domain/views/limit-view.ts";
 import type { Method, MethodContext } from "./methods.ts";
-import { fromMessage } from "./present.ts";
+import { fromMessage } from "../../requests/present.ts";
 import { serve } from "./serve.ts";
 
 export function limitMethods(context: MethodContext): readonly Method[] {

@@ -5,9 +5,10 @@ import type {
 } from "@baton/sdk/contract";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { TaskOptions, type TaskDefinition } from "../../engine/domain/views/task-view.ts";
-import type { Labels, Wants } from "../../engine/domain/wants.ts";
-import { fromMessage, requireJson } from "./present.ts";
+import type { Wants } from "../../engine/domain/wants.ts";
+import { fromMessage, requireJson } from "../../requests/present.ts";
 import type { Fields } from "./serve.ts";
+import { wantsFromMessage } from "../../requests/job-spec-message.ts";
 
 /**
  * Translates a definition; ranges are checked by the operation.
@@ -19,18 +20,6 @@ export function taskDefinitionFromMessage(message: TaskDefinitionMessage): TaskD
     name: message.name,
     ...fromMessage(TaskOptions, { ...message, ...wantsFromMessage(message.wants) }),
     inputSchema: schemaText(message.inputSchema),
-  };
-}
-
-/** Empty lists of labels and 0 slots become absent. */
-export function wantsFromMessage(message: WantsMessage | undefined): Wants | undefined {
-  if (message === undefined) return undefined;
-  const present = (labels: Labels): Labels | undefined =>
-    Object.keys(labels).length === 0 ? undefined : labels;
-  return {
-    requires: present(message.requires),
-    prefers: present(message.prefers),
-    slots: message.slots === 0 ? undefined : message.slots,
   };
 }
 

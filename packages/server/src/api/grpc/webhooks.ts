@@ -10,7 +10,7 @@ import {
   type WebhookView,
 } from "../../webhooks/domain/webhook.ts";
 import type { Method, MethodContext } from "./methods.ts";
-import { fromMessage, requireJson } from "./present.ts";
+import { fromMessage, requireJson } from "../../requests/present.ts";
 import { serve } from "./serve.ts";
 
 export function webhookMethods(context: MethodContext): readonly Method[] {

@@ -7,21 +7,16 @@ import {
   type SkipStepRequest,
   RunServiceDefinition,
   RunServiceService,
-  type SignalRunRequest,
   StartRunRequest,
   type StartRunResponse,
   StartRunsRequest,
   WatchRunRequest,
   WorkflowServiceDefinition,
 } from "@baton/sdk/contract";
-import { RUN_OPTIONS } from "@baton/sdk/internal";
 
 import { forDisplay } from "../../app/display.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
-import { readJson } from "../../base/json/exact-json.ts";
-import { asData } from "../../base/json/opaque-json.ts";
-import { checkJsonText } from "../../base/json/json-text.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { memberOf } from "../../base/pages.ts";
 import type { GivenDecision } from "../../workflows/domain/repairs/decisions.ts";
@@ -33,16 +28,13 @@ import {
   RunFilterSchema,
   type RunChangesView,
 } from "../../workflows/domain/run-filter.ts";
-import type { RunRequest } from "../../workflows/domain/run-request.ts";
-import { readEach } from "../read-each.ts";
-import { readOptions } from "../read-options.ts";
-import { runTargetOf } from "../run-target.ts";
+import { readEach } from "../../requests/read-each.ts";
 import { decodeMessage } from "./decode.ts";
 import { type IncomingCall, requestIdOf } from "./entrance-request.ts";
 import { errorFields, errorStatus } from "./error-status.ts";
 import { groupMethod } from "./group-method.ts";
 import { type Method, type MethodContext, serverStream } from "./methods.ts";
-import { fromMessage, presentText, requireJson } from "./present.ts";
+import { fromMessage, presentText } from "../../requests/present.ts";
 import { serve } from "./serve.ts";
 import {
   runEntryMessage,
@@ -52,7 +44,8 @@ import {
 } from "./workflow-message.ts";
 import { recordMessage } from "./workers/checkpoint-message.ts";
 import { tokenKeyOf } from "../token-key.ts";
-import { addressOf, messageOf } from "./messages.ts";
+import { addressOf, messageOf } from "../../requests/message-request.ts";
+import { runRequest, signalOf, definitionOf, checkedJson } from "../../requests/run-request.ts";
 
 const START_CALLS_MAX = 100;
 
@@ -260,45 +253,6 @@ function changeMany(
     reason: presentText(reason),
     decisions: decisionsOf(decisions),
   });
-}
-
-/** @throws AppError malformed_json, payload_too_large */
-export function definitionOf(given: string): unknown {
-  // Its constants become parts of payloads.
-  return readJson(asData(checkedJson("definition", given, MESSAGE_BYTES_MAX).text));
-}
-
-/** @throws AppError malformed_json, payload_too_large */
-function checkedJson(
-  field: string,
-  text: string,
-  bytesMax: number,
-): { readonly text: string; readonly value: unknown } {
-  return requireJson(checkJsonText(text, { bytesMax }), field, `${field} must be JSON`);
-}
-
-export function signalOf(
-  { name, payload, signalId, execution }: SignalRunRequest,
-  payloadBytesMax: number,
-) {
-  const { text } = checkedJson("payload", payload || "null", payloadBytesMax);
-  return { name, payload: text, id: presentText(signalId), execution };
-}
-
-export function runRequest(request: StartRunRequest, payloadBytesMax: number): RunRequest {
-  const { workflow, version, definition, input, traceParent, waitedMs, eventsAfterMs } = request;
-  return {
-    ...runTargetOf({
-      workflow: presentText(workflow),
-      version,
-      definition: definition === "" ? undefined : definitionOf(definition),
-    }),
-    input: checkedJson("input", input || "null", payloadBytesMax).text,
-    ...readOptions(RUN_OPTIONS, request, "message"),
-    traceParent: presentText(traceParent),
-    waitedMs,
-    eventsAfterMs,
-  };
 }
 
 async function* watch(

@@ -6,7 +6,7 @@ import { forDisplay } from "../../app/display.ts";
 import { instant, optional, resource } from "../../base/schema.ts";
 import type { HttpApp } from "../http/app.ts";
 import { pageOf, viewOf } from "../http/view-json.ts";
-import { parseOptionalInstant } from "./instant.ts";
+import { parseOptionalInstant } from "../../requests/instant.ts";
 import { refusals } from "./refusals.ts";
 import { routesOf } from "./route.ts";
 

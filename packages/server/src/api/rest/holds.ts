@@ -8,7 +8,7 @@ import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { sharedRead } from "../http/shared-read.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
-import { parseOptionalInstant } from "./instant.ts";
+import { parseOptionalInstant } from "../../requests/instant.ts";
 import { reason } from "./jobs/job-change.ts";
 import { refusals } from "./refusals.ts";
 import { closed, routesOf } from "./route.ts";

@@ -10,7 +10,7 @@ import type { HttpApp } from "../http/app.ts";
 import { memberOf } from "../http/json-body.ts";
 import type { RouteOptions } from "../http/routes.ts";
 import { viewOf } from "../http/view-json.ts";
-import { readOptions } from "../read-options.ts";
+import { readOptions } from "../../requests/read-options.ts";
 import { payloadText, type WithPayloads } from "../values/body-payloads.ts";
 import { traceOf } from "./jobs/job-submit.ts";
 import { refusals } from "./refusals.ts";

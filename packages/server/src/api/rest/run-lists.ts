@@ -18,7 +18,7 @@ import {
 import { RunActivity, RunPage, RunState } from "../../workflows/domain/run-schemas.ts";
 import type { HttpApp } from "../http/app.ts";
 import { viewOf, withoutNulls } from "../http/view-json.ts";
-import { parseOptionalInstantOrAge } from "./instant.ts";
+import { parseOptionalInstantOrAge } from "../../requests/instant.ts";
 import { reason } from "./jobs/job-change.ts";
 import { INSTANT } from "./jobs/job-filter.ts";
 import { refusals } from "./refusals.ts";

@@ -7,7 +7,7 @@ import { Type } from "@fastify/type-provider-typebox";
 import type { HttpApp } from "../../api/http/app.ts";
 import { memberOf } from "../../api/http/json-body.ts";
 import { textOf } from "../../api/http/view-json.ts";
-import { parseOptionalInstant } from "../../api/rest/instant.ts";
+import { parseOptionalInstant } from "../../requests/instant.ts";
 import { withJsonMembers } from "../../api/rest/jobs/job-json.ts";
 import { traceOf } from "../../api/rest/jobs/job-submit.ts";
 import { refusals } from "../../api/rest/refusals.ts";

@@ -10,10 +10,8 @@ import {
   type Route,
 } from "@baton/sdk/internal";
 
-import { eventOf } from "../../api/grpc/app-events/app-events.ts";
-import { jobSpecFromMessage } from "../../api/grpc/jobs/job-spec-message.ts";
-import { messageOf } from "../../api/grpc/messages.ts";
-import { runRequest, signalOf } from "../../api/grpc/workflows.ts";
+import { jobSpecFromMessage } from "../../requests/job-spec-message.ts";
+import { messageOf } from "../../requests/message-request.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { heldBytesOf } from "../../base/json/json-outline.ts";
@@ -21,6 +19,8 @@ import { PROCESS_BUDGET } from "../../base/memory/memory-budget.ts";
 import { sdkLogger } from "../../base/sdk-logger.ts";
 import type { Core } from "../../engine/core.ts";
 import { outboxClaim, poolOf, type TakenEntry } from "../store/outbox.ts";
+import { runRequest, signalOf } from "../../requests/run-request.ts";
+import { eventOf } from "../../requests/event-request.ts";
 
 /** How long a killed server hides entries. A slower delivery may be repeated, without a second effect. */
 const CLAIM_MS = 3_000;

@@ -6,14 +6,12 @@ import {
   EmitGroupResponse,
   encoderOf,
   type AppSubscriptionSpec,
-  type EmitRequest,
 } from "@baton/sdk/contract";
 
 import {
   EVENT_SELECTIONS,
   type AppEventView,
   type Emitted,
-  type NewAppEvent,
   type SubscriptionSpec,
   type SubscriptionView,
 } from "../../../app-events/domain/app-event.ts";
@@ -24,8 +22,9 @@ import { decodeMessage } from "../decode.ts";
 import { requestIdOf } from "../entrance-request.ts";
 import { groupMethod } from "../group-method.ts";
 import type { Method, MethodContext } from "../methods.ts";
-import { presentText, requireJson } from "../present.ts";
+import { presentText, requireJson } from "../../../requests/present.ts";
 import { serve } from "../serve.ts";
+import { eventOf } from "../../../requests/event-request.ts";
 
 export function appEventMethods(
   context: MethodContext,
@@ -85,25 +84,6 @@ function emitGroupMethod(context: MethodContext, payloadBytesMax: number): Metho
     // Their ids make them safe to send again.
     recover: () => Promise.resolve([]),
   });
-}
-
-export function eventOf(
-  { event: name, payload, id, traceParent, tagList, writtenAtMs, isOvertaken }: EmitRequest,
-  bytesMax: number,
-): NewAppEvent {
-  const text =
-    payload.length === 0
-      ? "null"
-      : requireJson(parseJsonText(payload, { bytesMax }), "payload").text;
-  return {
-    name,
-    payload: text,
-    id: presentText(id),
-    traceParent: presentText(traceParent),
-    tags: tagList?.tags,
-    writtenAtMs,
-    isOvertaken,
-  };
 }
 
 export function specOf({ input, target, ...spec }: AppSubscriptionSpec): SubscriptionSpec {

@@ -5,7 +5,7 @@ import { AppError } from "../../../base/errors.ts";
 import { memberOf } from "../../../base/pages.ts";
 import { BULK_CHANGE_KINDS } from "../../../engine/domain/bulk-change.ts";
 import type { Method, MethodContext } from "../methods.ts";
-import { presentText } from "../present.ts";
+import { presentText } from "../../../requests/present.ts";
 import { serve } from "../serve.ts";
 import { jobFilterFromMessage } from "./filter-message.ts";
 

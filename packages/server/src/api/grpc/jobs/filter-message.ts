@@ -2,7 +2,7 @@
 import type { JobFilter as JobFilterMessage } from "@baton/sdk/contract";
 import { AppError } from "../../../base/errors.ts";
 import { Filter, type JobFilter } from "../../../engine/domain/views/job-filter.ts";
-import { fromMessage } from "../present.ts";
+import { fromMessage } from "../../../requests/present.ts";
 
 /** Either one job or all that match. */
 export type Target =

@@ -7,7 +7,7 @@ import type {
   LogLineView,
 } from "../../../engine/domain/views/job-view.ts";
 import { type Fields, toMessage } from "../serve.ts";
-import { inputToBytes } from "./input-bytes.ts";
+import { inputToBytes } from "../../../requests/input-bytes.ts";
 
 /** The message of a job; its attempts only where they were asked for. */
 export function jobMessage(job: JobView, attempts?: readonly AttemptView[]): Job {

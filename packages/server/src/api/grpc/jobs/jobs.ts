@@ -21,17 +21,17 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { memberOf } from "../../../base/pages.ts";
 import type { JobSpec as DomainJobSpec, SubmitResult } from "../../../engine/domain/job-spec.ts";
-import type { ReadSpecs } from "../../read-each.ts";
+import type { ReadSpecs } from "../../../requests/read-each.ts";
 import { decodeMessage } from "../decode.ts";
 import { requestIdOf } from "../entrance-request.ts";
 import { refusedBulk } from "../error-bounds.ts";
 import { groupMethod } from "../group-method.ts";
 import { clientStream, type MethodContext, type Method, serverStream, unary } from "../methods.ts";
-import { presentText } from "../present.ts";
+import { presentText } from "../../../requests/present.ts";
 import { serve } from "../serve.ts";
 import { jobFilterFromMessage, targetFromMessage } from "./filter-message.ts";
 import { jobEventMessage, jobMessage, logLineMessage } from "./job-message.ts";
-import { jobSpecFromMessage, jobSpecsFromMessages } from "./job-spec-message.ts";
+import { jobSpecFromMessage, jobSpecsFromMessages } from "../../../requests/job-spec-message.ts";
 import { submitStream } from "./submit-stream.ts";
 
 /** @param payloadBytesMax largest input of a job, in bytes */

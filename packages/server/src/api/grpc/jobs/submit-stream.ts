@@ -16,7 +16,7 @@ import { bulkTurn } from "../intake/bulk-turn.ts";
 import type { Received } from "../intake/received.ts";
 import { messageOf } from "../methods.ts";
 import { fromPeer } from "../../values/plain-peer.ts";
-import { jobSpecsFromMessages } from "./job-spec-message.ts";
+import { jobSpecsFromMessages } from "../../../requests/job-spec-message.ts";
 
 /** Batches between arrival and commit: enough that the database never waits for the network. */
 const IN_FLIGHT_MAX = 4;

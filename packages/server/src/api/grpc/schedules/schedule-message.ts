@@ -12,8 +12,8 @@ import type { ScheduleRequest } from "../../../schedules/domain/schedule-spec.ts
 import type { ScheduleView } from "../../../schedules/domain/schedule-view.ts";
 import type { Tick } from "../../../schedules/domain/tick.ts";
 import { jobTargetOf } from "../../job-target.ts";
-import { jobSpecFromMessage } from "../jobs/job-spec-message.ts";
-import { isEmpty, presentText, requireJson } from "../present.ts";
+import { jobSpecFromMessage } from "../../../requests/job-spec-message.ts";
+import { isEmpty, presentText, requireJson } from "../../../requests/present.ts";
 import type { Fields } from "../serve.ts";
 import { wantsMessage } from "../task-message.ts";
 

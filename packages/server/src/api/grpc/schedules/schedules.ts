@@ -3,7 +3,7 @@ import { CalendarServiceDefinition, ScheduleServiceDefinition } from "@baton/sdk
 import { forDisplay } from "../../../app/display.ts";
 import { AppError } from "../../../base/errors.ts";
 import type { Method, MethodContext } from "../methods.ts";
-import { presentText } from "../present.ts";
+import { presentText } from "../../../requests/present.ts";
 import {
   calendarFromMessage,
   plannedTickMessage,

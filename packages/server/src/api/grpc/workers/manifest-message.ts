@@ -13,7 +13,7 @@ import {
 } from "../../../engine/domain/manifests/manifest.ts";
 import { specOf } from "../app-events/app-events.ts";
 import { scheduleFromMessage } from "../schedules/schedule-message.ts";
-import { definitionOf } from "../workflows.ts";
+import { definitionOf } from "../../../requests/run-request.ts";
 
 /** Each election reads the outlines of all manifests that have workers. */
 const DECLARATIONS_MAX = 50_000;

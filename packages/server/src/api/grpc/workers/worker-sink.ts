@@ -19,7 +19,7 @@ import type {
 } from "../../../engine/dispatch/workers/worker-session.ts";
 import { isAtMostOnce } from "../../../engine/domain/outcomes/at-most-once.ts";
 import type { AttemptRef } from "../../../engine/domain/job.ts";
-import { inputToBytes } from "../jobs/input-bytes.ts";
+import { inputToBytes } from "../../../requests/input-bytes.ts";
 
 /** The half of a stream that goes down. */
 type Down = Pick<

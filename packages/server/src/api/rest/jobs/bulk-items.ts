@@ -6,7 +6,7 @@ import { exactJson } from "../../../base/json/exact-json.ts";
 import { show, takeFaults } from "../../../base/json/schema-fault.ts";
 import { memberOf } from "../../http/json-body.ts";
 import { compileShape, requireShape, shapeError } from "../../http/shape.ts";
-import { readEach, type ReadSpecs } from "../../read-each.ts";
+import { readEach, type ReadSpecs } from "../../../requests/read-each.ts";
 import { requestId } from "./receipts.ts";
 
 /** Checks a body with one list, but not the items in it. @param name of the list @param bounds `minItems` and `maxItems` */

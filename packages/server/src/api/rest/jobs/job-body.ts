@@ -6,7 +6,7 @@ import { isOpaque } from "../../../base/json/opaque-json.ts";
 import { JSON_DEPTH_MAX } from "../../../base/limits.ts";
 import { optionSchemas } from "../../../engine/domain/option-schemas.ts";
 import type { JobSpec } from "../../../engine/domain/job-spec.ts";
-import { readOptions } from "../../read-options.ts";
+import { readOptions } from "../../../requests/read-options.ts";
 import { withJsonMembers } from "./job-json.ts";
 
 export const JobBody = Type.Object(

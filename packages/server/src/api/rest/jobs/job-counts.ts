@@ -5,7 +5,7 @@ import { AppError } from "../../../base/errors.ts";
 import { JobCountsSchema, JobHistorySchema } from "../../../engine/domain/views/job-statistics.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { viewOf } from "../../http/view-json.ts";
-import { parseOptionalInstantOrAge } from "../instant.ts";
+import { parseOptionalInstantOrAge } from "../../../requests/instant.ts";
 import { refusals } from "../refusals.ts";
 import { routesOf } from "../route.ts";
 import { filterOfQuery, listQuery } from "./job-filter.ts";

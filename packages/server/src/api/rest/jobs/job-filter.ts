@@ -4,7 +4,7 @@ import { optional } from "../../../base/schema.ts";
 import { Filter, type JobFilter } from "../../../engine/domain/views/job-filter.ts";
 import { State } from "../../../engine/domain/views/job-view.ts";
 import { withoutNulls } from "../../http/view-json.ts";
-import { parseOptionalInstantOrAge } from "../instant.ts";
+import { parseOptionalInstantOrAge } from "../../../requests/instant.ts";
 
 export const INSTANT =
   "RFC 3339 with an offset, a date (midnight UTC), or an age such as 15m, 24h or 7d.";

@@ -12,7 +12,7 @@ import { memberOf } from "../../http/json-body.ts";
 import { listOf, pageOf, viewOf } from "../../http/view-json.ts";
 import { jobTargetOf } from "../../job-target.ts";
 import { until } from "../holds.ts";
-import { parseInstant, parseOptionalInstant } from "../instant.ts";
+import { parseInstant, parseOptionalInstant } from "../../../requests/instant.ts";
 import { jobSpecOf } from "../jobs/job-body.ts";
 import { reason } from "../jobs/job-change.ts";
 import { Instant } from "../jobs/job-json.ts";

@@ -3,8 +3,8 @@ import type { Option, OptionTable, OptionValues } from "@baton/sdk/internal";
 
 import { isJsonObject } from "../base/json/exact-json.ts";
 import { memberOf } from "../base/pages.ts";
-import { isEmpty } from "./grpc/present.ts";
-import { parseInstant } from "./rest/instant.ts";
+import { isEmpty } from "./present.ts";
+import { parseInstant } from "./instant.ts";
 
 type Source = "body" | "message";
 

@@ -1,7 +1,7 @@
 import { INSTANT_EXAMPLES, readBound, readInstant, type ReadInstant } from "@baton/sdk/time";
 
-import { show } from "../../base/names.ts";
-import { AppError } from "../../base/errors.ts";
+import { show } from "../base/names.ts";
+import { AppError } from "../base/errors.ts";
 
 /**
  * Reads an instant: RFC 3339 date and time with an offset, cut to milliseconds.

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { JobSpec } from "@baton/sdk/contract";
 import fc from "fast-check";
-import { aJobView } from "../../../../test/grpc.ts";
-import { AppError } from "../../../base/errors.ts";
-import { inputBytes } from "./job-message.ts";
+import { aJobView } from "../../test/grpc.ts";
+import { AppError } from "../base/errors.ts";
+import { inputBytes } from "../api/grpc/jobs/job-message.ts";
 import { jobSpecFromMessage, jobSpecsFromMessages } from "./job-spec-message.ts";
 
 const BYTES_MAX = 1_000;

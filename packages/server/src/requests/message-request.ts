@@ -2,9 +2,9 @@
 import type { RunAddress, SendMessageRequest } from "@baton/sdk/contract";
 import { RUN_OPTIONS } from "@baton/sdk/internal";
 
-import { checkJsonText, parseJsonText } from "../../base/json/json-text.ts";
-import { oneAddress, type Address, type Message } from "../../workflows/domain/messages/message.ts";
-import { readOptions } from "../read-options.ts";
+import { checkJsonText, parseJsonText } from "../base/json/json-text.ts";
+import { oneAddress, type Address, type Message } from "../workflows/domain/messages/message.ts";
+import { readOptions } from "./read-options.ts";
 import { presentText, requireJson } from "./present.ts";
 
 export function messageOf(

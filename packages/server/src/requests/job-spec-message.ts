@@ -1,14 +1,14 @@
 /** From JobSpec messages to the domain's job specs. */
-import type { JobSpec as JobSpecMessage } from "@baton/sdk/contract";
+import type { JobSpec as JobSpecMessage, Wants as WantsMessage } from "@baton/sdk/contract";
 import { JOB_OPTIONS } from "@baton/sdk/internal";
-import { AppError } from "../../../base/errors.ts";
-import { parseJsonText } from "../../../base/json/json-text.ts";
-import { BULK_JOBS_MAX } from "../../../base/limits.ts";
-import type { JobSpec } from "../../../engine/domain/job-spec.ts";
-import { readEach, type ReadSpecs } from "../../read-each.ts";
-import { readOptions } from "../../read-options.ts";
-import { wantsFromMessage } from "../task-message.ts";
+import { AppError } from "../base/errors.ts";
+import { parseJsonText } from "../base/json/json-text.ts";
+import { BULK_JOBS_MAX } from "../base/limits.ts";
+import type { JobSpec } from "../engine/domain/job-spec.ts";
+import { readEach, type ReadSpecs } from "./read-each.ts";
+import { readOptions } from "./read-options.ts";
 import { bytesToInput } from "./input-bytes.ts";
+import type { Labels, Wants } from "../engine/domain/wants.ts";
 
 const JSON_TYPE = /^application\/json\s*(;|$)/i;
 
@@ -68,4 +68,16 @@ function inputFromBytes(input: Buffer, isJson: boolean, payloadBytesMax: number)
   const parsed = parseJsonText(input, { bytesMax: payloadBytesMax });
   if (parsed.kind === "ok") return parsed.text;
   throw new AppError(parsed.code, `input must be JSON: ${parsed.message}`, { field: "input" });
+}
+
+/** Empty lists of labels and 0 slots become absent. */
+export function wantsFromMessage(message: WantsMessage | undefined): Wants | undefined {
+  if (message === undefined) return undefined;
+  const present = (labels: Labels): Labels | undefined =>
+    Object.keys(labels).length === 0 ? undefined : labels;
+  return {
+    requires: present(message.requires),
+    prefers: present(message.prefers),
+    slots: message.slots === 0 ? undefined : message.slots,
+  };
 }

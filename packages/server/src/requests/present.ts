@@ -1,9 +1,9 @@
 /** Protobuf says "absent" with an empty text or list; the domain says it with `undefined`. */
 import type { TObject } from "typebox";
-import { AppError } from "../../base/errors.ts";
-import type { JsonTextResult } from "../../base/json/json-text.ts";
-import { memberOf } from "../../base/pages.ts";
-import type { SchemaNode, View } from "../../base/schema.ts";
+import { AppError } from "../base/errors.ts";
+import type { JsonTextResult } from "../base/json/json-text.ts";
+import { memberOf } from "../base/pages.ts";
+import type { SchemaNode, View } from "../base/schema.ts";
 
 export function isEmpty(value: unknown): boolean {
   return value === "" || (Array.isArray(value) && value.length === 0);
