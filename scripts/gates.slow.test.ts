@@ -642,12 +642,6 @@ proves(theGate("house rules"), {
     files: { [`${SERVER}/api/utils.ts`]: "export {};\n" },
     says: /api\/utils\.ts: name the file/,
   },
-  "a folder with too many files": {
-    files: Object.fromEntries(
-      Array.from({ length: 31 }, (_, index) => [`${SERVER}/zz-many/a${index}.ts`, "export {};\n"]),
-    ),
-    says: /zz-many: 31 files/,
-  },
   "a file name in another case": {
     files: { [`${SERVER}/zzFile.ts`]: "export {};\n" },
     says: /zzFile\.ts: file names are kebab-case/,

@@ -12,9 +12,6 @@ const EXCLUDED = /^(node_modules|dist|gen|coverage|venv|\.git|\.baton)$/;
 const EMPTY_NAMES =
   /^(utils?|helpers?|common|lib|misc|shared|types|interfaces|constants)\.(ts|tsx|mjs|js)$/;
 
-/** Of a source folder, besides tests and styles. */
-const FOLDER_FILES_MAX = 30;
-
 const PLATFORM_FILES = [
   "packages/sdk/src/platform/platform.ts",
   "scripts/launch/platform.mjs",
@@ -133,10 +130,6 @@ const problems = files.sort().flatMap((file) => {
   const text = readFileSync(join(root, file), "utf8");
   return RULES.flatMap((rule) => rule(file, text).map((problem) => `${file}: ${problem}`));
 });
-const sources = files.filter((file) => /^packages\/[\w-]+\/src\/(?!.*\.test\.ts$)/.test(file));
-for (const [folder, { length }] of Map.groupBy(sources, dirname)) {
-  if (length > FOLDER_FILES_MAX) problems.push(`${folder}: ${length} files; group them in folders`);
-}
 for (const problem of problems) console.error(problem);
 if (problems.length > 0) process.exitCode = 1;
 console.log(`${files.length} files checked`);

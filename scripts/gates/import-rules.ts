@@ -20,7 +20,7 @@ export interface ImportRule {
 
 const CORE = ["base", "db", "engine"];
 const MODULES = [...CORE, "schedules", "workflows", "notifications", "access", "values"];
-const OPERATIONS = ["*/operations", "*/module.ts"];
+const OPERATIONS = ["**/operations", "*/{module,context}.ts"];
 const MEET = "capabilities meet through interfaces of the engine";
 
 export const IMPORT_RULES: readonly ImportRule[] = [
@@ -38,7 +38,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     files: ["webhooks"],
-    only: [...CORE, "webhooks", "workflows/{domain,store}"],
+    only: [...CORE, "webhooks", "workflows/**/{domain,store}"],
     why: "it finds runs, and changes them through the pipeline",
   },
   {
@@ -48,7 +48,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     files: ["streams"],
-    only: [...CORE, "streams", "workflows/domain"],
+    only: [...CORE, "streams", "workflows/**/domain"],
     why: "it names the steps that write",
   },
   {
@@ -117,7 +117,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
       ...[
         "db/{check-database,db,errors,migrate,plain-pool}.ts",
         "db/{application,embedded,login}",
-        "{schedules,workflows}/domain",
+        "{schedules,workflows}/**/domain",
       ],
     ],
     why: "it is a client of the SDK, which also starts servers and checks files",
@@ -129,13 +129,13 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     files: ["proxy"],
-    only: ["proxy", "base", "workflows/domain"],
+    only: ["proxy", "base", "workflows/**/domain"],
     why: "it only writes the configuration of a proxy",
   },
   {
     files: ["torture"],
     only: [
-      ...["torture", "base", "db/embedded", "workflows/domain/{definition,run-state}.ts"],
+      ...["torture", "base", "db/embedded", "workflows/**/domain/{definition,run-state}.ts"],
       "local-cluster",
     ],
     why: "it tests a local cluster from outside, and its models share no logic with the server",
@@ -147,8 +147,8 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     why: "only its command runs it",
   },
   {
-    files: ["*/domain", "compat/*/domain"],
-    only: ["base", "*/domain", "compat/*/domain"],
+    files: ["**/domain"],
+    only: ["base", "**/domain"],
     packages: [
       "node:{assert/strict,buffer,crypto,util}",
       "@baton/sdk/{internal,time}",
@@ -160,7 +160,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     files: ["compat/conductor/legacy"],
-    only: ["base", "*/domain", "compat/conductor/{domain,legacy}"],
+    only: ["base", "**/domain", "compat/conductor/{domain,legacy}"],
     why: "decisions have no I/O",
   },
   {
@@ -171,31 +171,31 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     files: ["**"],
-    except: ["workflows/transactions/deciders"],
-    never: ["workflows/transactions/deciders/{graph,function,interpreter}-*.ts"],
+    except: ["workflows/**/deciders"],
+    never: ["workflows/**/deciders/{graph,function,interpreter}-*.ts"],
     why: "choose-decider.ts says which decider a run has",
   },
   {
-    files: ["*/store"],
-    only: ["base", "db", "*/domain", "*/store"],
+    files: ["**/store"],
+    only: ["base", "db", "**/domain", "**/store"],
     packages: ["node:*", "node:*/*", "pg", "@baton/sdk/internal"],
     why: "statements decide nothing",
   },
   {
-    files: ["*/transactions"],
-    only: ["base", "db", "*/domain", "*/store", "*/transactions"],
+    files: ["**/transactions"],
+    only: ["base", "db", "**/domain", "**/store", "**/transactions"],
     packages: ["node:*", "node:*/*"],
     why: "dispatch and operations call them",
   },
-  { files: ["*/dispatch"], never: OPERATIONS, why: "operations call it" },
+  { files: ["**/dispatch"], never: OPERATIONS, why: "operations call it" },
   {
     files: ["notifications/channels"],
-    only: ["base", "*/domain", "notifications/channels"],
+    only: ["base", "**/domain", "notifications/channels"],
     why: "they only send",
   },
   {
     files: ["api", "compat"],
-    never: ["db", "*/store", "*/transactions"],
+    never: ["db", "**/store", "**/transactions"],
     why: "APIs call operations",
   },
   {
@@ -206,7 +206,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     files: ["**"],
-    except: ["db", "*/store"],
+    except: ["db", "**/store"],
     never: ["db/sql.ts", "pg"],
     allowsTypes: true,
     why: "SQL is in stores",
@@ -220,7 +220,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     files: ["**"],
-    except: ["engine/dispatch/submit/{place,submit}.ts"],
+    except: ["engine/**/dispatch/**/{place,start-jobs,submit}.ts"],
     never: ["engine/transactions/admission/admit-jobs.ts"],
     allowsTypes: true,
     why: "every source hands its jobs to place.ts",
