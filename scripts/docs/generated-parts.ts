@@ -22,7 +22,7 @@ const PARTS = [
   {
     file: "docs/job-reference.md",
     name: "state-diagram",
-    source: "engine/domain/job.ts",
+    source: "engine/jobs/domain/job.ts",
     make: stateDiagram,
   },
   { file: "docs/configuration.md", name: "settings", source: "config.ts", make: settingsTable },

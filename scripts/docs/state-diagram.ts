@@ -2,7 +2,7 @@ import {
   FINAL_STATES,
   JOB_STATES,
   TRANSITIONS,
-} from "../../packages/server/src/engine/domain/job.ts";
+} from "../../packages/server/src/engine/jobs/domain/job.ts";
 
 /** The states of a job as a diagram and as a table, from the one table of transitions. */
 export function stateDiagram(): string {

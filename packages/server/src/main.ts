@@ -13,7 +13,7 @@ import { handlerSource } from "./compat/conductor/kafka-events.ts";
 import { conductorTranslations } from "./compat/conductor/translations.ts";
 import { startEventHandlers } from "./compat/start-events.ts";
 import type { Config } from "./config/config.ts";
-import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./engine/domain/new-job.ts";
+import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./engine/jobs/domain/new-job.ts";
 import { engineModule } from "./engine/module.ts";
 import { homeModule } from "./homes/module.ts";
 import { notificationModule } from "./notifications/module.ts";

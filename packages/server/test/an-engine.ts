@@ -10,7 +10,7 @@ import type { Database } from "../src/db/db.ts";
 import type { WorkerConnection } from "../src/engine/dispatch/workers/worker-connection.ts";
 import type { WorkerWelcome } from "../src/engine/dispatch/workers/worker-door.ts";
 import type { JobDelivery, StopReason } from "../src/engine/dispatch/workers/worker-session.ts";
-import type { AttemptRef } from "../src/engine/domain/job.ts";
+import type { AttemptRef } from "../src/engine/jobs/domain/job.ts";
 import type { SentManifest } from "../src/engine/domain/manifests/manifest.ts";
 import type { TaskDefinition } from "../src/engine/domain/views/task-view.ts";
 import { startModules } from "../src/main.ts";

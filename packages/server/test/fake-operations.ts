@@ -1,7 +1,7 @@
 import { PERMISSIONS } from "../src/base/scope.ts";
 import type { Entrance } from "../src/app/entrance.ts";
 import { DECLARATIONS, type Operations } from "../src/app/operations.ts";
-import type { JobEventView, JobView } from "../src/engine/domain/views/job-view.ts";
+import type { JobEventView, JobView } from "../src/engine/jobs/domain/job-view.ts";
 
 export const JOB_ID = "0190a6b2-7c3e-7000-8000-000000000001";
 

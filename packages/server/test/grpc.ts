@@ -10,7 +10,7 @@ import {
 import type { WorkerConnect } from "../src/api/grpc/workers/workers.ts";
 import type { Operations } from "../src/app/operations.ts";
 import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
-import type { JobView } from "../src/engine/domain/views/job-view.ts";
+import type { JobView } from "../src/engine/jobs/domain/job-view.ts";
 import { entranceTo, fakeOperations } from "./fake-operations.ts";
 
 /** What the server logged. */

@@ -1,8 +1,8 @@
 import { JOB_OPTIONS, optionsAt, pickOptions } from "@baton/sdk/internal";
 
 import { AppError } from "../base/errors.ts";
-import type { JobSpec } from "../engine/domain/job-spec.ts";
-import type { JobTarget } from "../engine/domain/job-target.ts";
+import type { JobSpec } from "../engine/jobs/domain/job-spec.ts";
+import type { JobTarget } from "../engine/jobs/domain/job-target.ts";
 
 /**
  * The target that a job spec describes.

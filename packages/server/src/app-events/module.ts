@@ -4,7 +4,7 @@ import { DueBatches } from "../engine/dispatch/loops/due-batches.ts";
 import { historyDays, untilDone } from "../engine/dispatch/loops/pruner.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, unlessIdle, type Module } from "../engine/server-module.ts";
-import { NO_EFFECTS } from "../engine/transactions/effects.ts";
+import { NO_EFFECTS } from "../engine/jobs/transactions/effects.ts";
 import type { Workflows } from "../workflows/module.ts";
 import { createStarts } from "./dispatch/create-starts.ts";
 import { Emits, type EmitParts } from "./dispatch/emits.ts";

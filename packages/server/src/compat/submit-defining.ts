@@ -1,6 +1,6 @@
 import type { Operations } from "../app/operations.ts";
 import { AppError } from "../base/errors.ts";
-import type { JobSpec, SubmitResult } from "../engine/domain/job-spec.ts";
+import type { JobSpec, SubmitResult } from "../engine/jobs/domain/job-spec.ts";
 import type { TaskDefinition } from "../engine/domain/views/task-view.ts";
 
 /**

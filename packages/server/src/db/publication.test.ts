@@ -3,10 +3,10 @@ import { describe, it } from "node:test";
 
 import { aDatabase } from "../../test/database.ts";
 import { aLane, aRunningJob, aWorker } from "../../test/engine/a-job.ts";
-import { partitionEnsure } from "../engine/store/event.ts";
-import { jobRedrive } from "../engine/store/jobs/job-change.ts";
+import { partitionEnsure } from "../engine/jobs/store/event.ts";
+import { jobRedrive } from "../engine/jobs/store/job-change.ts";
 import { jobFinish, jobSucceed } from "../engine/store/jobs/job-finish.ts";
-import { leaseBatchTidy } from "../engine/store/jobs/lease-batch.ts";
+import { leaseBatchTidy } from "../engine/jobs/store/lease-batch.ts";
 import { sql, Statement } from "./sql.ts";
 
 describe("a database whose tables are all published", () => {

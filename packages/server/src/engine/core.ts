@@ -2,7 +2,7 @@
 import type { Logger } from "pino";
 
 import type { ReadReplica } from "../db/replica/read-replica.ts";
-import type { AroundSubmit } from "./domain/job-spec.ts";
+import type { AroundSubmit } from "./jobs/domain/job-spec.ts";
 import { logFailure } from "./log-failure.ts";
 import { DueService } from "../base/due-service.ts";
 import { AppError } from "../base/errors.ts";
@@ -34,8 +34,8 @@ import { WorkerDeparture } from "./dispatch/workers/worker-departure.ts";
 import { WorkerDoor } from "./dispatch/workers/worker-door.ts";
 import { Workers } from "./dispatch/workers/workers.ts";
 import type { SchedulingPolicy } from "./domain/scheduling-policy.ts";
-import { partitionEnsure } from "./store/event.ts";
-import type { JobOwners } from "./transactions/job-owner.ts";
+import { partitionEnsure } from "./jobs/store/event.ts";
+import type { JobOwners } from "./jobs/transactions/job-owner.ts";
 import { incidentNoteTasks } from "./store/risk.ts";
 import { NO_SECRET_KEYS, type SecretKeys } from "./transactions/secrets.ts";
 import { Manifests } from "./dispatch/manifests/manifests.ts";

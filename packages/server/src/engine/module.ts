@@ -1,7 +1,7 @@
 /** The engine: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. */
 import { engineRisks } from "./dispatch/risks/engine-risks.ts";
 import { RiskReader } from "./dispatch/risks/risk-reader.ts";
-import { Untidy } from "./domain/untidy.ts";
+import { Untidy } from "./jobs/domain/untidy.ts";
 import { LOOP_REPORT_MS, LoopReports } from "./dispatch/loops/loop-reports.ts";
 import { ERROR_GROUPS } from "./operations/errors.ts";
 import { HEALTH } from "./operations/health.ts";
@@ -24,15 +24,15 @@ import { BULK_CHANGES } from "./operations/bulk-changes.ts";
 import { CLUSTER } from "./operations/cluster.ts";
 import type { EngineParts } from "./operations/context.ts";
 import { JOB_CHANGES } from "./operations/job-changes.ts";
-import { JOB_LISTS } from "./operations/job-lists.ts";
-import { JOB_READS } from "./operations/job-reads.ts";
+import { JOB_LISTS } from "./jobs/operations/job-lists.ts";
+import { JOB_READS } from "./jobs/operations/job-reads.ts";
 import { LIMITS } from "./operations/limits.ts";
 import { QUEUES } from "./operations/queues.ts";
 import { SECRETS } from "./operations/secrets.ts";
 import { TASKS } from "./operations/tasks.ts";
 import { UNDELIVERED } from "./operations/undelivered.ts";
 import { every, unlessIdle, provide, type Module } from "./server-module.ts";
-import { eventLatest } from "./store/event.ts";
+import { eventLatest } from "./jobs/store/event.ts";
 import { queueList } from "./store/lane.ts";
 import { drainServer } from "./transactions/change-cluster.ts";
 import { taskPart } from "./dispatch/manifests/task-part.ts";

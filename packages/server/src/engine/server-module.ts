@@ -5,7 +5,7 @@ import type { Declarations } from "../base/operation.ts";
 import type { Scope } from "../base/scope.ts";
 import type { Prune } from "./dispatch/loops/pruner.ts";
 import type { RiskSource } from "./dispatch/risks/risk-reader.ts";
-import type { JobOwners } from "./transactions/job-owner.ts";
+import type { JobOwners } from "./jobs/transactions/job-owner.ts";
 import type { ManifestParts } from "./dispatch/manifests/part.ts";
 
 export interface Module {

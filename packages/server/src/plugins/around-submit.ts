@@ -5,7 +5,7 @@ import { aroundEnqueue, type EnqueueLayer } from "@baton/sdk/contract";
 
 import { reasonOf } from "../base/error-reason.ts";
 import { readJson } from "../base/json/exact-json.ts";
-import type { AroundSubmit, JobSpec } from "../engine/domain/job-spec.ts";
+import type { AroundSubmit, JobSpec } from "../engine/jobs/domain/job-spec.ts";
 import { bodyText, jobOfBody } from "./job-of-body.ts";
 import type { RunningPlugin } from "./running-plugin.ts";
 

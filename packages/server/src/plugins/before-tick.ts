@@ -3,8 +3,8 @@ import { Fatal, type DueTick } from "@baton/sdk";
 import { z } from "zod";
 
 import { isJsonObject, readJson } from "../base/json/exact-json.ts";
-import { checkSpec } from "../engine/domain/check-spec.ts";
-import type { JobTarget } from "../engine/domain/job-target.ts";
+import { checkSpec } from "../engine/jobs/domain/check-spec.ts";
+import type { JobTarget } from "../engine/jobs/domain/job-target.ts";
 import type { TickHook } from "../schedules/dispatch/tick-gate.ts";
 import type { RunningPlugin } from "./running-plugin.ts";
 

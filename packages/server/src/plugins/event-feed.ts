@@ -12,7 +12,7 @@ import type { Database } from "../db/db.ts";
 import { isolate } from "../db/isolate.ts";
 import { Strikes } from "../db/strikes.ts";
 import { resendOnce } from "../engine/dispatch/loops/resend.ts";
-import * as store from "../engine/store/event-reader.ts";
+import * as store from "../engine/jobs/store/event-reader.ts";
 import { setAsideNote } from "../engine/store/set-aside.ts";
 import {
   undeliveredDelete,

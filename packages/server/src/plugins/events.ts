@@ -2,9 +2,9 @@
 import type { BatonEvent, EndedTick } from "@baton/sdk";
 
 import type { Database } from "../db/db.ts";
-import type { AnyEventRow } from "../engine/store/event-reader.ts";
+import type { AnyEventRow } from "../engine/jobs/store/event-reader.ts";
 import { laneGet } from "../engine/store/lane.ts";
-import { namespaceNames } from "../engine/store/namespace.ts";
+import { namespaceNames } from "../engine/jobs/store/namespace.ts";
 import { tickOfJobs, tickSkipped, type EndRow } from "../schedules/store/tick.ts";
 
 /** The id of each begins with the position of its row. */

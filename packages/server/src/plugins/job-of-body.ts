@@ -5,7 +5,7 @@ import { type JobBody as Body, JobBody, jobSpecOf } from "../api/rest/jobs/job-b
 import { AppError } from "../base/errors.ts";
 import { exactJson } from "../base/json/exact-json.ts";
 import { parseJsonText } from "../base/json/json-text.ts";
-import type { JobSpec } from "../engine/domain/job-spec.ts";
+import type { JobSpec } from "../engine/jobs/domain/job-spec.ts";
 
 /** @param job JSON in bytes, or an object whose `input` may be bytes @throws AppError malformed_json, payload_too_large, invalid_argument */
 export function jobOfBody(job: object): JobSpec {

@@ -5,7 +5,7 @@ import type { Logger } from "pino";
 import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
 import type { PluginEntry } from "../config/plugin-entries.ts";
-import { JOB_STATES } from "../engine/domain/job.ts";
+import { JOB_STATES } from "../engine/jobs/domain/job.ts";
 import { RunningPlugin } from "./running-plugin.ts";
 
 export interface Plugins {

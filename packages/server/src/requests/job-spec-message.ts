@@ -4,11 +4,11 @@ import { JOB_OPTIONS } from "@baton/sdk/internal";
 import { AppError } from "../base/errors.ts";
 import { parseJsonText } from "../base/json/json-text.ts";
 import { BULK_JOBS_MAX } from "../base/limits.ts";
-import type { JobSpec } from "../engine/domain/job-spec.ts";
+import type { JobSpec } from "../engine/jobs/domain/job-spec.ts";
 import { readEach, type ReadSpecs } from "./read-each.ts";
 import { readOptions } from "./read-options.ts";
 import { bytesToInput } from "./input-bytes.ts";
-import type { Labels, Wants } from "../engine/domain/wants.ts";
+import type { Labels, Wants } from "../engine/jobs/domain/worker-selector.ts";
 
 const JSON_TYPE = /^application\/json\s*(;|$)/i;
 

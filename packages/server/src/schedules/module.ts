@@ -4,7 +4,7 @@ import { dropPartitions, historyDays, untilDone } from "../engine/dispatch/loops
 import { logFailure } from "../engine/log-failure.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
-import type { OwnedWork } from "../engine/transactions/job-owner.ts";
+import type { OwnedWork } from "../engine/jobs/transactions/job-owner.ts";
 import { GATE_LOOP, HOLD_MARGIN_MS, TickGate, type TickHook } from "./dispatch/tick-gate.ts";
 import { backfillPass, tickPass } from "./dispatch/ticker.ts";
 import { NO_KINDS, type CustomKinds } from "./domain/custom-ticks.ts";

@@ -1,6 +1,6 @@
 import { metricsText } from "@baton/sdk/metrics";
 
-import type { FinalState } from "../engine/domain/job.ts";
+import type { FinalState } from "../engine/jobs/domain/job.ts";
 import type { ClusterFigures } from "./cluster-figures.ts";
 import { METRICS, type MetricReading, type MetricSources } from "./metric-table.ts";
 

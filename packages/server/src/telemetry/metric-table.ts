@@ -14,7 +14,7 @@ import type { Leaser } from "../engine/dispatch/lease/leaser.ts";
 import type { Outcomes } from "../engine/dispatch/outcomes/outcomes.ts";
 import type { Submissions } from "../engine/dispatch/submit/submit.ts";
 import type { Workers } from "../engine/dispatch/workers/workers.ts";
-import { FINAL_STATES, type FinalState } from "../engine/domain/job.ts";
+import { FINAL_STATES, type FinalState } from "../engine/jobs/domain/job.ts";
 import type { ClusterReading, QueueReading } from "./cluster-figures.ts";
 import type { DatabaseMeasure } from "./database-measure.ts";
 import type { ProcessMeasure } from "./process-measure.ts";

@@ -1,5 +1,5 @@
 /** Workflows and their runs, which own the jobs of their steps. */
-import { partitionDrop } from "../engine/store/event.ts";
+import { partitionDrop } from "../engine/jobs/store/event.ts";
 import { RATE_MS_MAX, RUN_BATCH_MAX, SWEEP_BATCH_MAX } from "../base/limits.ts";
 import { atStart } from "../engine/core.ts";
 import { Hint } from "../engine/dispatch/hint-listeners.ts";
@@ -7,7 +7,7 @@ import { historyDays, untilDone, type Prune } from "../engine/dispatch/loops/pru
 import { InputCheck } from "../engine/dispatch/submit/input-check.ts";
 import type { Engine } from "../engine/module.ts";
 import { unlessIdle, provide, type Module } from "../engine/server-module.ts";
-import type { OwnedWork } from "../engine/transactions/job-owner.ts";
+import type { OwnedWork } from "../engine/jobs/transactions/job-owner.ts";
 import { RunStarts } from "./dispatch/run-starts.ts";
 import { DueBatches } from "../engine/dispatch/loops/due-batches.ts";
 import { RUN_HISTORIES } from "./operations/run-histories.ts";

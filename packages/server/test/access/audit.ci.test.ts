@@ -11,7 +11,7 @@ import type { Operations } from "../../src/app/operations.ts";
 import { COMPATIBILITY_APIS } from "../../src/compat/apis.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import { partitionDrop } from "../../src/engine/store/event.ts";
+import { partitionDrop } from "../../src/engine/jobs/store/event.ts";
 import { anEngine, aPlayedWorker, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";

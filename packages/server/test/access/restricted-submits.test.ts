@@ -4,7 +4,7 @@ import { before, describe, it } from "node:test";
 
 import type { Operations } from "../../src/app/operations.ts";
 import { AppError } from "../../src/base/errors.ts";
-import type { JobSpec, SubmitResult } from "../../src/engine/domain/job-spec.ts";
+import type { JobSpec, SubmitResult } from "../../src/engine/jobs/domain/job-spec.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { present } from "../engine/a-job.ts";

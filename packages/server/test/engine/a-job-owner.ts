@@ -3,9 +3,9 @@ import { randomUUID } from "node:crypto";
 
 import type { Database, Db } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import type { FinalState, Owner } from "../../src/engine/domain/job.ts";
-import { NO_EFFECTS } from "../../src/engine/transactions/effects.ts";
-import type { EndedJob, JobOwner } from "../../src/engine/transactions/job-owner.ts";
+import type { FinalState, Owner } from "../../src/engine/jobs/domain/job.ts";
+import { NO_EFFECTS } from "../../src/engine/jobs/transactions/effects.ts";
+import type { EndedJob, JobOwner } from "../../src/engine/jobs/transactions/job-owner.ts";
 
 /** What an owner heard of the end of one job. */
 export interface Reaction {

@@ -8,7 +8,7 @@ import {
   type JobDelivery,
   type WorkerSessionOptions,
 } from "../../src/engine/dispatch/workers/worker-session.ts";
-import { wantsText } from "../../src/engine/domain/wants.ts";
+import { wantsText } from "../../src/engine/jobs/domain/worker-selector.ts";
 import type { Stop } from "../an-engine.ts";
 
 export interface PlayedSession {

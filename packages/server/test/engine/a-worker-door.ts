@@ -9,7 +9,7 @@ import type { WorkerConnection } from "../../src/engine/dispatch/workers/worker-
 import { WorkerDoor } from "../../src/engine/dispatch/workers/worker-door.ts";
 import type { WorkerHello } from "../../src/engine/domain/worker-hello.ts";
 import { serverStart } from "../../src/engine/store/server.ts";
-import { NO_OWNERS } from "../../src/engine/transactions/job-owner.ts";
+import { NO_OWNERS } from "../../src/engine/jobs/transactions/job-owner.ts";
 import { aDispatch, type Dispatch } from "./a-dispatch.ts";
 import { Manifests } from "../../src/engine/dispatch/manifests/manifests.ts";
 import { taskPart } from "../../src/engine/dispatch/manifests/task-part.ts";

@@ -11,7 +11,7 @@ import { sql } from "../../src/db/sql.ts";
 import type { ReportedOutcome } from "../../src/engine/domain/outcome.ts";
 import type { TaskDefinition } from "../../src/engine/domain/views/task-view.ts";
 import type { WorkerVersion } from "../../src/engine/store/worker.ts";
-import { NO_OWNERS } from "../../src/engine/transactions/job-owner.ts";
+import { NO_OWNERS } from "../../src/engine/jobs/transactions/job-owner.ts";
 import { reapGoneWorker, reapWorker } from "../../src/engine/transactions/sweep.ts";
 import {
   anEngine,

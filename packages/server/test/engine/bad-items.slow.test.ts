@@ -6,7 +6,7 @@ import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import { clockSkip } from "../../src/db/clock.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
+import type { JobSpec } from "../../src/engine/jobs/domain/job-spec.ts";
 import { anEngine, aPlayedWorker } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { testCleanup } from "../suite.ts";

@@ -9,14 +9,14 @@ import { asConnectionError } from "../../src/db/errors.ts";
 import { sql } from "../../src/db/sql.ts";
 import { changeBulkOnce, type FailedSteps } from "../../src/engine/dispatch/loops/bulk-changer.ts";
 import type { BulkChangeView } from "../../src/engine/domain/bulk-change.ts";
-import type { JobFilter } from "../../src/engine/domain/views/job-filter.ts";
+import type { JobFilter } from "../../src/engine/jobs/domain/job-filter.ts";
 import {
   bulkChangeEnd,
   bulkChangeGet,
   bulkChangeInsert,
 } from "../../src/engine/store/jobs/bulk-change.ts";
 import { stepBulkChange } from "../../src/engine/transactions/change-bulk.ts";
-import { NO_OWNERS } from "../../src/engine/transactions/job-owner.ts";
+import { NO_OWNERS } from "../../src/engine/jobs/transactions/job-owner.ts";
 import { anEngine, aPlayedWorker, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";

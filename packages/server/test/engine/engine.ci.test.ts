@@ -8,9 +8,9 @@ import type { Operations } from "../../src/app/operations.ts";
 import type { Database } from "../../src/db/db.ts";
 import { asConnectionError } from "../../src/db/errors.ts";
 import { sql } from "../../src/db/sql.ts";
-import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
-import type { JobState } from "../../src/engine/domain/job.ts";
-import type { JobView } from "../../src/engine/domain/views/job-view.ts";
+import type { JobSpec } from "../../src/engine/jobs/domain/job-spec.ts";
+import type { JobState } from "../../src/engine/jobs/domain/job.ts";
+import type { JobView } from "../../src/engine/jobs/domain/job-view.ts";
 import {
   anEngine,
   aPlayedWorker,

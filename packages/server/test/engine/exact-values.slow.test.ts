@@ -12,7 +12,7 @@ import { builtInTasks } from "@baton/tasks";
 
 import { readJson } from "../../src/base/json/exact-json.ts";
 import { memberOf } from "../../src/compat/conductor/domain/references.ts";
-import { SYSTEM_QUEUE } from "../../src/engine/domain/new-job.ts";
+import { SYSTEM_QUEUE } from "../../src/engine/jobs/domain/new-job.ts";
 import { aServer, runCli, type TestServer } from "../cli.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";

@@ -4,7 +4,7 @@ import { before, beforeEach, describe, it } from "node:test";
 import type { Operations } from "../../src/app/operations.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
-import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
+import type { JobSpec } from "../../src/engine/jobs/domain/job-spec.ts";
 import { sharePrune } from "../../src/engine/store/limits/share.ts";
 import {
   anEngine,

@@ -4,7 +4,7 @@ import { before, describe, it } from "node:test";
 import type { Operations } from "../../src/app/operations.ts";
 import type { App } from "../../src/app/start-app.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
-import type { JobFilter } from "../../src/engine/domain/views/job-filter.ts";
+import type { JobFilter } from "../../src/engine/jobs/domain/job-filter.ts";
 import { anEngine, aPlayedWorker } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";

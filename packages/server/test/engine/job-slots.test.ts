@@ -5,7 +5,7 @@ import { before, describe, it } from "node:test";
 import type { Operations } from "../../src/app/operations.ts";
 import type { App } from "../../src/app/start-app.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
-import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
+import type { JobSpec } from "../../src/engine/jobs/domain/job-spec.ts";
 import { anEngine, aPlayedWorker, refOf, type PlayedWorker } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";

@@ -12,7 +12,7 @@ import { sql } from "../../src/db/sql.ts";
 import { EndWriter } from "../../src/engine/dispatch/outcomes/end-writer.ts";
 import { serverStart } from "../../src/engine/store/server.ts";
 import type { NewWorker } from "../../src/engine/store/worker.ts";
-import { NO_OWNERS } from "../../src/engine/transactions/job-owner.ts";
+import { NO_OWNERS } from "../../src/engine/jobs/transactions/job-owner.ts";
 import { aStoppedClock, type StoppedClock } from "../a-clock.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";

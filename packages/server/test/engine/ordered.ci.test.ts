@@ -7,7 +7,7 @@ import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { pruneJobs } from "../../src/engine/dispatch/loops/prune-jobs.ts";
 import type { JobDelivery } from "../../src/engine/dispatch/workers/worker-session.ts";
-import type { JobSpec } from "../../src/engine/domain/job-spec.ts";
+import type { JobSpec } from "../../src/engine/jobs/domain/job-spec.ts";
 import type { JobLimit } from "../../src/engine/domain/views/limit-view.ts";
 import { pruneRuns } from "../../src/workflows/module.ts";
 import {

@@ -19,7 +19,7 @@ import {
 } from "../../src/db/embedded/standby.ts";
 import { migrate } from "../../src/db/migrate.ts";
 import { withRetry } from "../../src/db/retry.ts";
-import { eventHorizon, eventLatest } from "../../src/engine/store/event.ts";
+import { eventHorizon, eventLatest } from "../../src/engine/jobs/store/event.ts";
 import { anEngine, aPlayedWorker } from "../an-engine.ts";
 import { startCli } from "../cli.ts";
 import { suiteCleanup, testCleanup } from "../suite.ts";

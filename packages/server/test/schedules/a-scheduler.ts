@@ -1,7 +1,7 @@
 /** Schedules on a test database whose clock a test moves, with workers that it plays. */
 import assert from "node:assert/strict";
 
-import { Untidy } from "../../src/engine/domain/untidy.ts";
+import { Untidy } from "../../src/engine/jobs/domain/untidy.ts";
 import { LoopTally } from "../../src/base/loop-tally.ts";
 import { createEntrance } from "../../src/app/entrance.ts";
 import type { Bound } from "../../src/base/operation.ts";
@@ -9,7 +9,7 @@ import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { OwnedJobs } from "../../src/engine/dispatch/submit/owned-jobs.ts";
-import type { JobOwners } from "../../src/engine/transactions/job-owner.ts";
+import type { JobOwners } from "../../src/engine/jobs/transactions/job-owner.ts";
 import { backfillPass, tickPass } from "../../src/schedules/dispatch/ticker.ts";
 import type { ScheduleRequest } from "../../src/schedules/domain/schedule-spec.ts";
 import { SCHEDULE_OPERATIONS } from "../../src/schedules/module.ts";

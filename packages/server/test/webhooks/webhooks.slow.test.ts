@@ -15,7 +15,7 @@ import { readJson } from "../../src/base/json/exact-json.ts";
 import { LOCAL_ADMINISTRATOR, type Caller, type Permission } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import { receiptPrune } from "../../src/engine/store/jobs/receipt.ts";
+import { receiptPrune } from "../../src/engine/jobs/store/receipt.ts";
 import { SCHEMES, type Scheme, type WebhookDefinition } from "../../src/webhooks/domain/webhook.ts";
 import { deliveryPrune } from "../../src/webhooks/store/delivery.ts";
 import { SECRET_KEYS } from "../access/calls/doors.ts";

@@ -4,10 +4,10 @@ import { GLOBAL, IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { checkCount } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
-import type { NamespaceView } from "../../engine/domain/views/namespace-view.ts";
+import type { NamespaceView } from "../../engine/jobs/domain/namespace-view.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { putRunningQuota } from "../../engine/operations/limits.ts";
-import { namespaceList, quotaPut, type Quota } from "../../engine/store/namespace.ts";
+import { namespaceList, quotaPut, type Quota } from "../../engine/jobs/store/namespace.ts";
 
 export interface NamespaceQuota extends Quota {
   /** Jobs that run at the same time, on all servers together. */

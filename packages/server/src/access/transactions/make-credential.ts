@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { AppError } from "../../base/errors.ts";
 import { DEFAULT_NAMESPACE } from "../../base/scope.ts";
 import type { Database, Db } from "../../db/db.ts";
-import { namespaceLock } from "../../engine/store/namespace.ts";
+import { namespaceLock } from "../../engine/jobs/store/namespace.ts";
 import { CREDENTIAL_BYTES, credentialText, readCredentialText } from "../domain/credential-text.ts";
 import { credentialInsert, keyCount, type NewCredential } from "../store/credential.ts";
 

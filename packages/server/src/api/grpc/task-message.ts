@@ -5,7 +5,7 @@ import type {
 } from "@baton/sdk/contract";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { TaskOptions, type TaskDefinition } from "../../engine/domain/views/task-view.ts";
-import type { Wants } from "../../engine/domain/wants.ts";
+import type { Wants } from "../../engine/jobs/domain/worker-selector.ts";
 import { fromMessage, requireJson } from "../../requests/present.ts";
 import type { Fields } from "./serve.ts";
 import { wantsFromMessage } from "../../requests/job-spec-message.ts";

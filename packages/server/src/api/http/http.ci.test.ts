@@ -7,7 +7,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { pino } from "pino";
 import { JOB_ID } from "../../../test/fake-operations.ts";
 import { aListeningHttpApp, anHttpApp, problemLine, send } from "../../../test/http-app.ts";
-import type { SubmitResult } from "../../engine/domain/job-spec.ts";
+import type { SubmitResult } from "../../engine/jobs/domain/job-spec.ts";
 import { memberOf } from "./json-body.ts";
 
 /** Where a mistake would make a test wait for ever. */

@@ -1,5 +1,5 @@
 import { resource } from "../../base/schema.ts";
-import { Namespace, Quota } from "../../engine/domain/views/namespace-view.ts";
+import { Namespace, Quota } from "../../engine/jobs/domain/namespace-view.ts";
 import { Home } from "../../homes/domain/home.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";

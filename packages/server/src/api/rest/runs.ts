@@ -9,7 +9,7 @@ import {
   MESSAGE_BYTES_MAX,
 } from "../../base/limits.ts";
 import { optional } from "../../base/schema.ts";
-import { optionSchemas } from "../../engine/domain/option-schemas.ts";
+import { optionSchemas } from "../../engine/jobs/domain/option-schemas.ts";
 import { RunHistory, StepDetails, StepExecutionPage } from "../../workflows/domain/run-history.ts";
 import type { RunRequest } from "../../workflows/domain/run-request.ts";
 import { RetryPlan, Run, RunLogPage } from "../../workflows/domain/run-schemas.ts";

@@ -14,7 +14,7 @@ import {
   ErrorGroupsSchema,
   JobCountsSchema,
   JobHistorySchema,
-} from "../../engine/domain/views/job-statistics.ts";
+} from "../../engine/jobs/domain/job-statistics.ts";
 import {
   Attempt,
   Job,
@@ -24,9 +24,9 @@ import {
   JobWithAttempts,
   LogLine,
   LogPage,
-} from "../../engine/domain/views/job-view.ts";
+} from "../../engine/jobs/domain/job-view.ts";
 import { Limit, StepLimitUse } from "../../engine/domain/views/limit-view.ts";
-import { Namespace } from "../../engine/domain/views/namespace-view.ts";
+import { Namespace } from "../../engine/jobs/domain/namespace-view.ts";
 import { Queue, Summary } from "../../engine/domain/views/queue-view.ts";
 import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
 import { Secret } from "../../engine/domain/views/secret-view.ts";
@@ -75,7 +75,7 @@ import {
 import { Settings } from "./settings.ts";
 import { TaskList } from "./tasks.ts";
 import { Home } from "../../homes/domain/home.ts";
-import { HoldSchema } from "../../engine/domain/wait-reason-view.ts";
+import { HoldSchema } from "../../engine/jobs/domain/wait-reason-view.ts";
 
 /**
  * Schemas that others refer to by `$id`. The app adds all of them before its first scope: a scope of

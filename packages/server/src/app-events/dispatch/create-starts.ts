@@ -8,7 +8,7 @@ import { answerOf, entrantOf, keysOf } from "../../engine/dispatch/submit/answer
 import { inRounds } from "../../engine/dispatch/submit/in-rounds.ts";
 import type { Placement } from "../../engine/dispatch/submit/place.ts";
 import type { CheckedJob } from "../../engine/dispatch/submit/submit-check.ts";
-import { valuesOwn } from "../../engine/store/value-owner.ts";
+import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
 import { startKeyedRuns, type KeyedRun } from "../../workflows/transactions/start-keyed-runs.ts";
 import { quarantined, type Outcome } from "../domain/delivery.ts";
 import type { Start } from "../transactions/deliver-starts.ts";

@@ -10,7 +10,7 @@ import { PROCESS_BUDGET, TEXT_FACTOR } from "../../base/memory/memory-budget.ts"
 import { lateFailure } from "../../db/retry.ts";
 import type { Lanes } from "../../engine/dispatch/lanes.ts";
 import type { CheckedJob, SubmitCheck } from "../../engine/dispatch/submit/submit-check.ts";
-import { queueOf } from "../../engine/domain/new-job.ts";
+import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import { subscribedRun, type SubscribedRunParts } from "../../workflows/dispatch/keyed-run.ts";
 import type { SubscriptionSpec } from "../domain/app-event.ts";
 import { quarantined, startTags, valuesOf, type NamedEvent } from "../domain/delivery.ts";

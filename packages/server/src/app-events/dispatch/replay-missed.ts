@@ -1,7 +1,7 @@
 /** Delivers the events that a subscription has missed while it was inactive, the oldest first. */
 import type { Database } from "../../db/db.ts";
 import type { DueWork } from "../../engine/dispatch/loops/due-batches.ts";
-import { NO_EFFECTS } from "../../engine/transactions/effects.ts";
+import { NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
 import { eventRead } from "../store/app-event.ts";
 import { gapNextReplays, missedFirst } from "../store/gap.ts";
 import { subscribersOf } from "../store/subscription.ts";

@@ -16,8 +16,8 @@ import { problemAt, show, type SpecProblem } from "../../base/names.ts";
 import { refuse } from "../../base/pages.ts";
 import { readShape } from "../../base/shape/read-shape.ts";
 import { fields } from "../../base/shape/shapes.ts";
-import { checkOptions } from "../../engine/domain/check-options.ts";
-import { optionShapes } from "../../engine/domain/option-shapes.ts";
+import { checkOptions } from "../../engine/jobs/domain/check-options.ts";
+import { optionShapes } from "../../engine/jobs/domain/option-shapes.ts";
 import { EVENT_NAMES } from "../../workflows/domain/messages/event-rules.ts";
 import type { SubscriptionSpec } from "./app-event.ts";
 

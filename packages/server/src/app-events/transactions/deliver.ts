@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
+import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import { runCommandInsert } from "../../workflows/store/run-command.ts";
 import { runHold, runLock } from "../../workflows/store/run.ts";
 import { advanceRuns } from "../../workflows/transactions/advance-runs.ts";

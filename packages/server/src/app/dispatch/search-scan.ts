@@ -3,7 +3,7 @@ import { cutText } from "../../base/cut-text.ts";
 import { jobIdsFrom } from "../../base/job-id.ts";
 import { inTime } from "../../db/read.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { Found, Stretch } from "../../engine/dispatch/search-jobs.ts";
+import type { Found, Stretch } from "../../engine/jobs/dispatch/search-jobs.ts";
 import { lookUpByIndex } from "../../workflows/store/run-list.ts";
 import { probesOf } from "../domain/search-filter.ts";
 import type { SearchTerm } from "../domain/search-query.ts";

@@ -19,12 +19,12 @@ import {
   type LaneFacts,
   type LimitFacts,
 } from "../../engine/domain/holds.ts";
-import { mayHaveWorked } from "../../engine/domain/outcomes/at-most-once.ts";
+import { mayHaveWorked } from "../../engine/jobs/domain/at-most-once.ts";
 import type { Pause } from "../../engine/domain/pause.ts";
-import type { JobView } from "../../engine/domain/views/job-view.ts";
+import type { JobView } from "../../engine/jobs/domain/job-view.ts";
 import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
 import type { RunView, StepView } from "../../workflows/domain/run-view.ts";
-import { HoldSchema, type Hold } from "../../engine/domain/wait-reason-view.ts";
+import { HoldSchema, type Hold } from "../../engine/jobs/domain/wait-reason-view.ts";
 
 export const EXPLAINED_KINDS = ["job", "run", "queue"] as const;
 

@@ -1,15 +1,15 @@
 /** Operations that say why jobs, runs and queues do not go on, and when they will. */
 import { eventsOfWork } from "../../app-events/store/delivery.ts";
 import { isPermittedForAll } from "../../base/scope.ts";
-import { isFinal } from "../../engine/domain/job.ts";
+import { isFinal } from "../../engine/jobs/domain/job.ts";
 import { riskViews } from "../../engine/domain/risk-list.ts";
 import { RISK_PAYLOADS } from "../../engine/domain/views/risk-view.ts";
 import { setAsideHas } from "../../engine/store/set-aside.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
-import type { JobView } from "../../engine/domain/views/job-view.ts";
+import type { JobView } from "../../engine/jobs/domain/job-view.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
-import { OF_JOB, requireJob } from "../../engine/operations/job-policy.ts";
+import { OF_JOB, requireJob } from "../../engine/jobs/operations/job-policy.ts";
 import { requireQueue } from "../../engine/operations/queues.ts";
 import { batchesOfJob } from "../../engine/store/batches/batch-history.ts";
 import { queueLimited } from "../../engine/store/hold.ts";
@@ -26,7 +26,7 @@ import {
   type Explanation,
   type QueueFacts,
 } from "../domain/explanation.ts";
-import type { Hold } from "../../engine/domain/wait-reason-view.ts";
+import type { Hold } from "../../engine/jobs/domain/wait-reason-view.ts";
 
 /** Waiting jobs of one task are counted up to here: up to seconds of PostgreSQL's time. */
 const WAITING_MAX = 1_000_000;

@@ -8,7 +8,7 @@ import { refuse } from "../../base/pages.ts";
 import { commandText } from "../../base/shell/command-line.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
-import { checkReason } from "../../engine/domain/check-spec.ts";
+import { checkReason } from "../../engine/jobs/domain/check-spec.ts";
 import {
   splitKeyName,
   type Pausable,

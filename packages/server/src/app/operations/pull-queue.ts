@@ -10,10 +10,10 @@ import { operation } from "../../base/operation.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { limitRedrivenBy } from "../../engine/dispatch/apply-limits.ts";
 import type { Workers } from "../../engine/dispatch/workers/workers.ts";
-import { DEFAULT_QUEUE, queueOf } from "../../engine/domain/new-job.ts";
-import { wantsText } from "../../engine/domain/wants.ts";
+import { DEFAULT_QUEUE, queueOf } from "../../engine/jobs/domain/new-job.ts";
+import { wantsText } from "../../engine/jobs/domain/worker-selector.ts";
 import type { EngineContext, EngineParts } from "../../engine/operations/context.ts";
-import { OF_WORKER } from "../../engine/operations/job-policy.ts";
+import { OF_WORKER } from "../../engine/jobs/operations/job-policy.ts";
 import {
   jobMove,
   jobTaggedLock,

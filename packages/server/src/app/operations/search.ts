@@ -8,7 +8,7 @@ import { checkCount, checkLimit, positionOf, type PageOptions } from "../../base
 import { isPermitted, isPermittedForAll, type Permission, type Scope } from "../../base/scope.ts";
 import { read } from "../../db/read.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { searchJobs, type Found } from "../../engine/dispatch/search-jobs.ts";
+import { searchJobs, type Found } from "../../engine/jobs/dispatch/search-jobs.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { SearchScan } from "../dispatch/search-scan.ts";
 import { readSearchQuery, type SearchTerm } from "../domain/search-query.ts";

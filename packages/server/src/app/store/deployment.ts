@@ -2,9 +2,9 @@
 import { COUNT_MAX } from "../../base/limits.ts";
 import { textArray } from "../../db/array-parameter.ts";
 import { readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
-import { FUNCTION_TASK_PREFIX } from "../../engine/domain/job.ts";
+import { FUNCTION_TASK_PREFIX } from "../../engine/jobs/domain/job.ts";
 import type { Mapping } from "../../engine/domain/manifests/templates.ts";
-import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../../engine/domain/workers/code-versions.ts";
+import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../../engine/jobs/domain/code-versions.ts";
 import type { FunctionVersionView, ManifestView } from "../domain/deployments/deployment-view.ts";
 import { isActiveSchedule } from "../../engine/store/pause.ts";
 import { isOpen } from "../../engine/store/worker.ts";

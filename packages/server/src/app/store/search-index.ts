@@ -1,7 +1,7 @@
 /** Statements about the segments that let a search skip finished jobs and runs: see docs/adr/0012-search-skips-segments.md. */
 import { HIGHEST_ID, LOWEST_ID } from "../../base/job-id.ts";
 import { joined, sql, type Db, type Statement } from "../../db/sql.ts";
-import { errorText } from "../../engine/store/jobs/error-fingerprint.ts";
+import { errorText } from "../../engine/jobs/store/error-fingerprint.ts";
 import type { Probe } from "../domain/search-filter.ts";
 import type { SearchKind } from "../domain/search-view.ts";
 import { STEP_RESULT_BYTES, stepResults } from "./step-results.ts";

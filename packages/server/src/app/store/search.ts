@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 
 import { HIGHEST_ID, LOWEST_ID } from "../../base/job-id.ts";
 import { joined, queryViews, readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
-import { FUNCTION_TASK_PREFIX, type JobError } from "../../engine/domain/job.ts";
-import { errorText, FUNCTION_LANES } from "../../engine/store/jobs/error-fingerprint.ts";
-import { isIndexedFor } from "../../engine/store/namespace.ts";
+import { FUNCTION_TASK_PREFIX, type JobError } from "../../engine/jobs/domain/job.ts";
+import { errorText, FUNCTION_LANES } from "../../engine/jobs/store/error-fingerprint.ts";
+import { isIndexedFor } from "../../engine/jobs/store/namespace.ts";
 import { activityOfRun } from "../../workflows/store/run-read.ts";
 import type { SearchPath, SearchTerm } from "../domain/search-query.ts";
 import type { MatchedField, SearchHitView, SearchKind } from "../domain/search-view.ts";

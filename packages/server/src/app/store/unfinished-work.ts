@@ -2,7 +2,7 @@
 import { COUNT_MAX } from "../../base/limits.ts";
 import { readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
 import type { Mapping } from "../../engine/domain/manifests/templates.ts";
-import { inNamespace } from "../../engine/store/namespace.ts";
+import { inNamespace } from "../../engine/jobs/store/namespace.ts";
 
 /** How many inputs a deployment's check reads for each task, function or order. That is enough to find a changed field, and keeps the check quick. */
 const INPUTS_MAX = 10_000;

@@ -5,7 +5,7 @@ import { before, describe, it } from "node:test";
 import { aConductorDoor, type ConductorDoor } from "../../../test/compat/a-conductor-door.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
 import { until } from "../../../test/until.ts";
-import { EVENT_TASK, SYSTEM_QUEUE } from "../../engine/domain/new-job.ts";
+import { EVENT_TASK, SYSTEM_QUEUE } from "../../engine/jobs/domain/new-job.ts";
 
 const HUMAN = { name: "ask", taskReferenceName: "ask", type: "HUMAN" };
 

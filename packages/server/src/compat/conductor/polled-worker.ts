@@ -14,7 +14,7 @@ import type {
   StopReason,
   WorkerSink,
 } from "../../engine/dispatch/workers/worker-session.ts";
-import { fenceOf, type AttemptRef } from "../../engine/domain/job.ts";
+import { fenceOf, type AttemptRef } from "../../engine/jobs/domain/job.ts";
 import { GIVEN_BACK, type ReportedOutcome } from "../../engine/domain/outcome.ts";
 import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
 import type { WorkerHello } from "../../engine/domain/worker-hello.ts";

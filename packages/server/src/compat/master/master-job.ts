@@ -4,9 +4,9 @@ import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { MAX_ATTEMPTS_MAX, TIMEOUT_MS_MAX } from "../../base/limits.ts";
-import type { JobSpec } from "../../engine/domain/job-spec.ts";
-import { isFinal, type JobState } from "../../engine/domain/job.ts";
-import type { JobView } from "../../engine/domain/views/job-view.ts";
+import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
+import { isFinal, type JobState } from "../../engine/jobs/domain/job.ts";
+import type { JobView } from "../../engine/jobs/domain/job-view.ts";
 import type { Job, JobResult, SubmitJobRequest } from "../gen/conductor/master.ts";
 
 const STATUS = {

@@ -3,7 +3,7 @@ import { performance } from "node:perf_hooks";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { LIST_LIMIT_MAX } from "../../base/limits.ts";
-import type { JobState } from "../../engine/domain/job.ts";
+import type { JobState } from "../../engine/jobs/domain/job.ts";
 import { Job } from "../gen/conductor/master.ts";
 import { masterJobMessage, statesOf } from "./master-job.ts";
 

@@ -4,8 +4,8 @@ import { status as Rpc } from "@grpc/grpc-js";
 import { aJobView, bareMethod, JOB_ID, startGrpc } from "../../../test/grpc.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError, type ErrorCode } from "../../base/errors.ts";
-import type { JobSpec } from "../../engine/domain/job-spec.ts";
-import { JOB_STATES } from "../../engine/domain/job.ts";
+import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
+import { JOB_STATES } from "../../engine/jobs/domain/job.ts";
 import type { ServerView } from "../../engine/domain/views/server-view.ts";
 import type { WorkerView } from "../../engine/domain/views/worker-view.ts";
 import {

@@ -13,7 +13,7 @@ import type { AttemptOutcome } from "../../engine/dispatch/outcomes/outcomes.ts"
 import { outcomeOfStop } from "../../engine/dispatch/outcomes/stops.ts";
 import type { WorkerConnection } from "../../engine/dispatch/workers/worker-connection.ts";
 import type { StopReason, WorkerSink } from "../../engine/dispatch/workers/worker-session.ts";
-import type { AttemptRef } from "../../engine/domain/job.ts";
+import type { AttemptRef } from "../../engine/jobs/domain/job.ts";
 import { GIVEN_BACK } from "../../engine/domain/outcome.ts";
 import type { WorkerHello } from "../../engine/domain/worker-hello.ts";
 import { WorkerServiceService } from "../gen/conductor/master.ts";

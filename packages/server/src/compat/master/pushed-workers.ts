@@ -13,7 +13,7 @@ import { AppError } from "../../base/errors.ts";
 import { checkName, checkWorkName } from "../../base/names.ts";
 import { DEFAULT_NAMESPACE, type Caller } from "../../base/scope.ts";
 import type { AttemptOutcome } from "../../engine/dispatch/outcomes/outcomes.ts";
-import type { AttemptRef } from "../../engine/domain/job.ts";
+import type { AttemptRef } from "../../engine/jobs/domain/job.ts";
 import type {
   HeartbeatRequest,
   HeartbeatResponse,

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { aJob, JOB_ID } from "../../../test/fake-operations.ts";
 import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
 import { AppError } from "../../base/errors.ts";
-import type { JobSpec } from "../../engine/domain/job-spec.ts";
+import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
 
 describe("POST /job", () => {
   for (const [body, input] of [

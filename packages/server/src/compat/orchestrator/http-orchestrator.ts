@@ -11,9 +11,9 @@ import type { Operations } from "../../app/operations.ts";
 import { PULL_QUEUE, PULL_SILENT_MS_MAX } from "../../app/domain/pull-queue.ts";
 import { ignoring } from "../../base/errors.ts";
 import { exactJson } from "../../base/json/exact-json.ts";
-import type { JobSpec } from "../../engine/domain/job-spec.ts";
-import type { JobState } from "../../engine/domain/job.ts";
-import type { JobView } from "../../engine/domain/views/job-view.ts";
+import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
+import type { JobState } from "../../engine/jobs/domain/job.ts";
+import type { JobView } from "../../engine/jobs/domain/job-view.ts";
 import { plainJobId } from "../master/pulled-jobs.ts";
 import { submitDefining } from "../submit-defining.ts";
 

@@ -18,8 +18,8 @@ import { isUuid } from "../../base/job-id.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { NAME_CHARACTERS_MAX } from "../../base/limits.ts";
 import { PROCESS_BUDGET, TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
-import type { JobSpec } from "../../engine/domain/job-spec.ts";
-import type { JobView } from "../../engine/domain/views/job-view.ts";
+import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
+import type { JobView } from "../../engine/jobs/domain/job-view.ts";
 import {
   CompleteJobRequest,
   GetTaskStatusRequest,

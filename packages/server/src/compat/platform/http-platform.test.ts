@@ -5,7 +5,7 @@ import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
 import { aScheduleView, aTickView } from "../../../test/schedules/a-schedule-view.ts";
 import { aRunView } from "../../../test/workflows/a-run-view.ts";
 import { AppError } from "../../base/errors.ts";
-import type { JobSpec } from "../../engine/domain/job-spec.ts";
+import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
 import type { ScheduleRequest } from "../../schedules/domain/schedule-spec.ts";
 import type { RunRequest } from "../../workflows/domain/run-request.ts";
 

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import type { Operations } from "../../app/operations.ts";
 import { AppError, ERRORS } from "../../base/errors.ts";
 import { NAME_CHARACTERS_MAX } from "../../base/limits.ts";
-import { workflowOf } from "../../engine/domain/job-target.ts";
+import { workflowOf } from "../../engine/jobs/domain/job-target.ts";
 import type { ScheduleView } from "../../schedules/domain/schedule-view.ts";
 
 export interface CronRequest {

@@ -1,5 +1,5 @@
 /** Acts on what writes caused: the one place that knows who must hear of what. */
-import type { Effects, StopNotice, TaskNames } from "../transactions/effects.ts";
+import type { Effects, StopNotice, TaskNames } from "../jobs/transactions/effects.ts";
 import { JobTally } from "./job-tally.ts";
 import type { Lane } from "./lane.ts";
 import type { Lanes } from "./lanes.ts";

@@ -2,12 +2,12 @@
 import type { Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
 import { holdsOf, limitWithin, type LaneFacts, type LimitFacts } from "../domain/holds.ts";
-import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
-import { queueOf } from "../domain/new-job.ts";
+import type { JobSpec, SubmitResult } from "../jobs/domain/job-spec.ts";
+import { queueOf } from "../jobs/domain/new-job.ts";
 import { SUSPECT_CRASHES } from "../domain/suspects.ts";
-import type { JobView } from "../domain/views/job-view.ts";
-import { ANYWHERE, hasLabels, readWants, wantsText } from "../domain/wants.ts";
-import type { TimeNeed } from "../domain/workers/time-fit.ts";
+import type { JobView } from "../jobs/domain/job-view.ts";
+import { ANYWHERE, hasLabels, readWants, wantsText } from "../jobs/domain/worker-selector.ts";
+import type { TimeNeed } from "../jobs/domain/time-fit.ts";
 import { laneFacts, limitFacts, workerOffers, type LaneFactsRow } from "../store/hold.ts";
 import { suspectCrashes } from "../store/jobs/suspect.ts";
 import { jobNeeds } from "../store/jobs/time-fit.ts";
@@ -16,7 +16,7 @@ import { laneKey } from "../transactions/make-lanes.ts";
 import type { Lane } from "./lane.ts";
 import type { Lanes } from "./lanes.ts";
 import type { Workers } from "./workers/workers.ts";
-import type { Hold } from "../domain/wait-reason-view.ts";
+import type { Hold } from "../jobs/domain/wait-reason-view.ts";
 
 export interface HoldReaderOptions {
   /** For reads: with a bound on how long a statement takes. */

@@ -26,11 +26,11 @@ import {
   hasServerWithoutAtMostOnce,
   hasServerWithoutOrder,
   upgradeUnfinished,
-} from "../store/old-server.ts";
+} from "../jobs/store/old-server.ts";
 import { limitChangeHold } from "../store/limits/limit-change.ts";
 import { incidentNote } from "../store/risk.ts";
 import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { wakeWaitingJobs } from "../transactions/wake-keys.ts";
 import { renamedLimits, renamedOrders } from "../domain/orders/renamed-order.ts";
 

@@ -1,6 +1,6 @@
 /** Reports the stages of a job to a tracer. See tracing.ts. */
-import type { JobSpec } from "../domain/job-spec.ts";
-import type { Outcome } from "../domain/job.ts";
+import type { JobSpec } from "../jobs/domain/job-spec.ts";
+import type { Outcome } from "../jobs/domain/job.ts";
 import type { HeldAttempt, JobDelivery } from "./workers/worker-session.ts";
 
 export interface JobSpans {

@@ -2,8 +2,8 @@
 import { Histogram } from "@baton/sdk/metrics";
 
 import { OTHER, TASKS_COUNTED_MAX } from "../../base/limits.ts";
-import type { FinalState } from "../domain/job.ts";
-import type { Arrival, Ending } from "../transactions/effects.ts";
+import type { FinalState } from "../jobs/domain/job.ts";
+import type { Arrival, Ending } from "../jobs/transactions/effects.ts";
 import type { Lanes } from "./lanes.ts";
 
 /** Upper bounds in seconds: from handlers that compute to those that run for an hour. */

@@ -1,6 +1,6 @@
 import { Outage } from "../domain/batches/outage.ts";
-import { FUNCTION_TASK_PREFIX } from "../domain/job.ts";
-import { readWants, type Wants } from "../domain/wants.ts";
+import { FUNCTION_TASK_PREFIX } from "../jobs/domain/job.ts";
+import { readWants, type Wants } from "../jobs/domain/worker-selector.ts";
 import type { LaneRow } from "../store/lane.ts";
 import { LeaseStart } from "./lease/lease-start.ts";
 

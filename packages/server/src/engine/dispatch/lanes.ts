@@ -7,9 +7,9 @@ import { refuse } from "../../base/pages.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
-import { ANYWHERE } from "../domain/wants.ts";
+import { ANYWHERE } from "../jobs/domain/worker-selector.ts";
 import * as store from "../store/lane.ts";
-import { hasServerWithoutAtMostOnce, upgradeUnfinished } from "../store/old-server.ts";
+import { hasServerWithoutAtMostOnce, upgradeUnfinished } from "../jobs/store/old-server.ts";
 import {
   laneKey,
   laneRefusals,

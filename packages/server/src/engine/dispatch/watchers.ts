@@ -7,17 +7,17 @@ import { WATCHERS_PER_SERVER_MAX } from "../../base/limits.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
 import { withPatientRetry, withRetry } from "../../db/retry.ts";
-import { isFinal } from "../domain/job.ts";
-import type { JobFilter } from "../domain/views/job-filter.ts";
-import type { EventPosition, JobEventView, JobView } from "../domain/views/job-view.ts";
+import { isFinal } from "../jobs/domain/job.ts";
+import type { JobFilter } from "../jobs/domain/job-filter.ts";
+import type { EventPosition, JobEventView, JobView } from "../jobs/domain/job-view.ts";
 import {
   eventFloor,
   eventHorizon,
   eventList,
   eventPosition,
   type EventRow,
-} from "../store/event.ts";
-import { jobGet, jobGlance, jobMatching, type JobGlance } from "../store/jobs/job-read.ts";
+} from "../jobs/store/event.ts";
+import { jobGet, jobGlance, jobMatching, type JobGlance } from "../jobs/store/job-read.ts";
 import { Hint, HintListeners } from "./hint-listeners.ts";
 import { holdsText, isWaiting, type HoldReader } from "./hold-reader.ts";
 import type { Lanes } from "./lanes.ts";

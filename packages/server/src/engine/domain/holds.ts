@@ -4,9 +4,9 @@
  */
 import { commandText, type CommandLine } from "../../base/shell/command-line.ts";
 import { cutText } from "../../base/cut-text.ts";
-import type { JobError, JobState } from "./job.ts";
+import type { JobError, JobState } from "../jobs/domain/job.ts";
 import { blockerRepairs, type Blocker } from "./orders/blocker.ts";
-import { mayHaveWorked } from "./outcomes/at-most-once.ts";
+import { mayHaveWorked } from "../jobs/domain/at-most-once.ts";
 import { resumeCommand, type Pausable, type Pause } from "./pause.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
 import type { JobLimit } from "./views/limit-view.ts";
@@ -15,12 +15,12 @@ import {
   MISSING_VERSION_REMEDY,
   missingVersionText,
   splitCodeVersions,
-} from "./workers/code-versions.ts";
-import { missingTimeText, type TimeNeed, type WorkerTimes } from "./workers/time-fit.ts";
-import { SCHEMAS_LABEL, VALUES_LABEL, labelsText, type Labels, TEMPLATES_LABEL } from "./wants.ts";
-import { TICK_AWAITED } from "./job.ts";
+} from "../jobs/domain/code-versions.ts";
+import { missingTimeText, type TimeNeed, type WorkerTimes } from "../jobs/domain/time-fit.ts";
+import { SCHEMAS_LABEL, VALUES_LABEL, labelsText, type Labels, TEMPLATES_LABEL } from "../jobs/domain/worker-selector.ts";
+import { TICK_AWAITED } from "../jobs/domain/job.ts";
 import { MISMATCH_CODE, RISKS } from "./risks.ts";
-import type { HoldKind, Hold } from "./wait-reason-view.ts";
+import type { HoldKind, Hold } from "../jobs/domain/wait-reason-view.ts";
 
 /** What decides whether jobs of one task in one queue can start. Workers count while they are connected and take jobs. */
 export interface LaneFacts {

@@ -24,7 +24,7 @@ import {
 } from "../../base/limits.ts";
 import { checkName, checkText, checkWorkName, type SpecProblem } from "../../base/names.ts";
 import type { Share } from "./fair-share.ts";
-import type { JobSpec } from "./job-spec.ts";
+import type { JobSpec } from "../jobs/domain/job-spec.ts";
 import { sharedOrderName } from "./orders/shared-order.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
 import type { JobLimit, JobRate } from "./views/limit-view.ts";

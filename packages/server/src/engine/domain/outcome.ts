@@ -1,9 +1,9 @@
 /** What follows from the outcome of an attempt. Pure: the caller brings the policy and the random number. */
 import { ATTEMPTS_MAX, LOST_ATTEMPTS_MAX } from "../../base/limits.ts";
-import { doubtOf, isRefusal } from "./outcomes/at-most-once.ts";
-import { jitterOf, type Membership } from "./batches/membership.ts";
-import type { FinalState, JobError, Outcome } from "./job.ts";
-import { FATAL_TIMEOUT, retryDelayMs, type RetryPolicy } from "./retry.ts";
+import { doubtOf, isRefusal } from "../jobs/domain/at-most-once.ts";
+import { jitterOf, type Membership } from "../jobs/domain/batch-membership.ts";
+import type { FinalState, JobError, Outcome } from "../jobs/domain/job.ts";
+import { FATAL_TIMEOUT, retryDelayMs, type RetryPolicy } from "../jobs/domain/retry.ts";
 import { HARMLESS_LOSSES, LEASE_LOST } from "./suspects.ts";
 
 /** What is known of the attempt that ended. */

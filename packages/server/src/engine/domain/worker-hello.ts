@@ -11,10 +11,10 @@ import {
 } from "../../base/limits.ts";
 import { show, checkName, checkWorkName, isPlain, type SpecProblem } from "../../base/names.ts";
 import { checkBatch, WORKER_ITEMS_MAX } from "./batches/declaration.ts";
-import { checkDefinition } from "./check-spec.ts";
-import { checkCodeVersion } from "./workers/code-versions.ts";
+import { checkDefinition } from "../jobs/domain/check-spec.ts";
+import { checkCodeVersion } from "../jobs/domain/code-versions.ts";
 import { SOURCE_CHARACTERS_MAX } from "./workers/namesakes.ts";
-import type { AttemptRef } from "./job.ts";
+import type { AttemptRef } from "../jobs/domain/job.ts";
 import type { TaskDefinition } from "./views/task-view.ts";
 import type { SentManifest } from "./manifests/manifest.ts";
 

@@ -8,9 +8,9 @@ import { refuse } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { BulkChangeKind, BulkChangeView } from "../domain/bulk-change.ts";
-import { checkFilter, checkReason } from "../domain/check-spec.ts";
-import { LIVE_STATES } from "../domain/job.ts";
-import type { JobFilter } from "../domain/views/job-filter.ts";
+import { checkFilter, checkReason } from "../jobs/domain/check-spec.ts";
+import { LIVE_STATES } from "../jobs/domain/job.ts";
+import type { JobFilter } from "../jobs/domain/job-filter.ts";
 import {
   bulkChangeEnd,
   bulkChangeGet,
@@ -19,8 +19,8 @@ import {
 } from "../store/jobs/bulk-change.ts";
 import { statesWithin } from "../transactions/change-jobs.ts";
 import type { EngineContext } from "./context.ts";
-import { countQuickly } from "./job-lists.ts";
-import { OF_FILTER } from "./job-policy.ts";
+import { countQuickly } from "../jobs/operations/job-lists.ts";
+import { OF_FILTER } from "../jobs/operations/job-policy.ts";
 
 const OF_CHANGE = {
   namespace: "existing",

@@ -7,10 +7,10 @@ import { checkLimit, refuse, withoutInstants } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { SharedRead } from "../dispatch/shared-reads.ts";
-import { checkFilter } from "../domain/check-spec.ts";
-import { isFingerprint } from "../domain/error-fingerprint.ts";
-import type { JobFilter } from "../domain/views/job-filter.ts";
-import type { ErrorGroups } from "../domain/views/job-statistics.ts";
+import { checkFilter } from "../jobs/domain/check-spec.ts";
+import { isFingerprint } from "../jobs/domain/error-fingerprint.ts";
+import type { JobFilter } from "../jobs/domain/job-filter.ts";
+import type { ErrorGroups } from "../jobs/domain/job-statistics.ts";
 import {
   errorGroups,
   GROUPED_JOBS_MAX,
@@ -18,7 +18,7 @@ import {
   knownErrorPut,
 } from "../store/jobs/error-group.ts";
 import type { EngineContext } from "./context.ts";
-import { OF_FILTER } from "./job-policy.ts";
+import { OF_FILTER } from "../jobs/operations/job-policy.ts";
 
 const CHANGES = {
   ...IN_NAMESPACE,

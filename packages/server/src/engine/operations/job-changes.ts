@@ -5,14 +5,14 @@ import { namesText, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { limitRedrivenBy } from "../dispatch/apply-limits.ts";
-import { checkFilter, checkReason } from "../domain/check-spec.ts";
-import type { JobSpec, SubmitResult } from "../domain/job-spec.ts";
-import type { Owner } from "../domain/job.ts";
-import { queueOf } from "../domain/new-job.ts";
-import type { JobFilter } from "../domain/views/job-filter.ts";
-import { jobOwner } from "../store/jobs/job-change.ts";
+import { checkFilter, checkReason } from "../jobs/domain/check-spec.ts";
+import type { JobSpec, SubmitResult } from "../jobs/domain/job-spec.ts";
+import type { Owner } from "../jobs/domain/job.ts";
+import { queueOf } from "../jobs/domain/new-job.ts";
+import type { JobFilter } from "../jobs/domain/job-filter.ts";
+import { jobOwner } from "../jobs/store/job-change.ts";
 import { jobHolders } from "../store/jobs/job-enqueue.ts";
-import { ownerOf } from "../store/jobs/owner.ts";
+import { ownerOf } from "../jobs/store/owner.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../transactions/change-jobs.ts";
 import { readmittingTicks } from "../transactions/readmit-ticks.ts";
 import {
@@ -22,7 +22,7 @@ import {
   withRequestId,
 } from "../transactions/request-ids.ts";
 import type { EngineContext } from "./context.ts";
-import { checkJobId, OF_FILTER, OF_JOB, requireJob, systemJobNeeds } from "./job-policy.ts";
+import { checkJobId, OF_FILTER, OF_JOB, requireJob, systemJobNeeds } from "../jobs/operations/job-policy.ts";
 import { submitGroup } from "./submit-group.ts";
 
 const SUBMITS = {

@@ -15,11 +15,11 @@ import { isSharedOrder, keepingShare } from "../domain/orders/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit, JobLimitView } from "../domain/views/limit-view.ts";
 import { limitList, limitPut, limitUse } from "../store/limits/job-limit.ts";
-import { resourceLock } from "../store/namespace.ts";
+import { resourceLock } from "../jobs/store/namespace.ts";
 import { inactiveLimitExists } from "../store/manifests/inactive-declaration.ts";
 import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
 import type { EngineContext } from "./context.ts";
-import { checkJobId, OF_JOB, requireJob } from "./job-policy.ts";
+import { checkJobId, OF_JOB, requireJob } from "../jobs/operations/job-policy.ts";
 import { skipDeadJob } from "../transactions/wake-ordered-keys.ts";
 
 export const LIMITS = {

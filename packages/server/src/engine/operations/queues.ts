@@ -7,9 +7,9 @@ import { DEFINES, IN_NAMESPACE, itself, operation, stream } from "../../base/ope
 import { refuse } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
-import { checkReason } from "../domain/check-spec.ts";
+import { checkReason } from "../jobs/domain/check-spec.ts";
 import { historyStepMs } from "../domain/history-step.ts";
-import type { JobHistory } from "../domain/views/job-statistics.ts";
+import type { JobHistory } from "../jobs/domain/job-statistics.ts";
 import type { QueueView } from "../domain/views/queue-view.ts";
 import { jobMinuteList, type MinutesOf } from "../store/jobs/job-minute.ts";
 import { queueList } from "../store/lane.ts";

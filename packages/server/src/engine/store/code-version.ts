@@ -1,7 +1,7 @@
 /** Statements about the code versions of workers, and the runs that are pinned to them. */
 import { sql, type Db, type Statement } from "../../db/sql.ts";
 import { GROUPS_MAX, type RiskQuery } from "../domain/risk-list.ts";
-import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../domain/workers/code-versions.ts";
+import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../jobs/domain/code-versions.ts";
 import { isAsked, isAskedWork, namespaceName, type RiskRow } from "./risk.ts";
 import { isOpen } from "./worker.ts";
 

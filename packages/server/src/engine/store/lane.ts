@@ -1,12 +1,12 @@
 /** Statements about queues, tasks and lanes. */
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
-import { isAtMostOnce } from "../domain/outcomes/at-most-once.ts";
+import { isAtMostOnce } from "../jobs/domain/at-most-once.ts";
 import type { QueueView } from "../domain/views/queue-view.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";
-import { ANYWHERE } from "../domain/wants.ts";
-import { running } from "./jobs/lease-batch.ts";
-import { inNamespace } from "./namespace.ts";
+import { ANYWHERE } from "../jobs/domain/worker-selector.ts";
+import { running } from "../jobs/store/lease-batch.ts";
+import { inNamespace } from "../jobs/store/namespace.ts";
 import { isLaneHeld } from "./pause.ts";
 
 /** Slots that each job of a lane takes. */
@@ -17,7 +17,7 @@ export interface LaneRow {
   readonly namespaceId: number;
   readonly queue: string;
   readonly task: string;
-  /** What its jobs want of workers, see engine/domain/wants.ts. */
+  /** What its jobs want of workers, see engine/jobs/domain/worker-selector.ts. */
   readonly wants: string;
   /** Whether it is for jobs with limits. */
   readonly isLimited: boolean;

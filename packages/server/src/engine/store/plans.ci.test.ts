@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import { ALL } from "../../db/among.ts";
-import { jobExpired } from "./jobs/job-change.ts";
+import { jobExpired } from "../jobs/store/job-change.ts";
 import { aDatabase } from "../../../test/database.ts";
 import { aLane, aNewJob, aShare, aWorker, leaseFrom } from "../../../test/engine/a-job.ts";
 import { nodesOf, pagesOf, plansOf } from "../../../test/plans.ts";
@@ -11,12 +11,12 @@ import { suiteCleanup } from "../../../test/suite.ts";
 import { until } from "../../../test/until.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
-import { jobLockMany } from "./jobs/job-change.ts";
+import { jobLockMany } from "../jobs/store/job-change.ts";
 import { jobInsert } from "./jobs/job-insert.ts";
 import { attemptOwned, jobFinish, jobReschedule, jobSucceed } from "./jobs/job-finish.ts";
 import { jobInputs, jobLease, jobRunning, laneReady } from "./jobs/job-lease.ts";
 import { jobProgress } from "./jobs/job-notes.ts";
-import { leaseBatchTidy } from "./jobs/lease-batch.ts";
+import { leaseBatchTidy } from "../jobs/store/lease-batch.ts";
 
 const JOBS = 10_000;
 const BATCH = 10;

@@ -3,8 +3,8 @@ import { RESTART_GRACE_MS_MAX } from "@baton/sdk/internal";
 
 import { readJson } from "../../base/json/exact-json.ts";
 import { sql, type Db } from "../../db/sql.ts";
-import { FUNCTION_TASK_PREFIX } from "../domain/job.ts";
-import { SCHEMAS_LABEL, type Labels } from "../domain/wants.ts";
+import { FUNCTION_TASK_PREFIX } from "../jobs/domain/job.ts";
+import { SCHEMAS_LABEL, type Labels } from "../jobs/domain/worker-selector.ts";
 import { schemaIn } from "../domain/workers/input-schemas.ts";
 import { isWorkerPaused } from "./pause.ts";
 import { GRACE_MS_DEFAULT } from "../../base/limits.ts";

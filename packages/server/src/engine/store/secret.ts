@@ -2,7 +2,7 @@
 import { LINK_PLACEHOLDER_BEGIN } from "../../base/secret-text.ts";
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
-import type { AttemptRef } from "../domain/job.ts";
+import type { AttemptRef } from "../jobs/domain/job.ts";
 import type { SealedSecret, SecretPlace } from "../domain/sealed-secret.ts";
 import type { SecretView } from "../domain/views/secret-view.ts";
 

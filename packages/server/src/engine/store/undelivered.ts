@@ -7,7 +7,7 @@ import type { Db } from "../../db/db.ts";
 import { queryViews, sql } from "../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../domain/risk-list.ts";
 import type { UndeliveredView } from "../domain/views/undelivered-view.ts";
-import type { AnyEventRow } from "./event-reader.ts";
+import type { AnyEventRow } from "../jobs/store/event-reader.ts";
 import { dayAgo, incidentInsert, isAsked, namespaceName, type RiskRow } from "./risk.ts";
 
 /** For each loop in each namespace. The oldest items make room. */

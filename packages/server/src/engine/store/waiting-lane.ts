@@ -3,8 +3,8 @@ import { PRIORITY_MAX, PRIORITY_MIN } from "../../base/limits.ts";
 import { sql, type Db } from "../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../domain/risk-list.ts";
 import { BEHIND_MS_MIN } from "../domain/risks.ts";
-import type { Labels } from "../domain/wants.ts";
-import { CODE_LABEL_PREFIX } from "../domain/workers/code-versions.ts";
+import type { Labels } from "../jobs/domain/worker-selector.ts";
+import { CODE_LABEL_PREFIX } from "../jobs/domain/code-versions.ts";
 import { isAsked, isAskedTask, namespaceName } from "./risk.ts";
 import { isOpen } from "./worker.ts";
 

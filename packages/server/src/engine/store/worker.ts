@@ -5,11 +5,11 @@ import { bigintArray, integerArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 import type { WorkerHealth, WorkerState, WorkerView } from "../domain/views/worker-view.ts";
-import { splitCodeVersions } from "../domain/workers/code-versions.ts";
-import { HIDDEN_LABELS } from "../domain/wants.ts";
+import { splitCodeVersions } from "../jobs/domain/code-versions.ts";
+import { HIDDEN_LABELS } from "../jobs/domain/worker-selector.ts";
 import type { WorkerHello } from "../domain/worker-hello.ts";
-import { handlerCount } from "./batches/membership.ts";
-import { runsWith } from "./jobs/lease-batch.ts";
+import { handlerCount } from "../jobs/store/batch-membership.ts";
+import { runsWith } from "../jobs/store/lease-batch.ts";
 import { slotsTaken } from "./lane.ts";
 import { isWorkerPaused } from "./pause.ts";
 

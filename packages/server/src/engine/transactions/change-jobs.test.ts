@@ -18,11 +18,11 @@ import { AppError } from "../../base/errors.ts";
 import { ATTEMPT_LIST_MAX } from "../../base/limits.ts";
 import type { Database } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
-import type { AttemptKey } from "../store/jobs/fence.ts";
+import type { AttemptKey } from "../jobs/store/fence.ts";
 import { jobFinish, jobSucceed } from "../store/jobs/job-finish.ts";
-import { attemptList, jobGet } from "../store/jobs/job-read.ts";
+import { attemptList, jobGet } from "../jobs/store/job-read.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "./change-jobs.ts";
-import { NO_OWNERS } from "./job-owner.ts";
+import { NO_OWNERS } from "../jobs/transactions/job-owner.ts";
 
 describe("changing jobs", () => {
   const cleanup = suiteCleanup();

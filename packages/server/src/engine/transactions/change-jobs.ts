@@ -5,14 +5,14 @@ import { FILTER_CHANGE_LIMIT_DEFAULT, FILTER_CHANGE_LIMIT_MAX } from "../../base
 import type { Database, Db } from "../../db/db.ts";
 import { isDuplicateError } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { LIVE_STATES, type JobState } from "../domain/job.ts";
-import type { JobFilter } from "../domain/views/job-filter.ts";
-import * as store from "../store/jobs/job-change.ts";
-import { jobIsThere } from "../store/jobs/job-read.ts";
-import { ownerOf } from "../store/jobs/owner.ts";
-import { mergeEffects, type Effects } from "./effects.ts";
+import { LIVE_STATES, type JobState } from "../jobs/domain/job.ts";
+import type { JobFilter } from "../jobs/domain/job-filter.ts";
+import * as store from "../jobs/store/job-change.ts";
+import { jobIsThere } from "../jobs/store/job-read.ts";
+import { ownerOf } from "../jobs/store/owner.ts";
+import { mergeEffects, type Effects } from "../jobs/transactions/effects.ts";
 import { endIdleJobs } from "./end-jobs.ts";
-import { lockOwners, type JobOwners } from "./job-owner.ts";
+import { lockOwners, type JobOwners } from "../jobs/transactions/job-owner.ts";
 
 export interface CancelJobsResult {
   readonly cancelledIds: readonly string[];

@@ -5,9 +5,9 @@ import { clockMs } from "../../db/clock.ts";
 import type { Database, Db } from "../../db/db.ts";
 import type { Pausable, Pause } from "../domain/pause.ts";
 import { inactivePauseDelete } from "../store/limits/inactive-limit.ts";
-import { namespaceLock } from "../store/namespace.ts";
+import { namespaceLock } from "../jobs/store/namespace.ts";
 import * as store from "../store/pause.ts";
-import { mergeEffects, type Effects } from "./effects.ts";
+import { mergeEffects, type Effects } from "../jobs/transactions/effects.ts";
 import { holdKeys } from "./wake-keys.ts";
 
 /** Begins a pause, or changes who, why and until when. @throws AppError invalid_argument, resource_exhausted */

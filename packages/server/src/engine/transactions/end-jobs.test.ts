@@ -8,11 +8,11 @@ import { aLane, aRunningJob, aWorker } from "../../../test/engine/a-job.ts";
 import type { Database } from "../../db/db.ts";
 import { inTransaction, type TransactionConnection } from "../../db/transaction.ts";
 import { EndWriter } from "../dispatch/outcomes/end-writer.ts";
-import { jobRequestCancel } from "../store/jobs/job-change.ts";
+import { jobRequestCancel } from "../jobs/store/job-change.ts";
 import { jobSucceed } from "../store/jobs/job-finish.ts";
-import { jobGet } from "../store/jobs/job-read.ts";
+import { jobGet } from "../jobs/store/job-read.ts";
 import { endAttempts, type AttemptEnd } from "./end-jobs.ts";
-import { NO_OWNERS, type Reaction } from "./job-owner.ts";
+import { NO_OWNERS, type Reaction } from "../jobs/transactions/job-owner.ts";
 
 it("a retry of a cancelled job is stale when the attempt succeeded before the job could be ended", async (t) => {
   const db = await aDatabase(t);

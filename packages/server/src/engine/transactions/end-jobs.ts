@@ -7,11 +7,11 @@ import type { Database, Db } from "../../db/db.ts";
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import { readingAfter, type Transaction } from "../../db/transaction.ts";
 import type { Permits } from "../domain/job-limit.ts";
-import { fenceOf, type AttemptRef, type Owner } from "../domain/job.ts";
+import { fenceOf, type AttemptRef, type Owner } from "../jobs/domain/job.ts";
 import type { EndedAttempt } from "../domain/outcome.ts";
-import type { RetryPolicy } from "../domain/retry.ts";
+import type { RetryPolicy } from "../jobs/domain/retry.ts";
 import { SUSPECT_CRASHES } from "../domain/suspects.ts";
-import type { AttemptKey } from "../store/jobs/fence.ts";
+import type { AttemptKey } from "../jobs/store/fence.ts";
 import {
   attemptOwned,
   jobEnd,
@@ -24,16 +24,16 @@ import {
   type RescheduledAttempt,
 } from "../store/jobs/job-finish.ts";
 import type { HeldJob } from "../store/jobs/job-lease.ts";
-import { ownerOf } from "../store/jobs/owner.ts";
+import { ownerOf } from "../jobs/store/owner.ts";
 import { turnEnd } from "../store/limits/turn.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import {
   lockOwners,
   lockToReact,
   reactToEnds,
   type EndedJob,
   type JobOwners,
-} from "./job-owner.ts";
+} from "../jobs/transactions/job-owner.ts";
 import { closeKeys, givePermitsBack, keepPlaces, replaceInLine } from "./permits.ts";
 import { passTurns } from "./turns.ts";
 

@@ -13,7 +13,7 @@ import { turnLines } from "../store/batches/batched-turn.ts";
 import { itemsLock } from "../store/batches/item.ts";
 import { lockedLease, type LeaseRow } from "../store/jobs/job-lease.ts";
 import type { ReadyJob } from "../store/limits/waiting.ts";
-import { NO_EFFECTS, type Effects } from "./effects.ts";
+import { NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { writeDecision } from "./lease-limited.ts";
 import { awaitsNewLimits, lockKeys } from "./permits.ts";
 

@@ -8,7 +8,7 @@ import { byPlace, lockedLease, type LaneShare, type LeaseRow } from "../store/jo
 import type { KeyChange } from "../store/limits/permit.ts";
 import { sharedLaneMove } from "../store/limits/share.ts";
 import { readyLock, readyWait, type ReadyJob } from "../store/limits/waiting.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import {
   awaitsNewLimits,
   changeKeys,

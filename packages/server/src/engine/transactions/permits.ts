@@ -2,9 +2,9 @@
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { Membership } from "../domain/batches/membership.ts";
+import type { Membership } from "../jobs/domain/batch-membership.ts";
 import { limitIdOf, type Permits } from "../domain/job-limit.ts";
-import type { Outcome } from "../domain/job.ts";
+import type { Outcome } from "../jobs/domain/job.ts";
 import {
   decidePermits,
   limitsToClose,
@@ -18,7 +18,7 @@ import { limitGet, type ClockedLimit } from "../store/limits/job-limit.ts";
 import { keptPlaceAdd, keptPlaceDelete } from "../store/limits/kept-place.ts";
 import * as store from "../store/limits/permit.ts";
 import { waitingReturn } from "../store/limits/waiting.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { locksOf } from "./key-locks.ts";
 import { wakeFirst } from "./turns.ts";
 import { laneHeld } from "../store/pause.ts";

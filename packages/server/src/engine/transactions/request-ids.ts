@@ -14,7 +14,7 @@ import {
   receiptRelease,
   receiptSettle,
   type ReceiptItem,
-} from "../store/jobs/receipt.ts";
+} from "../jobs/store/receipt.ts";
 
 /**
  * What a request has created. An empty answer means that it was not committed and never will be.

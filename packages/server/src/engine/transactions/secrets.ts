@@ -16,7 +16,7 @@ import type { SecretValue } from "../../base/secret-text.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { NONCE_BYTES, openSecret, sealSecret, type SecretKey } from "../domain/sealed-secret.ts";
 import type { SecretView } from "../domain/views/secret-view.ts";
-import { resourceLock } from "../store/namespace.ts";
+import { resourceLock } from "../jobs/store/namespace.ts";
 import {
   secretGet,
   secretList,

@@ -1,11 +1,11 @@
 import type { Database } from "../../db/db.ts";
-import type { Owner } from "../domain/job.ts";
-import type { AttemptKey } from "../store/jobs/fence.ts";
+import type { Owner } from "../jobs/domain/job.ts";
+import type { AttemptKey } from "../jobs/store/fence.ts";
 import { jobUnlease } from "../store/jobs/lease-transition.ts";
 import { workerLockConnection, type WorkerKey } from "../store/worker.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { endIdleJobs } from "./end-jobs.ts";
-import { lockOwners, type JobOwners } from "./job-owner.ts";
+import { lockOwners, type JobOwners } from "../jobs/transactions/job-owner.ts";
 import { givePermitsBack } from "./permits.ts";
 
 /**

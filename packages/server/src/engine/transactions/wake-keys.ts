@@ -6,7 +6,7 @@ import { splitKeyName } from "../domain/pause.ts";
 import { limitList } from "../store/limits/job-limit.ts";
 import * as store from "../store/limits/permit.ts";
 import { waitingKeys } from "../store/limits/waiting.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { locksOf } from "./key-locks.ts";
 import { changeKeys } from "./permits.ts";
 import { wakeTurns } from "./wake-ordered-keys.ts";

@@ -4,7 +4,7 @@ import { TURN_PREFIX } from "../domain/permits.ts";
 import { limitKeyLock } from "../store/limits/permit.ts";
 import { turnSkip, turnUnblock } from "../store/limits/turn.ts";
 import { waitingKeys } from "../store/limits/waiting.ts";
-import { mergeEffects, type Effects } from "./effects.ts";
+import { mergeEffects, type Effects } from "../jobs/transactions/effects.ts";
 import { locksOf } from "./key-locks.ts";
 import { wakeFirst } from "./turns.ts";
 

@@ -5,7 +5,7 @@ import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
 import { DEFAULT_NAMESPACE } from "../../base/scope.ts";
 import type { Database, Db } from "../../db/db.ts";
-import { namespaceFind, namespaceList, namespaceLock } from "../../engine/store/namespace.ts";
+import { namespaceFind, namespaceList, namespaceLock } from "../../engine/jobs/store/namespace.ts";
 import { awaitedText, conflictText, type HomeView } from "../domain/home.ts";
 import { homeAdd, homeFind, homeList } from "../store/home.ts";
 import * as store from "../store/membership.ts";

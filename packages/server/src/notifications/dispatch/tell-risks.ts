@@ -5,8 +5,8 @@ import type { Database, Db } from "../../db/db.ts";
 import type { RiskReader } from "../../engine/dispatch/risks/risk-reader.ts";
 import { countOf, type Found } from "../../engine/domain/risk-list.ts";
 import { RISKS } from "../../engine/domain/risks.ts";
-import { namespaceNames } from "../../engine/store/namespace.ts";
-import { hasServerWithoutAtMostOnce } from "../../engine/store/old-server.ts";
+import { namespaceNames } from "../../engine/jobs/store/namespace.ts";
+import { hasServerWithoutAtMostOnce } from "../../engine/jobs/store/old-server.ts";
 import { RISK_EVENT, selects, tells, type NotificationRule } from "../domain/notification-rule.ts";
 import { channelLock, riskRuleAll } from "../store/channel.ts";
 import {

@@ -1,6 +1,6 @@
 /** When a message is sent again. */
 import { NOTIFICATION_ATTEMPTS_MAX } from "../../base/limits.ts";
-import { retryDelayMs, type RetryPolicy } from "../../engine/domain/retry.ts";
+import { retryDelayMs, type RetryPolicy } from "../../engine/jobs/domain/retry.ts";
 import type { SendResult } from "./notification.ts";
 
 const BACK_OFF: RetryPolicy = { baseMs: 5_000, maxMs: 3 * 3_600_000, jitter: "none" };

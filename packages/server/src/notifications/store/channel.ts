@@ -1,7 +1,7 @@
 /** Statements about channels and the rules that use them. */
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
-import { serverOf010 } from "../../engine/store/old-server.ts";
+import { serverOf010 } from "../../engine/jobs/store/old-server.ts";
 import { NOTIFY_EVENTS, NOTIFY_RULE, type NotificationRule } from "../domain/notification-rule.ts";
 import type { StoredChannel } from "../domain/sealed-channel.ts";
 

@@ -19,7 +19,7 @@ import {
   type AnyEventRow,
   type EventPage,
   type ReaderRow,
-} from "../../engine/store/event-reader.ts";
+} from "../../engine/jobs/store/event-reader.ts";
 import { laneGet, type LaneRow } from "../../engine/store/lane.ts";
 import { unreadEvent } from "../../engine/store/undelivered.ts";
 import {

@@ -6,7 +6,7 @@ import { NOTIFICATION_REPEAT_MS_DEFAULT } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
 import type { Strikes } from "../../db/strikes.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { readerAdvance, readerGet, readerLock } from "../../engine/store/event-reader.ts";
+import { readerAdvance, readerGet, readerLock } from "../../engine/jobs/store/event-reader.ts";
 import type { LateEvent } from "../domain/notification-rule.ts";
 import { notificationRuleAll, type RuleRow } from "../store/channel.ts";
 import { queueMark, scheduleLate, taskLate, type LateRow } from "../store/expectation.ts";

@@ -6,10 +6,10 @@ import type { OperationName, Operations } from "../../app/operations.ts";
 import type { RequestId } from "../../base/job-id.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { Lanes } from "../../engine/dispatch/lanes.ts";
-import type { JobSpec } from "../../engine/domain/job-spec.ts";
-import { queueOf } from "../../engine/domain/new-job.ts";
+import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
+import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import type { Call, Wrapped } from "../../engine/server-module.ts";
-import { isHeld } from "../../engine/store/jobs/receipt.ts";
+import { isHeld } from "../../engine/jobs/store/receipt.ts";
 import type { Barrier } from "./barrier.ts";
 import { holdCall } from "./hold-call.ts";
 

@@ -3,7 +3,7 @@ import { Line } from "@baton/sdk/internal";
 
 import { isIndependent, readOrder, type OrderParts } from "../../app/dispatch/read-order.ts";
 import { intentOfEntry } from "../../app/domain/order-intent.ts";
-import { namespaceFind } from "../../engine/store/namespace.ts";
+import { namespaceFind } from "../../engine/jobs/store/namespace.ts";
 import { poolOf } from "../store/outbox.ts";
 
 export function linesOf(parts: OrderParts): (namespace: string) => Line {

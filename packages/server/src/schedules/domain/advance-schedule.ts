@@ -5,7 +5,7 @@
  * comes back in one transaction.
  */
 import { RUNNING_TICKS_MAX } from "../../base/limits.ts";
-import type { FinalState } from "../../engine/domain/job.ts";
+import type { FinalState } from "../../engine/jobs/domain/job.ts";
 import type { CompiledRule } from "./compile-rule.ts";
 import { decideTicks, type SkippedTicks } from "./decide-ticks.ts";
 import type { SchedulePolicy } from "./rule.ts";

@@ -2,7 +2,7 @@
 import { Type } from "typebox";
 
 import { instant, optional, resource, type View } from "../../base/schema.ts";
-import { JOB_STATES } from "../../engine/domain/job.ts";
+import { JOB_STATES } from "../../engine/jobs/domain/job.ts";
 import { TICK_CAUSES } from "./advance-schedule.ts";
 import type { ScheduleSpec } from "./schedule-spec.ts";
 import type { SkippedTime, Tick } from "./tick.ts";

@@ -4,7 +4,7 @@ import { z } from "zod";
 
 import { isJsonObject } from "../../base/json/exact-json.ts";
 import * as shape from "../../base/shape/shapes.ts";
-import { optionShapes } from "../../engine/domain/option-shapes.ts";
+import { optionShapes } from "../../engine/jobs/domain/option-shapes.ts";
 import { Calendar, RULE_FIELDS, SchedulePolicy } from "./rule.ts";
 
 /** Imports write a single line without its list. */

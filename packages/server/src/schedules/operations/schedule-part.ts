@@ -26,7 +26,7 @@ import { fillInput } from "../../base/expression/trigger.ts";
 import { STRICT } from "../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { declareSchedule } from "../transactions/declare-schedules.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
+import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 
 export function schedulePart(
   parts: Omit<ScheduleContext, keyof Scope>,

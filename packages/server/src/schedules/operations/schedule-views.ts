@@ -3,7 +3,7 @@ import { AppError } from "../../base/errors.ts";
 import { checkName } from "../../base/names.ts";
 import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
 import { withRetry } from "../../db/retry.ts";
-import { workflowOf } from "../../engine/domain/job-target.ts";
+import { workflowOf } from "../../engine/jobs/domain/job-target.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import type { TickGate } from "../dispatch/tick-gate.ts";
 import { zoneWarnings } from "../domain/check-rule.ts";

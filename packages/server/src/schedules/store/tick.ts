@@ -2,7 +2,7 @@
 import { bigintArray, integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { readableJson, sql } from "../../db/sql.ts";
-import type { JobState } from "../../engine/domain/job.ts";
+import type { JobState } from "../../engine/jobs/domain/job.ts";
 import type { TickCause } from "../domain/advance-schedule.ts";
 import type { TickOutcome } from "../domain/schedule-view.ts";
 

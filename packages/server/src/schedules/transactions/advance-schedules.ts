@@ -7,17 +7,17 @@
  */
 import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
-import type { Untidy } from "../../engine/domain/untidy.ts";
+import type { Untidy } from "../../engine/jobs/domain/untidy.ts";
 import type { Among } from "../../db/among.ts";
 import { templateInput } from "../../base/expression/template-input.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import type { Database } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { workflowOf } from "../../engine/domain/job-target.ts";
+import { workflowOf } from "../../engine/jobs/domain/job-target.ts";
 import { cancelJobsIn } from "../../engine/transactions/change-jobs.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
-import type { JobOwners, OwnedJob, OwnedWork } from "../../engine/transactions/job-owner.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
+import type { JobOwners, OwnedJob, OwnedWork } from "../../engine/jobs/transactions/job-owner.ts";
 import {
   advanceSchedule,
   settleTicks,

@@ -5,7 +5,7 @@ import { isolate } from "../../db/isolate.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { BATCH_BYTES_MAX, TICK_BATCH_MAX } from "../../base/limits.ts";
 import type { Db, Database } from "../../db/db.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { compileRule } from "../domain/compile-rule.ts";
 import { RulesInForce } from "../domain/rules-in-force.ts";
 import { pendingTickHasBackfill } from "../store/pending-tick.ts";

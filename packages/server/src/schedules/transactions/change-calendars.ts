@@ -3,8 +3,8 @@ import { AppError } from "../../base/errors.ts";
 import { contentTag, requirePrecondition, type Precondition } from "../../base/precondition.ts";
 import { readShape } from "../../base/shape/read-shape.ts";
 import type { Database } from "../../db/db.ts";
-import { namespaceLock, resourceLock } from "../../engine/store/namespace.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
+import { namespaceLock, resourceLock } from "../../engine/jobs/store/namespace.ts";
+import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import { Calendar } from "../domain/rule.ts";
 import {
   calendarDelete,

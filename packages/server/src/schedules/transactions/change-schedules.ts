@@ -6,7 +6,7 @@ import { newJobId } from "../../base/job-id.ts";
 import { BACKFILL_TICKS_MAX, BACKFILL_UNCONFIRMED_TICKS_MAX } from "../../base/limits.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
-import { mergeEffects, NO_EFFECTS } from "../../engine/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
 import { runTickNow } from "../domain/advance-schedule.ts";
 import type { ScheduleRequest, ScheduleSpec } from "../domain/schedule-spec.ts";
 import { backfillInsert } from "../store/backfill.ts";

@@ -2,7 +2,7 @@
 import { AppError } from "../../base/errors.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import type { Database, Db } from "../../db/db.ts";
-import { untidyRunOptions } from "../../engine/domain/check-options.ts";
+import { untidyRunOptions } from "../../engine/jobs/domain/check-options.ts";
 import { zoneWarnings } from "../domain/check-rule.ts";
 import type { Calendar } from "../domain/rule.ts";
 import {

@@ -2,7 +2,7 @@
 import { compareVersions } from "../../base/compare-versions.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { incidentClear, incidentNote } from "../../engine/store/risk.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { ScheduleRequest, ScheduleSpec } from "../domain/schedule-spec.ts";
 import type { AppliedSchedule, ApplyResult } from "../domain/schedule-view.ts";
 import * as store from "../store/schedule.ts";

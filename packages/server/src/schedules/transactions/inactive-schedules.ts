@@ -1,7 +1,7 @@
 /** Makes a schedule inactive when it leaves the code, and lets it continue when the code returns. */
 import { AppError } from "../../base/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { orRuleFailure } from "../domain/custom-ticks.ts";
 import {
   advanceReturning,

@@ -5,7 +5,7 @@
 import { newJobId } from "../../base/job-id.ts";
 import type { Database } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
+import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import { isIdle, replayTick } from "../domain/advance-schedule.ts";
 import type { RulesInForce } from "../domain/rules-in-force.ts";
 import {

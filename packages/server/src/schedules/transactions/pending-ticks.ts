@@ -3,8 +3,8 @@
  * transaction that deletes this row starts the job or skips the tick, so one of the two happens, once.
  */
 import type { Database } from "../../db/db.ts";
-import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
-import type { OwnedJob } from "../../engine/transactions/job-owner.ts";
+import { NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
+import type { OwnedJob } from "../../engine/jobs/transactions/job-owner.ts";
 import { skippedTick } from "../domain/advance-schedule.ts";
 import { pendingTickDelete, type PendingTick } from "../store/pending-tick.ts";
 import { tickInsert, type NewTick } from "../store/tick.ts";

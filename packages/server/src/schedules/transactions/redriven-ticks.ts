@@ -4,8 +4,8 @@
  */
 import { RUNNING_TICKS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { jobEndTickWait } from "../../engine/store/jobs/awaited-tick.ts";
-import type { RedrivenWork } from "../../engine/transactions/job-owner.ts";
+import { jobEndTickWait } from "../../engine/jobs/store/awaited-tick.ts";
+import type { RedrivenWork } from "../../engine/jobs/transactions/job-owner.ts";
 import {
   settleTicks,
   type AdvancingSchedule,

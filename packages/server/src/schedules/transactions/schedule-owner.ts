@@ -1,7 +1,7 @@
 /** What a schedule does when jobs of its ticks end: ticks that waited for them start, in the same transaction. */
 import type { Transaction } from "../../db/transaction.ts";
-import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
-import type { EndedJob, JobOwner } from "../../engine/transactions/job-owner.ts";
+import { NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
+import type { EndedJob, JobOwner } from "../../engine/jobs/transactions/job-owner.ts";
 import * as store from "../store/schedule.ts";
 import { scheduleLock } from "../store/schedule.ts";
 import {

@@ -2,7 +2,7 @@
 import { Type } from "typebox";
 
 import { resource, type View } from "../../base/schema.ts";
-import type { AttemptRef, JobError } from "../../engine/domain/job.ts";
+import type { AttemptRef, JobError } from "../../engine/jobs/domain/job.ts";
 
 /** Of one owner. They are listed without pages. */
 export const STREAMS_MAX = 10_000;

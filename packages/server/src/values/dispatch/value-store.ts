@@ -6,7 +6,7 @@ import { LOWEST_ID } from "../../base/job-id.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import { quotaExceeded } from "../../engine/dispatch/submit/quotas.ts";
-import { hasServerWithoutMessages } from "../../engine/store/old-server.ts";
+import { hasServerWithoutMessages } from "../../engine/jobs/store/old-server.ts";
 import * as store from "../store/stored-value.ts";
 import type { GuardedBucket } from "./bucket-ownership.ts";
 

@@ -3,7 +3,7 @@ import type { Caller } from "../../base/scope.ts";
 import { uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
-import { isValueOf } from "../../engine/store/value-owner.ts";
+import { isValueOf } from "../../engine/jobs/store/value-owner.ts";
 
 export interface PartKey {
   readonly namespaceId: number;

@@ -9,7 +9,7 @@ import { commandText } from "../../base/shell/command-line.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
-import { systemJobNeeds } from "../../engine/operations/job-policy.ts";
+import { systemJobNeeds } from "../../engine/jobs/operations/job-policy.ts";
 import { readSecrets } from "../../engine/transactions/secrets.ts";
 import { permissionsOf } from "../dispatch/call-target.ts";
 import type { Receiver, WebhookRequest } from "../dispatch/receiver.ts";
@@ -24,7 +24,7 @@ import type {
 import { deliveryList, type DeliveryRow } from "../store/delivery.ts";
 import * as store from "../store/webhook.ts";
 import { requireNewServers } from "../../workflows/store/run-key.ts";
-import { requireAppEvents } from "../../engine/store/old-server.ts";
+import { requireAppEvents } from "../../engine/jobs/store/old-server.ts";
 
 export interface WebhookContext extends EngineContext {
   readonly receiver: Receiver;

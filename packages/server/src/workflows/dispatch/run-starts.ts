@@ -10,7 +10,7 @@ import {
 } from "../../base/limits.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
+import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { StartedRun } from "../domain/run-view.ts";
 import type { RunParts } from "../transactions/run-parts.ts";
 import { startSingleRuns, type SingleStart } from "../transactions/start-keyed-runs.ts";

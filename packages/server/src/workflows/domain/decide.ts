@@ -5,7 +5,7 @@
  * A decision first records the happenings. Then it advances the steps that may be affected, always the first in the program, until
  * none can go on or its budget is spent. Nothing but the states of steps says what is left to do, so any later decision can do it.
  */
-import type { JobError } from "../../engine/domain/job.ts";
+import type { JobError } from "../../engine/jobs/domain/job.ts";
 import { advanceRun, close } from "./decider/advance-run.ts";
 import { advanceStep } from "./decider/advance-step.ts";
 import { attemptTimedOut, nextAttempt } from "./decider/attempts.ts";

@@ -1,8 +1,8 @@
 /** What the decider is told and what it answers. Steps are named by `packStep`. */
 import type { SpecProblem } from "../../base/names.ts";
 import type { Caller } from "../../base/scope.ts";
-import type { JobTarget } from "../../engine/domain/job-target.ts";
-import type { FinalState, JobError } from "../../engine/domain/job.ts";
+import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
+import type { FinalState, JobError } from "../../engine/jobs/domain/job.ts";
 import type { TranslatedLater } from "./program.ts";
 import type { PlannedStep } from "./repairs/retry-plan.ts";
 import type { ApprovalRequest, Repair, RunState, StepState } from "./run-state.ts";

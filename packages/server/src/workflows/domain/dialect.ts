@@ -1,8 +1,8 @@
 /** The rules in which a workflow that was translated from another system differs from Baton's own. */
 import type { SpecProblem } from "../../base/names.ts";
-import type { JobSpec } from "../../engine/domain/job-spec.ts";
-import type { JobTarget } from "../../engine/domain/job-target.ts";
-import type { JobError } from "../../engine/domain/job.ts";
+import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
+import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
+import type { JobError } from "../../engine/jobs/domain/job.ts";
 import type { Ended, RunEnd, RunFacts } from "./decision.ts";
 import type { WorkflowDefinition } from "./definition.ts";
 import type { Interpreter } from "./interpreter.ts";

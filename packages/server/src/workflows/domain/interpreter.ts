@@ -2,8 +2,8 @@
  * Runs of another system's workflows are decided by an interpreter of that system's definition, which is the program's `origin`.
  * It keeps its own list of work in a journal. The program's steps are only an outline, by which Baton shows the run.
  */
-import type { JobTarget } from "../../engine/domain/job-target.ts";
-import type { JobError, JobState } from "../../engine/domain/job.ts";
+import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
+import type { JobError, JobState } from "../../engine/jobs/domain/job.ts";
 import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
 import type { Ended, Happening, RunEnd, StartedRun } from "./decision.ts";
 import type { Journal, ReadPayloads } from "./journal.ts";

@@ -3,8 +3,8 @@
  * right behind it, so that a step is a number and a block is a range.
  */
 import { STEP_NUMBERS } from "../../base/limits.ts";
-import type { JobTarget } from "../../engine/domain/job-target.ts";
-import type { RetryPolicy } from "../../engine/domain/retry.ts";
+import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
+import type { RetryPolicy } from "../../engine/jobs/domain/retry.ts";
 import type { WhenFull } from "../../engine/domain/when-full.ts";
 
 /** When a step runs after the steps that it needs have ended. */

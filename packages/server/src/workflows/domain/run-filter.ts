@@ -5,7 +5,7 @@ import { cutText } from "../../base/cut-text.ts";
 import { isUuid } from "../../base/job-id.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import { instant, optional, resource, type View } from "../../base/schema.ts";
-import { checkFilter } from "../../engine/domain/check-spec.ts";
+import { checkFilter } from "../../engine/jobs/domain/check-spec.ts";
 import { RunActivity, RunState } from "./run-schemas.ts";
 
 export const RunFilterSchema = Type.Object(

@@ -3,7 +3,7 @@ import { DANGERS } from "@baton/sdk/internal";
 import { Type } from "typebox";
 
 import { instant, jsonText, optional, refTo, resource, withDefault } from "../../base/schema.ts";
-import { JobError } from "../../engine/domain/views/job-view.ts";
+import { JobError } from "../../engine/jobs/domain/job-view.ts";
 import { RETRY_ACTIONS } from "./repairs/retry-plan.ts";
 import { STEP_STATES } from "./run-state.ts";
 import { UNRESOLVED_REASONS } from "./repairs/unresolved.ts";

@@ -4,7 +4,7 @@ import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { isPermitted } from "../../base/scope.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
-import { OF_WORKER } from "../../engine/operations/job-policy.ts";
+import { OF_WORKER } from "../../engine/jobs/operations/job-policy.ts";
 import type { WakeUp } from "../domain/functions/checked-record.ts";
 import {
   checkRecord,

@@ -9,9 +9,9 @@ import { IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import type { Permission } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
-import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
+import { receiptInsert } from "../../engine/jobs/store/receipt.ts";
 import { withRequestId } from "../../engine/transactions/request-ids.ts";
-import { requireValues } from "../../engine/dispatch/require-values.ts";
+import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
 import { replyHint } from "../domain/messages/mailbox.ts";
 import {
   addressNotFound,

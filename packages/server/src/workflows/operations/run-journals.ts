@@ -3,7 +3,7 @@ import { RUN_GATHERED_BYTES_MAX } from "../../base/limits.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { omitted, type Payloads } from "../../base/payloads.ts";
 import { withRetry } from "../../db/retry.ts";
-import { OF_WORKER, withoutOutput } from "../../engine/operations/job-policy.ts";
+import { OF_WORKER, withoutOutput } from "../../engine/jobs/operations/job-policy.ts";
 import { placeOfRun } from "../dispatch/step-places.ts";
 import type { JobProgress } from "../domain/interpreter.ts";
 import type { Entry, EntryHead } from "../domain/journal.ts";

@@ -14,7 +14,7 @@ import {
 } from "../../base/pages.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { read } from "../../db/read.ts";
-import { checkReason } from "../../engine/domain/check-spec.ts";
+import { checkReason } from "../../engine/jobs/domain/check-spec.ts";
 import {
   checkNoneEmpty,
   checkRunFilter,

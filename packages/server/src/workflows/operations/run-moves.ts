@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { operation } from "../../base/operation.ts";
 import { checkLimit, refuse, type PageOptions } from "../../base/pages.ts";
 import { withRetry } from "../../db/retry.ts";
-import { checkCodeVersion } from "../../engine/domain/workers/code-versions.ts";
+import { checkCodeVersion } from "../../engine/jobs/domain/code-versions.ts";
 import { CHECK_MS_MAX } from "../domain/functions/pins.ts";
 import { checkNoneEmpty, type RunChangesView, type RunFilter } from "../domain/run-filter.ts";
 import { runMoves } from "../store/run-pin.ts";

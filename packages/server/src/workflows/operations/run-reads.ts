@@ -10,8 +10,8 @@ import { withRetry } from "../../db/retry.ts";
 import {
   MISSING_VERSION_REMEDY,
   missingVersionText,
-} from "../../engine/domain/workers/code-versions.ts";
-import { OF_WORKER, withoutOutput } from "../../engine/operations/job-policy.ts";
+} from "../../engine/jobs/domain/code-versions.ts";
+import { OF_WORKER, withoutOutput } from "../../engine/jobs/operations/job-policy.ts";
 import { codeVersionQueues } from "../../engine/store/code-version.ts";
 import { SMALL_HISTORY_RECORDS_MAX } from "../dispatch/large-histories.ts";
 import { StepPlaces, type PlacedRun } from "../dispatch/step-places.ts";

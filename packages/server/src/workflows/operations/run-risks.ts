@@ -4,7 +4,7 @@ import { incidentSource } from "../../engine/dispatch/risks/incident-source.ts";
 import type { RiskSource } from "../../engine/dispatch/risks/risk-reader.ts";
 import { SUBJECTS_MAX, type Found } from "../../engine/domain/risk-list.ts";
 import { codeVersionsMissing } from "../../engine/store/code-version.ts";
-import { namespaceNames } from "../../engine/store/namespace.ts";
+import { namespaceNames } from "../../engine/jobs/store/namespace.ts";
 import type { UnresolvedStep } from "../domain/repairs/unresolved.ts";
 import { runsDeadlocked, runsFailed, runsPausedByServer } from "../store/run-risk.ts";
 import { unresolvedRead, unresolvedRuns } from "../store/run-unresolved.ts";

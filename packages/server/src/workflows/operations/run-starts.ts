@@ -9,11 +9,11 @@ import { DEFINES, itsName, namesText, operation } from "../../base/operation.ts"
 import { refuse } from "../../base/pages.ts";
 import { validTraceParent } from "../../base/trace-parent.ts";
 import { withRetry } from "../../db/retry.ts";
-import { untidyRunOptions } from "../../engine/domain/check-options.ts";
-import { checkRunOptions } from "../../engine/domain/check-spec.ts";
-import { numberedSpecs, repeatedKey } from "../../engine/domain/new-job.ts";
+import { untidyRunOptions } from "../../engine/jobs/domain/check-options.ts";
+import { checkRunOptions } from "../../engine/jobs/domain/check-spec.ts";
+import { numberedSpecs, repeatedKey } from "../../engine/jobs/domain/new-job.ts";
 import { entryIdOf, settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
-import { requireValues } from "../../engine/dispatch/require-values.ts";
+import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
 import { keyedRun, refuseWorkflow, type RunProgram } from "../dispatch/keyed-run.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";

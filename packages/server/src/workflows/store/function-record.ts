@@ -6,7 +6,7 @@ import { BatchColumns, nameFor } from "../../db/batch-columns.ts";
 import { ms } from "../../db/clock.ts";
 import type { Db } from "../../db/db.ts";
 import { readableJson, sql, type Statement } from "../../db/sql.ts";
-import { FUNCTION_TASK_PREFIX } from "../../engine/domain/job.ts";
+import { FUNCTION_TASK_PREFIX } from "../../engine/jobs/domain/job.ts";
 import type { Checkpoint } from "../domain/functions/checkpoint.ts";
 import {
   HISTORY_BYTES_MAX,

@@ -2,7 +2,7 @@
 import { STEP_NUMBERS } from "../../base/limits.ts";
 import { integerArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
-import { valuesOwn } from "../../engine/store/value-owner.ts";
+import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
 import type { RUN_COMMAND_KINDS } from "../domain/run-history.ts";
 import { ALL_RUNS } from "./run-tree.ts";
 

@@ -2,7 +2,7 @@
 import { STEP_NUMBERS } from "../../base/limits.ts";
 import { integerArray } from "../../db/array-parameter.ts";
 import { sql, type Statement, type Db } from "../../db/sql.ts";
-import { errorMember } from "../../engine/store/jobs/error-fingerprint.ts";
+import { errorMember } from "../../engine/jobs/store/error-fingerprint.ts";
 import type { StepChange } from "../domain/decision.ts";
 
 /** The latest entries of a run's history in which a step failed or was decided, newest first. */

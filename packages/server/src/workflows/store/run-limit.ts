@@ -5,8 +5,8 @@ import { sql } from "../../db/sql.ts";
 import { KEY_LOCK } from "../../engine/store/limits/permit.ts";
 import type { WaitingRun } from "../domain/admit-runs.ts";
 import type { RunLimit } from "./run.ts";
-import { TICK_AWAITED } from "../../engine/domain/job.ts";
-import { awaitsTick } from "../../engine/store/jobs/awaited-tick.ts";
+import { TICK_AWAITED } from "../../engine/jobs/domain/job.ts";
+import { awaitsTick } from "../../engine/jobs/store/awaited-tick.ts";
 
 /** A run that has a limit key and does not wait. */
 export interface RunHolder {

@@ -1,7 +1,7 @@
 /** Statements that list and count the runs of a filter. */
 import { readableJson, sql, type Statement, type Db } from "../../db/sql.ts";
-import { isUnrepaired } from "../../engine/store/jobs/error-fingerprint.ts";
-import { filterConditions } from "../../engine/store/jobs/job-change.ts";
+import { isUnrepaired } from "../../engine/jobs/store/error-fingerprint.ts";
+import { filterConditions } from "../../engine/jobs/store/job-change.ts";
 import type { RunSelection } from "../domain/run-filter.ts";
 import type { RunOutcome } from "../domain/run-view.ts";
 import { activityOfRun, finishedColumns, liveColumns, type RunListRow } from "./run-read.ts";

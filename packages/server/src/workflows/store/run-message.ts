@@ -1,7 +1,7 @@
 /** Statements about the messages and the published state of runs. Only a transaction that holds the run's lock changes them. */
 import { bigintArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
-import { valuesOwn } from "../../engine/store/value-owner.ts";
+import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
 import type { Mailbox } from "../domain/messages/mailbox.ts";
 import {
   keyHashOf,

@@ -1,7 +1,7 @@
 /** Statements about the code versions that runs are pinned to. */
 import { uuidArray } from "../../db/array-parameter.ts";
 import { readableJson, sql, type Db } from "../../db/sql.ts";
-import type { Labels } from "../../engine/domain/wants.ts";
+import type { Labels } from "../../engine/jobs/domain/worker-selector.ts";
 import type { Move } from "../domain/functions/function-state.ts";
 
 /** Copies the pin of a locked run from its state. */

@@ -3,7 +3,7 @@ import { STEP_NUMBERS } from "../../base/limits.ts";
 import { uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { readableJson, sql } from "../../db/sql.ts";
-import type { JobError } from "../../engine/domain/job.ts";
+import type { JobError } from "../../engine/jobs/domain/job.ts";
 import type { StepChange } from "../domain/decision.ts";
 import type { JobDefaults, RunState } from "../domain/run-state.ts";
 import type { RunOutcome, RunSummary } from "../domain/run-view.ts";

@@ -1,7 +1,7 @@
 /** Statements that find the runs which cannot go on by themselves. */
 import { sql, type Db } from "../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
-import { errorText, isUnrepaired } from "../../engine/store/jobs/error-fingerprint.ts";
+import { errorText, isUnrepaired } from "../../engine/jobs/store/error-fingerprint.ts";
 import {
   dayAgo,
   incidentInsert,

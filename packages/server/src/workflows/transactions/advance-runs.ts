@@ -5,8 +5,8 @@
  */
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { JobError } from "../../engine/domain/job.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import type { JobError } from "../../engine/jobs/domain/job.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
 import { EXECUTIONS_MAX, unpackStep, type Program } from "../domain/program.ts";
 import { breakOff, initialState, readState, writeState } from "../domain/run-state.ts";

@@ -4,7 +4,7 @@
  */
 import { LINK_PLACEHOLDER_BEGIN, type GivenSecret } from "../../base/secret-text.ts";
 import type { Db } from "../../db/db.ts";
-import type { FilledLinks, OwnerLinks } from "../../engine/transactions/job-owner.ts";
+import type { FilledLinks, OwnerLinks } from "../../engine/jobs/transactions/job-owner.ts";
 import {
   APPROVAL_LINK_MS,
   openApproval,

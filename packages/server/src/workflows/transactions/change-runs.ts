@@ -4,8 +4,8 @@ import { runCommandInsert } from "../store/run-command.ts";
 import { runFull } from "../store/run-read.ts";
 import { AppError } from "../../base/errors.ts";
 import type { Database, Db } from "../../db/db.ts";
-import { receiptInsert } from "../../engine/store/jobs/receipt.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { receiptInsert } from "../../engine/jobs/store/receipt.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import {
   ForbiddenChange,
   RefusedChange,

@@ -6,7 +6,7 @@ import { isJsonObject, isSameJson, readJson } from "../../base/json/exact-json.t
 import { comparable } from "../../base/json/fingerprints.ts";
 import { RUN_DEPTH_MAX, RUN_DESCENDANTS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { JobError } from "../../engine/domain/job.ts";
+import type { JobError } from "../../engine/jobs/domain/job.ts";
 import { hasOnlyDoubts } from "../domain/decider/compensate.ts";
 import { trackKeys } from "../domain/decider/keys.ts";
 import type { Ended, RunEnd, StartedRun } from "../domain/decision.ts";

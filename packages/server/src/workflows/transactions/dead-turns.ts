@@ -12,7 +12,7 @@ import {
   DECLARED_STEPS,
   type Handled,
 } from "../../engine/store/limits/dead-turn.ts";
-import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { wakeFirst } from "../../engine/transactions/turns.ts";
 import type { Happening } from "../domain/decision.ts";
 import { isRepair } from "../domain/functions/decide-function.ts";

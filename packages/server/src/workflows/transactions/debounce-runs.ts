@@ -1,12 +1,12 @@
 /** Lets new runs with debounce keys replace the runs that have the same keys and have not started. The keys work as those of jobs. */
 import type { Db } from "../../db/db.ts";
-import type { Debounce } from "../../engine/domain/job-spec.ts";
+import type { Debounce } from "../../engine/jobs/domain/job-spec.ts";
 import {
   debounceHold,
   debounceLock,
   idempotencyRedirect,
 } from "../../engine/store/jobs/debounce.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { startsAtMs, type RunDelay } from "../domain/run-state.ts";
 import { runLock, runOutcome, runReplace, type RunRow } from "../store/run.ts";
 import { resumeTimer, timerInsert } from "../store/timer.ts";

@@ -1,7 +1,7 @@
 /** Decides about one locked run, within its share of a budget. */
 import { RUN_STATE_CHARACTERS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS } from "../../engine/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
 import { writeState } from "../domain/run-state.ts";
 import { runChildFailure } from "../store/run-tree.ts";

@@ -5,7 +5,7 @@
  * one that is woken sees the whole circle, whichever servers start the others.
  */
 import type { Transaction } from "../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { findDeadlocks } from "../domain/run-limit.ts";
 import * as store from "../store/run-limit.ts";
 import type { RunRow } from "../store/run.ts";

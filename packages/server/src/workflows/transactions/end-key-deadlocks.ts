@@ -12,7 +12,7 @@ import {
   deadTurnWaits,
 } from "../../engine/store/limits/dead-turn.ts";
 import { limitKeyLock } from "../../engine/store/limits/permit.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { locksOf } from "../../engine/transactions/key-locks.ts";
 import { wakeFirst } from "../../engine/transactions/turns.ts";
 import { waitsToPass } from "../domain/key-deadlocks.ts";

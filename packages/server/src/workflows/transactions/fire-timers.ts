@@ -3,7 +3,7 @@ import type { Database } from "../../db/db.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import type { Among } from "../../db/among.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
 import { runEndRead, runLock, runLockFree, type RunEndRow, type RunRow } from "../store/run.ts";
 import {

@@ -4,7 +4,7 @@
  */
 import type { Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
 import { runningStep, StepStates } from "../domain/run-state.ts";
 import { mailboxSet, messagesUnread } from "../store/run-message.ts";

@@ -6,7 +6,7 @@ import {
   hasServerWithoutPins,
   requireAppEvents,
   upgradeUnfinished,
-} from "../../engine/store/old-server.ts";
+} from "../../engine/jobs/store/old-server.ts";
 import { compileWorkflow, hashOf } from "../domain/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { rulesOf } from "../domain/messages/event-rules.ts";

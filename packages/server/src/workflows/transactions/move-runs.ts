@@ -1,10 +1,10 @@
 /** Begins the move of a pinned run to another code version. domain/functions/pins.ts carries it out. */
 import { AppError } from "../../base/errors.ts";
-import { LIVE_STATES } from "../../engine/domain/job.ts";
-import { missingVersionText } from "../../engine/domain/workers/code-versions.ts";
+import { LIVE_STATES } from "../../engine/jobs/domain/job.ts";
+import { missingVersionText } from "../../engine/jobs/domain/code-versions.ts";
 import { codeVersionQueues } from "../../engine/store/code-version.ts";
-import { jobLockMany } from "../../engine/store/jobs/job-change.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
+import { jobLockMany } from "../../engine/jobs/store/job-change.ts";
+import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import { advanceRuns } from "./advance-runs.ts";
 import { lockLive, type ChangedRun } from "./change-runs.ts";
 

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 
 import type { Transaction } from "../../db/transaction.ts";
-import { isRefusal } from "../../engine/domain/outcomes/at-most-once.ts";
-import { attemptsFailed } from "../../engine/store/jobs/job-change.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
-import type { EndedJob, JobOwner } from "../../engine/transactions/job-owner.ts";
+import { isRefusal } from "../../engine/jobs/domain/at-most-once.ts";
+import { attemptsFailed } from "../../engine/jobs/store/job-change.ts";
+import type { Effects } from "../../engine/jobs/transactions/effects.ts";
+import type { EndedJob, JobOwner } from "../../engine/jobs/transactions/job-owner.ts";
 import { runHold, runLock, type RunRow } from "../store/run.ts";
 import { attemptsTimedOut } from "../store/step-attempt.ts";
 import { advanceRuns, failRuns } from "./advance-runs.ts";

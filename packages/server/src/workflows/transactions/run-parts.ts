@@ -1,12 +1,12 @@
 /** What the transactions about runs share. */
 import type { AppError } from "../../base/errors.ts";
-import type { Untidy } from "../../engine/domain/untidy.ts";
+import type { Untidy } from "../../engine/jobs/domain/untidy.ts";
 import type { Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { RunInput } from "../../engine/domain/job-target.ts";
+import type { RunInput } from "../../engine/jobs/domain/job-target.ts";
 import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
-import type { Effects } from "../../engine/transactions/effects.ts";
-import type { JobOwners, OwnedJob } from "../../engine/transactions/job-owner.ts";
+import type { Effects } from "../../engine/jobs/transactions/effects.ts";
+import type { JobOwners, OwnedJob } from "../../engine/jobs/transactions/job-owner.ts";
 import type { Decided, RunEnd } from "../domain/decision.ts";
 import type { Translations } from "../domain/dialect.ts";
 import type { Program } from "../domain/program.ts";

@@ -6,7 +6,7 @@ import type { RequestId } from "../../base/job-id.ts";
 import type { Database } from "../../db/db.ts";
 import { requireReplicated } from "../../db/replication.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { Debounce } from "../../engine/domain/job-spec.ts";
+import type { Debounce } from "../../engine/jobs/domain/job-spec.ts";
 import type { WhenFull } from "../../engine/domain/when-full.ts";
 import {
   idempotencyClaim,
@@ -16,8 +16,8 @@ import {
   type HeldKey,
   type IdempotencyClaim,
 } from "../../engine/store/jobs/job-enqueue.ts";
-import { receiptInsert, type ReceiptItem } from "../../engine/store/jobs/receipt.ts";
-import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
+import { receiptInsert, type ReceiptItem } from "../../engine/jobs/store/receipt.ts";
+import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { RunFingerprints } from "../domain/run-fingerprints.ts";
 import type { StartedRun } from "../domain/run-view.ts";
 import { runOutcome, runsPresent, runStartFacts } from "../store/run.ts";

@@ -1,8 +1,8 @@
 /** Starts runs as far as their limits let them. */
 import type { Transaction } from "../../db/transaction.ts";
 import type { WhenFull } from "../../engine/domain/when-full.ts";
-import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
-import { lockOwners } from "../../engine/transactions/job-owner.ts";
+import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
+import { lockOwners } from "../../engine/jobs/transactions/job-owner.ts";
 import { admitRuns, liveRunsNeeded, type NewLimitedRun } from "../domain/admit-runs.ts";
 import { initialState, writeState } from "../domain/run-state.ts";
 import { runLimited, type LimitKey } from "../store/run-limit.ts";

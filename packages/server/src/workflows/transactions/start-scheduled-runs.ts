@@ -1,9 +1,9 @@
 /** Runs that schedules start: what a tick's job is to other schedules, a run is to these. */
 import { AppError } from "../../base/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { workflowOf } from "../../engine/domain/job-target.ts";
-import { mergeEffects } from "../../engine/transactions/effects.ts";
-import type { OwnedJob, OwnedWork } from "../../engine/transactions/job-owner.ts";
+import { workflowOf } from "../../engine/jobs/domain/job-target.ts";
+import { mergeEffects } from "../../engine/jobs/transactions/effects.ts";
+import type { OwnedJob, OwnedWork } from "../../engine/jobs/transactions/job-owner.ts";
 import { opaqueRefusal } from "../domain/opaque-input.ts";
 import { impliedSchemaOf } from "../domain/program.ts";
 import { limitOfRun } from "../domain/run-limit.ts";

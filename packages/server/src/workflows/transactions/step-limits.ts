@@ -8,7 +8,7 @@
  * A namespace has one lock for this, taken after runs and jobs: a step's keys lead to the keys of others, in any order.
  */
 import type { Db } from "../../db/db.ts";
-import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { limitsToClose, type PermitKey } from "../../engine/domain/permits.ts";
 import type { CheckedRecord } from "../domain/functions/checked-record.ts";
 import type { FunctionDraft } from "../domain/functions/function-draft.ts";

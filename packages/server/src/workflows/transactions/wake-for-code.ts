@@ -4,7 +4,7 @@
  */
 import type { Among } from "../../db/among.ts";
 import type { Database, Db } from "../../db/db.ts";
-import { NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
+import { NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { runsMismatched, runsWaitingIn } from "../store/function-record.ts";
 import { rolloutPut, rolloutTakeEnded, type Rollout } from "../store/function-rollout.ts";
 import { resumeTimer, timerInsert } from "../store/timer.ts";

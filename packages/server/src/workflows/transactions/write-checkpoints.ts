@@ -1,7 +1,7 @@
 /** Checkpoints that need a decision: they ask for something, or their run has changed since their worker last heard of it. */
 import type { Caller } from "../../base/scope.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { mergeEffects, type Effects } from "../../engine/transactions/effects.ts";
+import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { Happening } from "../domain/decision.ts";
 import type { CheckedRecord, WakeUp } from "../domain/functions/checked-record.ts";
 import { admitted, isLimited } from "../domain/functions/checkpoint.ts";

@@ -1,11 +1,11 @@
 /** Writes what was decided about locked runs, and starts and stops their work. */
 import { newJobId } from "../../base/job-id.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { JobTarget } from "../../engine/domain/job-target.ts";
-import { valuesOwn, type Owned } from "../../engine/store/value-owner.ts";
+import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
+import { valuesOwn, type Owned } from "../../engine/jobs/store/value-owner.ts";
 import { cancelJobsIn } from "../../engine/transactions/change-jobs.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/transactions/effects.ts";
-import { reactToEnds, type EndedJob, type OwnedJob } from "../../engine/transactions/job-owner.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
+import { reactToEnds, type EndedJob, type OwnedJob } from "../../engine/jobs/transactions/job-owner.ts";
 import type { JobDefaults, RunState } from "../domain/run-state.ts";
 import { recordInsert } from "../store/function-record.ts";
 import { entryWrite } from "../store/run-entry.ts";

@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 
-import { FINAL_STATES, JOB_STATES } from "../../../src/engine/domain/job.ts";
-import { jobPromote } from "../../../src/engine/store/jobs/job-change.ts";
+import { FINAL_STATES, JOB_STATES } from "../../../src/engine/jobs/domain/job.ts";
+import { jobPromote } from "../../../src/engine/jobs/store/job-change.ts";
 import {
   cancelJob,
   cancelJobs,
   redriveJob,
   redriveJobs,
 } from "../../../src/engine/transactions/change-jobs.ts";
-import { NO_OWNERS } from "../../../src/engine/transactions/job-owner.ts";
+import { NO_OWNERS } from "../../../src/engine/jobs/transactions/job-owner.ts";
 import { expireJobs } from "../../../src/engine/transactions/sweep.ts";
 import { present } from "../a-job.ts";
 import { NO_LIMITS } from "../no-limits.ts";

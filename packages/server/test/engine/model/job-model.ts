@@ -3,7 +3,7 @@
  * statements. Instants are milliseconds since 1970.
  */
 import { LOST_ATTEMPTS_MAX } from "../../../src/base/limits.ts";
-import type { JobState, Outcome } from "../../../src/engine/domain/job.ts";
+import type { JobState, Outcome } from "../../../src/engine/jobs/domain/job.ts";
 
 /** A job as a caller asks for it. */
 export interface Wish {

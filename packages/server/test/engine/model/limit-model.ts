@@ -9,7 +9,7 @@ import { sql } from "../../../src/db/sql.ts";
 import type { Permits } from "../../../src/engine/domain/job-limit.ts";
 import { isFree } from "../../../src/engine/domain/permits.ts";
 import type { Cap } from "../../../src/engine/domain/when-full.ts";
-import { jobPromote } from "../../../src/engine/store/jobs/job-change.ts";
+import { jobPromote } from "../../../src/engine/jobs/store/job-change.ts";
 import { LANE_HEAD } from "../../../src/engine/store/jobs/job-lease.ts";
 import { laneCreate, laneFind, queueCreate } from "../../../src/engine/store/lane.ts";
 import { limitPut } from "../../../src/engine/store/limits/job-limit.ts";
@@ -17,7 +17,7 @@ import { jobPermitsPut } from "../../../src/engine/store/limits/limit-change.ts"
 import { cancelJob } from "../../../src/engine/transactions/change-jobs.ts";
 import { endAttempts, type AttemptEnd } from "../../../src/engine/transactions/end-jobs.ts";
 import { admit, admitPlain } from "../admit.ts";
-import { NO_OWNERS } from "../../../src/engine/transactions/job-owner.ts";
+import { NO_OWNERS } from "../../../src/engine/jobs/transactions/job-owner.ts";
 import { leaseLimited } from "../../../src/engine/transactions/lease-limited.ts";
 import { countChanged } from "../../../src/engine/transactions/permits.ts";
 import { releaseWorker } from "../../../src/engine/transactions/sweep.ts";

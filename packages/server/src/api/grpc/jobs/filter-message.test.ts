@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { JobFilter } from "@baton/sdk/contract";
 import { AppError } from "../../../base/errors.ts";
-import { JOB_STATES } from "../../../engine/domain/job.ts";
+import { JOB_STATES } from "../../../engine/jobs/domain/job.ts";
 import { jobFilterFromMessage, targetFromMessage } from "./filter-message.ts";
 
 const AT = new Date("2026-11-22T10:00:00.000Z");

@@ -1,7 +1,7 @@
 /** From JobFilter messages to the domain's filters. */
 import type { JobFilter as JobFilterMessage } from "@baton/sdk/contract";
 import { AppError } from "../../../base/errors.ts";
-import { Filter, type JobFilter } from "../../../engine/domain/views/job-filter.ts";
+import { Filter, type JobFilter } from "../../../engine/jobs/domain/job-filter.ts";
 import { fromMessage } from "../../../requests/present.ts";
 
 /** Either one job or all that match. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Job } from "@baton/sdk/contract";
 import { aJobView } from "../../../../test/grpc.ts";
-import type { JobView } from "../../../engine/domain/views/job-view.ts";
+import type { JobView } from "../../../engine/jobs/domain/job-view.ts";
 import { jobEventMessage, jobMessage } from "./job-message.ts";
 
 const AT = new Date("2026-11-22T10:00:00.123Z");

@@ -5,7 +5,7 @@ import type {
   JobEventView,
   JobView,
   LogLineView,
-} from "../../../engine/domain/views/job-view.ts";
+} from "../../../engine/jobs/domain/job-view.ts";
 import { type Fields, toMessage } from "../serve.ts";
 import { inputToBytes } from "../../../requests/input-bytes.ts";
 

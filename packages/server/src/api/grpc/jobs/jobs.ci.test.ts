@@ -14,7 +14,7 @@ import {
 import { aJobView, JOB_ID, startGrpc } from "../../../../test/grpc.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError, refuseBadJobs } from "../../../base/errors.ts";
-import type { JobSpec as DomainJobSpec } from "../../../engine/domain/job-spec.ts";
+import type { JobSpec as DomainJobSpec } from "../../../engine/jobs/domain/job-spec.ts";
 
 const AT = new Date("2026-11-22T10:00:00.123Z");
 

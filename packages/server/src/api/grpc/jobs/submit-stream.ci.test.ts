@@ -16,7 +16,7 @@ import {
   startGrpc,
 } from "../../../../test/grpc.ts";
 import { AppError, refuseBadJobs } from "../../../base/errors.ts";
-import type { JobSpec as DomainJobSpec } from "../../../engine/domain/job-spec.ts";
+import type { JobSpec as DomainJobSpec } from "../../../engine/jobs/domain/job-spec.ts";
 
 const { path, requestSerialize, responseDeserialize } = JobServiceService.submitStream;
 

@@ -16,7 +16,7 @@ import {
 } from "../../../../test/grpc.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
-import type { JobEventView } from "../../../engine/domain/views/job-view.ts";
+import type { JobEventView } from "../../../engine/jobs/domain/job-view.ts";
 
 const { path, requestSerialize, responseDeserialize } = JobServiceService.watch;
 /** Where a mistake would make a stream go on for ever: it never waits, so that no timeout could end it. */

@@ -6,7 +6,7 @@ import { randomInt } from "node:crypto";
 
 import type * as wire from "@baton/sdk/contract";
 
-import type { AttemptRef } from "../../../engine/domain/job.ts";
+import type { AttemptRef } from "../../../engine/jobs/domain/job.ts";
 import type { Append } from "../../../streams/domain/stream.ts";
 import type { AppendStreamParts } from "./append-stream.ts";
 

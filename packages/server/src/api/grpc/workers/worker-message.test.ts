@@ -11,7 +11,7 @@ import {
   NAME_CHARACTERS_MAX,
   PROGRESS_BYTES_MAX,
 } from "../../../base/limits.ts";
-import { OUTCOMES } from "../../../engine/domain/job.ts";
+import { OUTCOMES } from "../../../engine/jobs/domain/job.ts";
 import { logLineFromMessage, outcomeFromMessage, progressFromMessage } from "./worker-message.ts";
 
 const FENCE = { jobId: JOB_ID, attempt: 1 };

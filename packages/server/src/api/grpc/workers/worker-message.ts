@@ -25,8 +25,8 @@ import {
   type JobError,
   type NewLogLine,
   type Outcome,
-} from "../../../engine/domain/job.ts";
-import { LOG_LEVELS } from "../../../engine/domain/views/job-view.ts";
+} from "../../../engine/jobs/domain/job.ts";
+import { LOG_LEVELS } from "../../../engine/jobs/domain/job-view.ts";
 import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
 import type { SentProgress } from "../../../engine/dispatch/workers/worker-connection.ts";
 import { taskDefinitionFromMessage } from "../task-message.ts";

@@ -17,8 +17,8 @@ import type {
   StoppedAttempt,
   WorkerSink,
 } from "../../../engine/dispatch/workers/worker-session.ts";
-import { isAtMostOnce } from "../../../engine/domain/outcomes/at-most-once.ts";
-import type { AttemptRef } from "../../../engine/domain/job.ts";
+import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
+import type { AttemptRef } from "../../../engine/jobs/domain/job.ts";
 import { inputToBytes } from "../../../requests/input-bytes.ts";
 
 /** The half of a stream that goes down. */

@@ -23,7 +23,7 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import { ENTRIES_PER_MESSAGE_MAX, MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
-import type { JobState } from "../../../engine/domain/job.ts";
+import type { JobState } from "../../../engine/jobs/domain/job.ts";
 import { workerStream } from "./worker-stream.ts";
 
 type Up = NonNullable<WorkerMessage["message"]>;

@@ -4,7 +4,7 @@ import { Type } from "@fastify/type-provider-typebox";
 import { forDisplay } from "../../../app/display.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import { optional } from "../../../base/schema.ts";
-import { ErrorGroupsSchema } from "../../../engine/domain/views/job-statistics.ts";
+import { ErrorGroupsSchema } from "../../../engine/jobs/domain/job-statistics.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { sharedRead } from "../../http/shared-read.ts";
 import { viewOf } from "../../http/view-json.ts";

@@ -4,8 +4,8 @@ import { type Static, Type } from "@fastify/type-provider-typebox";
 import { AppError } from "../../../base/errors.ts";
 import { isOpaque } from "../../../base/json/opaque-json.ts";
 import { JSON_DEPTH_MAX } from "../../../base/limits.ts";
-import { optionSchemas } from "../../../engine/domain/option-schemas.ts";
-import type { JobSpec } from "../../../engine/domain/job-spec.ts";
+import { optionSchemas } from "../../../engine/jobs/domain/option-schemas.ts";
+import type { JobSpec } from "../../../engine/jobs/domain/job-spec.ts";
 import { readOptions } from "../../../requests/read-options.ts";
 import { withJsonMembers } from "./job-json.ts";
 

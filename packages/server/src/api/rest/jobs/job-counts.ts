@@ -2,7 +2,7 @@
 import { Type } from "@fastify/type-provider-typebox";
 import { forDisplay } from "../../../app/display.ts";
 import { AppError } from "../../../base/errors.ts";
-import { JobCountsSchema, JobHistorySchema } from "../../../engine/domain/views/job-statistics.ts";
+import { JobCountsSchema, JobHistorySchema } from "../../../engine/jobs/domain/job-statistics.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { viewOf } from "../../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../../../requests/instant.ts";

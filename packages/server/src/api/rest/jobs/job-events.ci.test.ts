@@ -5,8 +5,8 @@ import { aFeed, openEventStream } from "../../../../test/event-stream.ts";
 import { aJob, anEvent, JOB_ID } from "../../../../test/fake-operations.ts";
 import { aListeningHttpApp, anHttpApp, problemLine } from "../../../../test/http-app.ts";
 import { AppError } from "../../../base/errors.ts";
-import type { JobFilter } from "../../../engine/domain/views/job-filter.ts";
-import type { JobEventView, JobView } from "../../../engine/domain/views/job-view.ts";
+import type { JobFilter } from "../../../engine/jobs/domain/job-filter.ts";
+import type { JobEventView, JobView } from "../../../engine/jobs/domain/job-view.ts";
 
 /** Where a mistake would make a test wait for ever. */
 const TIMEOUT_MS = 120_000;

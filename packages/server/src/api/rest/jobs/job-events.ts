@@ -2,14 +2,14 @@
 import { Type, type TUnsafe } from "@fastify/type-provider-typebox";
 import type { FastifyRequest } from "fastify";
 import { AppError } from "../../../base/errors.ts";
-import { isFinal } from "../../../engine/domain/job.ts";
+import { isFinal } from "../../../engine/jobs/domain/job.ts";
 import {
   Job,
   JobEvent,
   type EventPosition,
   type JobEventView,
   type JobView,
-} from "../../../engine/domain/views/job-view.ts";
+} from "../../../engine/jobs/domain/job-view.ts";
 import type { HttpApp } from "../../http/app.ts";
 import type { RouteOptions } from "../../http/routes.ts";
 import { sendEvents, viewEvents, type ResumePoint, type ServerSentEvent } from "../../http/sse.ts";

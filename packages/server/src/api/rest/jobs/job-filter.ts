@@ -1,8 +1,8 @@
 /** Filters of jobs, in query strings and in bodies. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
 import { optional } from "../../../base/schema.ts";
-import { Filter, type JobFilter } from "../../../engine/domain/views/job-filter.ts";
-import { State } from "../../../engine/domain/views/job-view.ts";
+import { Filter, type JobFilter } from "../../../engine/jobs/domain/job-filter.ts";
+import { State } from "../../../engine/jobs/domain/job-view.ts";
 import { withoutNulls } from "../../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../../../requests/instant.ts";
 

@@ -1,7 +1,7 @@
 /** JSON of jobs, and of responses that are put together by hand. */
 import { hasOpaqueForm } from "@baton/sdk/internal";
 import { Type } from "@fastify/type-provider-typebox";
-import type { JobView } from "../../../engine/domain/views/job-view.ts";
+import type { JobView } from "../../../engine/jobs/domain/job-view.ts";
 
 export const Instant = Type.String({ format: "date-time" });
 

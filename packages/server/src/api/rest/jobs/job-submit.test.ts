@@ -6,7 +6,7 @@ import { JOB_ID } from "../../../../test/fake-operations.ts";
 import { aListeningHttpApp, anHttpApp, problemLine, send } from "../../../../test/http-app.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError, refuseBadJobs } from "../../../base/errors.ts";
-import type { JobSpec, SubmitResult } from "../../../engine/domain/job-spec.ts";
+import type { JobSpec, SubmitResult } from "../../../engine/jobs/domain/job-spec.ts";
 
 /** A submit that accepts everything and remembers it. */
 function acceptAll(result: Partial<SubmitResult> = {}): {

@@ -5,7 +5,7 @@ import { aJob, JOB_ID } from "../../../../test/fake-operations.ts";
 import { aListeningHttpApp, anHttpApp, problemLine } from "../../../../test/http-app.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
-import type { JobView } from "../../../engine/domain/views/job-view.ts";
+import type { JobView } from "../../../engine/jobs/domain/job-view.ts";
 
 /** Where a mistake would make a test wait for ever. */
 const TIMEOUT_MS = 120_000;

@@ -9,7 +9,7 @@ import {
   SEARCH_MS_MAX,
 } from "../../../base/limits.ts";
 import type { Page } from "../../../base/page.ts";
-import { isFinal } from "../../../engine/domain/job.ts";
+import { isFinal } from "../../../engine/jobs/domain/job.ts";
 import {
   Attempt,
   JobPage,
@@ -17,7 +17,7 @@ import {
   JobWithAttempts,
   LogPage,
   type JobView,
-} from "../../../engine/domain/views/job-view.ts";
+} from "../../../engine/jobs/domain/job-view.ts";
 import type { HttpApp } from "../../http/app.ts";
 import type { RouteOptions } from "../../http/routes.ts";
 import { sharedRead } from "../../http/shared-read.ts";

@@ -5,7 +5,7 @@ import { jsonText, optional, orNull, refTo, resource, type View } from "../../..
 import { CALENDAR_FIELDS, POLICY_FIELDS, RULE_FIELDS } from "../../../schedules/domain/rule.ts";
 import { ScheduleStatus, type ScheduleView } from "../../../schedules/domain/schedule-view.ts";
 import type { Tick } from "../../../schedules/domain/tick.ts";
-import { optionSchemas } from "../../../engine/domain/option-schemas.ts";
+import { optionSchemas } from "../../../engine/jobs/domain/option-schemas.ts";
 import { shapeProperties } from "../../http/shape-properties.ts";
 import { JobBody } from "../jobs/job-body.ts";
 import { Instant } from "../jobs/job-json.ts";

@@ -25,7 +25,7 @@ import {
 } from "../../../engine/domain/manifests/templates.ts";
 import { renamedOrders } from "../../../engine/domain/orders/renamed-order.ts";
 import { sharedOrderName } from "../../../engine/domain/orders/shared-order.ts";
-import { isAtMostOnce } from "../../../engine/domain/outcomes/at-most-once.ts";
+import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
 import { checkHello, type WorkerHello } from "../../../engine/domain/worker-hello.ts";
 import { limitList } from "../../../engine/store/limits/job-limit.ts";
 import { declaredAround } from "../../../engine/store/manifests/declared.ts";

@@ -2,7 +2,7 @@
 import { TASKS_MAX } from "../../../base/limits.ts";
 import { show } from "../../../base/names.ts";
 import { targetText } from "../../../engine/domain/manifests/manifest.ts";
-import { DEFAULT_QUEUE } from "../../../engine/domain/new-job.ts";
+import { DEFAULT_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
 import { memberOf } from "../../../engine/domain/workers/input-schemas.ts";
 import { taskList } from "../../../engine/store/lane.ts";

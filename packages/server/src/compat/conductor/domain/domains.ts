@@ -1,7 +1,7 @@
 /** Conductor's domains are queues. */
 import { isJsonObject } from "../../../base/json/exact-json.ts";
 import { checkName } from "../../../base/names.ts";
-import { DEFAULT_QUEUE } from "../../../engine/domain/new-job.ts";
+import { DEFAULT_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { StepDefinition } from "../../../workflows/domain/definition.ts";
 import { looseText } from "./references.ts";
 

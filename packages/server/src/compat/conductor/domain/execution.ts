@@ -1,8 +1,8 @@
 /** Runs without a journal as Conductor shows them. `legacy/execution-reader.ts` adds what translated ones need. */
 import { readJson } from "../../../base/json/exact-json.ts";
-import type { JobState } from "../../../engine/domain/job.ts";
-import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
-import type { AttemptView, JobView } from "../../../engine/domain/views/job-view.ts";
+import type { JobState } from "../../../engine/jobs/domain/job.ts";
+import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
+import type { AttemptView, JobView } from "../../../engine/jobs/domain/job-view.ts";
 import type { RunSummary, RunView, StepWorkView } from "../../../workflows/domain/run-view.ts";
 import type { ConductorTask } from "./definition.ts";
 import { CANCELLATIONS, TIMEOUTS } from "./failure.ts";

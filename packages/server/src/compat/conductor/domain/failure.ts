@@ -1,7 +1,7 @@
 /** What a failure workflow learns of the execution that failed. */
-import { SYSTEM_QUEUE } from "../../../engine/domain/check-spec.ts";
-import { EVENT_TASK } from "../../../engine/domain/new-job.ts";
-import { FATAL_TIMEOUT } from "../../../engine/domain/retry.ts";
+import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/check-spec.ts";
+import { EVENT_TASK } from "../../../engine/jobs/domain/new-job.ts";
+import { FATAL_TIMEOUT } from "../../../engine/jobs/domain/retry.ts";
 import type { Extensions } from "../../../workflows/domain/dialect.ts";
 import { looseText, memberOf } from "./references.ts";
 

@@ -2,8 +2,8 @@
 import { z } from "zod";
 
 import { withoutReferences } from "../../../base/secret-text.ts";
-import { STATUS_TASK } from "../../../engine/domain/check-spec.ts";
-import { EVENT_TASK } from "../../../engine/domain/new-job.ts";
+import { STATUS_TASK } from "../../../engine/jobs/domain/check-spec.ts";
+import { EVENT_TASK } from "../../../engine/jobs/domain/new-job.ts";
 import { Payload } from "./json-schemas.ts";
 import type { SystemJob, TaskEnd } from "./system-call.ts";
 

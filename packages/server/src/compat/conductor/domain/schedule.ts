@@ -2,7 +2,7 @@
 import { z } from "zod";
 
 import { readJson } from "../../../base/json/exact-json.ts";
-import { workflowOf } from "../../../engine/domain/job-target.ts";
+import { workflowOf } from "../../../engine/jobs/domain/job-target.ts";
 import type { ScheduleRule } from "../../../schedules/domain/rule.ts";
 import type { ScheduleRequest } from "../../../schedules/domain/schedule-spec.ts";
 import type { ScheduleView, StartView } from "../../../schedules/domain/schedule-view.ts";

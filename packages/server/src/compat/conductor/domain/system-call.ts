@@ -1,6 +1,6 @@
 /** Tasks that Conductor runs itself, as jobs of Baton's built-in tasks. */
 import { isJsonNumber, rounded } from "../../../base/json/exact-json.ts";
-import type { JobError } from "../../../engine/domain/job.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { javaText } from "./java-values.ts";
 import { memberOf } from "./references.ts";
 import { SCRIPT_FRAME } from "./script-frame.ts";

@@ -9,7 +9,7 @@ import {
   retryDelayMs,
   type RetryPolicy,
   type RetryStrategy,
-} from "../../../engine/domain/retry.ts";
+} from "../../../engine/jobs/domain/retry.ts";
 import type { JobLimit } from "../../../engine/domain/views/limit-view.ts";
 import type { TaskDefinition } from "../../../engine/domain/views/task-view.ts";
 import type { ConductorTaskDef } from "./definition.ts";

@@ -5,7 +5,7 @@
  * These numbers are reused after a restore of the database, so from then on ids have its epoch as a suffix.
  */
 import { isUuid } from "../../../base/job-id.ts";
-import type { AttemptRef } from "../../../engine/domain/job.ts";
+import type { AttemptRef } from "../../../engine/jobs/domain/job.ts";
 
 export function jobTaskId({ jobId, attempt }: AttemptRef, epoch?: number): string {
   return `${jobId}.${attempt}${suffixOf(epoch)}`;

@@ -5,7 +5,7 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError, ERRORS } from "../../../base/errors.ts";
 import { rounded } from "../../../base/json/exact-json.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
-import { SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
+import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import {
   expanded,
   fillAction,

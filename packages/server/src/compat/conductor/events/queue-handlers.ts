@@ -10,7 +10,7 @@ import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../../base/limits.ts";
 import { PROCESS_BUDGET } from "../../../base/memory/memory-budget.ts";
 import type { Caller } from "../../../base/scope.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
-import { EVENT_TASK, SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
+import { EVENT_TASK, SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import { submitDefining } from "../../submit-defining.ts";
 import { EventHandler } from "../domain/event-handler.ts";
 

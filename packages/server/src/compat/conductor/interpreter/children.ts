@@ -1,8 +1,8 @@
 /** The executions that SUB_WORKFLOW and START_WORKFLOW start. */
 import { rounded } from "../../../base/json/exact-json.ts";
 import { checkWorkName } from "../../../base/names.ts";
-import { checkRunOptions } from "../../../engine/domain/check-spec.ts";
-import type { JobError } from "../../../engine/domain/job.ts";
+import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { WorkPlace } from "../../../workflows/domain/interpreter.ts";
 import type { ChildEnd } from "../../../workflows/domain/run-state.ts";
 import { ConductorWorkflow, type ConductorTask } from "../domain/definition.ts";

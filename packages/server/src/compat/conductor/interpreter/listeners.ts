@@ -1,6 +1,6 @@
 /** What others learn of a decision: status listeners, and Baton's own view of the run. */
 import { cutText } from "../../../base/cut-text.ts";
-import { SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
+import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { StepState } from "../../../workflows/domain/run-state.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";
 import type { ShownExecution } from "../domain/failure.ts";

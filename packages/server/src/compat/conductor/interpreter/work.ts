@@ -1,9 +1,9 @@
 /** Starts the work of scheduled tasks, and takes its results. */
 import { checkName, checkWorkName } from "../../../base/names.ts";
 import { mayNameSecrets } from "../../../base/secret-text.ts";
-import { isDoubt } from "../../../engine/domain/outcomes/at-most-once.ts";
-import { DEFAULT_QUEUE, EVENT_TASK } from "../../../engine/domain/new-job.ts";
-import type { JobTarget } from "../../../engine/domain/job-target.ts";
+import { isDoubt } from "../../../engine/jobs/domain/at-most-once.ts";
+import { DEFAULT_QUEUE, EVENT_TASK } from "../../../engine/jobs/domain/new-job.ts";
+import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import { handed } from "../../../workflows/domain/decider/wait.ts";
 import type { Ended } from "../../../workflows/domain/decision.ts";
 import { StepProblem } from "../../../workflows/domain/step-problem.ts";

@@ -1,5 +1,5 @@
 /** Conductor's rules for the decider, which still runs the executions that 0.1.0 has started from its translations. */
-import { FATAL_TIMEOUT } from "../../../engine/domain/retry.ts";
+import { FATAL_TIMEOUT } from "../../../engine/jobs/domain/retry.ts";
 import { NATIVE_RULES, type Dialect, type Extensions } from "../../../workflows/domain/dialect.ts";
 import type { Program } from "../../../workflows/domain/program.ts";
 import { branchOptions, COMPUTATIONS, isFinalError, taskOutput } from "./computations.ts";

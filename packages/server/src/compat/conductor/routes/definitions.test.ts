@@ -10,7 +10,7 @@ import {
 } from "../../../../test/compat/a-conductor-door.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
-import { retryDelayMs } from "../../../engine/domain/retry.ts";
+import { retryDelayMs } from "../../../engine/jobs/domain/retry.ts";
 
 describe("definitions of Conductor", () => {
   const cleanup = suiteCleanup();

@@ -7,7 +7,7 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isUuid } from "../../../base/job-id.ts";
 import { checkName } from "../../../base/names.ts";
-import { DEFAULT_QUEUE } from "../../../engine/domain/new-job.ts";
+import { DEFAULT_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { RunRequest, RunTarget } from "../../../workflows/domain/run-request.ts";
 import type { RunSummary, RunView } from "../../../workflows/domain/run-view.ts";
 import { ConductorWorkflow } from "../domain/definition.ts";

@@ -10,7 +10,7 @@ import {
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { RUN_DEPTH_MAX } from "../../../base/limits.ts";
-import { EVENT_TASK, SYSTEM_QUEUE } from "../../../engine/domain/new-job.ts";
+import { EVENT_TASK, SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 
 interface Execution {
   readonly workflowId: string;

@@ -3,7 +3,7 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError, ignoring } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
-import type { AttemptView, JobView } from "../../../engine/domain/views/job-view.ts";
+import type { AttemptView, JobView } from "../../../engine/jobs/domain/job-view.ts";
 import type { RunView } from "../../../workflows/domain/run-view.ts";
 import { allTasks, readTask as readDefinedTask } from "../domain/definition.ts";
 import {

@@ -9,7 +9,7 @@ import type { Entrance } from "../../../app/entrance.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError, ignoring } from "../../../base/errors.ts";
 import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
-import { workflowOf } from "../../../engine/domain/job-target.ts";
+import { workflowOf } from "../../../engine/jobs/domain/job-target.ts";
 import type { ScheduleView, StartView } from "../../../schedules/domain/schedule-view.ts";
 import { flag, Named, Reason } from "../domain/json-schemas.ts";
 import {

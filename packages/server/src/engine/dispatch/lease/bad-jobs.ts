@@ -2,7 +2,7 @@
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Among } from "../../../db/among.ts";
 import { jobLeaseProbe, jobsFirstInLine } from "../../store/jobs/job-lease.ts";
-import { NO_EFFECTS } from "../../transactions/effects.ts";
+import { NO_EFFECTS } from "../../jobs/transactions/effects.ts";
 import { DueBatches, type LoopParts } from "../loops/due-batches.ts";
 
 const ROLLED_BACK = new Error("the probe is rolled back");

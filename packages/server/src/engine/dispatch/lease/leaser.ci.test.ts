@@ -16,7 +16,7 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { LEASE_LANES_MAX } from "../../../base/limits.ts";
 import { sql } from "../../../db/sql.ts";
-import { jobGet } from "../../store/jobs/job-read.ts";
+import { jobGet } from "../../jobs/store/job-read.ts";
 import type { Lane } from "../lane.ts";
 
 const LEASE = "job_lease";

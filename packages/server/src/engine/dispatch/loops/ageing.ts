@@ -4,7 +4,7 @@
  */
 import type { Database } from "../../../db/db.ts";
 import { jobLift, levelsMixed, levelsMixedWaiting } from "../../store/jobs/ageing.ts";
-import type { Effects } from "../../transactions/effects.ts";
+import type { Effects } from "../../jobs/transactions/effects.ts";
 
 /** A job that has waited this long counts as held up. */
 const AGE_MS = 60_000;

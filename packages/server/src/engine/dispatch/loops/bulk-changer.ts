@@ -5,7 +5,7 @@ import type { Database } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { bulkChangeDefer, bulkChangeEnd, bulkChangeNext } from "../../store/jobs/bulk-change.ts";
 import { stepBulkChange, type BulkStepParts } from "../../transactions/change-bulk.ts";
-import type { Effects } from "../../transactions/effects.ts";
+import type { Effects } from "../../jobs/transactions/effects.ts";
 
 /** By the id of a change: how many tries of its next step the database has not carried out. */
 export type FailedSteps = Map<string, number>;

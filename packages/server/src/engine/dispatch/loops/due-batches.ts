@@ -11,7 +11,7 @@ import type { Database } from "../../../db/db.ts";
 import { isDatabaseTrouble, isOutage } from "../../../db/errors.ts";
 import { isolate } from "../../../db/isolate.ts";
 import { setAsideClear, setAsideNote } from "../../store/set-aside.ts";
-import type { Effects } from "../../transactions/effects.ts";
+import type { Effects } from "../../jobs/transactions/effects.ts";
 
 /** A pass ends after this time even if more is due, so that it is counted and the server can stop. */
 const PASS_MS = 1_000;

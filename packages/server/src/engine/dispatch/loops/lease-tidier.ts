@@ -1,7 +1,7 @@
 /** Keeps the batches of leases few, and what runs for long out of the index of ready jobs. Safe on every server at once. */
 import { DELIVERY_MS_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
-import { leaseBatchTidy } from "../../store/jobs/lease-batch.ts";
+import { leaseBatchTidy } from "../../jobs/store/lease-batch.ts";
 
 /** Of one statement. The end of one of its jobs waits for it: 0.1 s when all of them last. */
 const JOBS_MAX = 5_000;

@@ -9,7 +9,7 @@ import { newJobId } from "../../../base/job-id.ts";
 import { aTcpProxy } from "../../../torture/tcp-proxy.ts";
 import { openDatabase, type Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import { notify } from "../../store/event.ts";
+import { notify } from "../../jobs/store/event.ts";
 import { Notifier, runListener, type WakeUp } from "./notifier.ts";
 
 /** PostgreSQL refuses payloads of 8,000 bytes. */

@@ -8,7 +8,7 @@ import { z } from "zod";
 
 import { NOTIFY_DEBOUNCE_MS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
-import { listen, notify } from "../../store/event.ts";
+import { listen, notify } from "../../jobs/store/event.ts";
 
 /** What one server tells the others. */
 const WakeUp = z.object({

@@ -2,7 +2,7 @@
 import type { Steps } from "./run-apart.ts";
 import { SWEEP_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
-import { partitionDrop, type Partitioned } from "../../store/event.ts";
+import { partitionDrop, type Partitioned } from "../../jobs/store/event.ts";
 
 export interface Retention {
   /** Succeeded and cancelled jobs, in days. */

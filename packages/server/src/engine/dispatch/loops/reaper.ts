@@ -6,8 +6,8 @@ import type { Database } from "../../../db/db.ts";
 import { leaseFind } from "../../store/overdue.ts";
 import { serverBury } from "../../store/server.ts";
 import { workerGoneHolding } from "../../store/worker.ts";
-import type { Effects } from "../../transactions/effects.ts";
-import type { JobOwners } from "../../transactions/job-owner.ts";
+import type { Effects } from "../../jobs/transactions/effects.ts";
+import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { reapGoneWorker, reapWorker } from "../../transactions/sweep.ts";
 import { LeaseWatch, type WatchedLease } from "./lease-watch.ts";
 

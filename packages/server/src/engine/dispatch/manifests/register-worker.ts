@@ -12,7 +12,7 @@ import {
   type SentManifest,
 } from "../../domain/manifests/manifest.ts";
 import { noteText, type Note } from "../../domain/manifests/notes.ts";
-import { DEFAULT_QUEUE } from "../../domain/new-job.ts";
+import { DEFAULT_QUEUE } from "../../jobs/domain/new-job.ts";
 import type { WorkerHello } from "../../domain/worker-hello.ts";
 import {
   manifestIsKnown,

@@ -8,7 +8,7 @@ import { workflowOfTarget, type SentDeclaration } from "../../domain/manifests/m
 import type { JobLimit } from "../../domain/views/limit-view.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import { nameCounts, taskDeleteUnused, taskPut } from "../../store/lane.ts";
-import type { Effects } from "../../transactions/effects.ts";
+import type { Effects } from "../../jobs/transactions/effects.ts";
 import { defineLimits } from "../apply-limits.ts";
 import { limitsOfTask, type Defining } from "../job-limits.ts";
 import type { Lanes } from "../lanes.ts";

@@ -16,11 +16,11 @@ import type { Database } from "../../../db/db.ts";
 import { isDataError } from "../../../db/errors.ts";
 import { requireReplicated } from "../../../db/replication.ts";
 import { withEndlessRetry } from "../../../db/retry.ts";
-import { fenceOf, type AttemptRef, type Outcome } from "../../domain/job.ts";
-import { attemptRecorded } from "../../store/jobs/job-read.ts";
-import type { Effects } from "../../transactions/effects.ts";
+import { fenceOf, type AttemptRef, type Outcome } from "../../jobs/domain/job.ts";
+import { attemptRecorded } from "../../jobs/store/job-read.ts";
+import type { Effects } from "../../jobs/transactions/effects.ts";
 import { endAttempts, type AttemptEnd } from "../../transactions/end-jobs.ts";
-import type { JobOwners } from "../../transactions/job-owner.ts";
+import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 
 export interface EndWriterOptions {
   readonly db: Database;

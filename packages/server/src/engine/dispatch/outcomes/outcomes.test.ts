@@ -13,9 +13,9 @@ import { aWorker, present } from "../../../../test/engine/a-job.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import { sql } from "../../../db/sql.ts";
-import { fenceOf, type Outcome } from "../../domain/job.ts";
+import { fenceOf, type Outcome } from "../../jobs/domain/job.ts";
 import type { NewJob } from "../../store/jobs/job-insert.ts";
-import { attemptList, jobGet } from "../../store/jobs/job-read.ts";
+import { attemptList, jobGet } from "../../jobs/store/job-read.ts";
 import type { AttemptOutcome } from "./outcomes.ts";
 
 describe("Outcomes", () => {

@@ -2,21 +2,21 @@
 import type { BatchMeasure } from "../../../base/batch-measure.ts";
 import { asUnavailable, isDatabaseTrouble } from "../../../db/errors.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
-import { isAtMostOnce } from "../../domain/outcomes/at-most-once.ts";
-import type { JobOptions } from "../../domain/check-spec.ts";
-import { fenceOf, type AttemptRef } from "../../domain/job.ts";
+import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
+import type { JobOptions } from "../../jobs/domain/check-spec.ts";
+import { fenceOf, type AttemptRef } from "../../jobs/domain/job.ts";
 import {
   decideOutcome,
   GIVEN_BACK,
   type EndedAttempt,
   type ReportedOutcome,
 } from "../../domain/outcome.ts";
-import type { RetryPolicy } from "../../domain/retry.ts";
+import type { RetryPolicy } from "../../jobs/domain/retry.ts";
 import { BLOCKED, BLOCKED_TOGETHER } from "../../domain/suspects.ts";
 import { jobRunning } from "../../store/jobs/job-lease.ts";
-import { ownerOf } from "../../store/jobs/owner.ts";
+import { ownerOf } from "../../jobs/store/owner.ts";
 import { attemptExplainLoss } from "../../store/jobs/suspect.ts";
-import type { StopNotice } from "../../transactions/effects.ts";
+import type { StopNotice } from "../../jobs/transactions/effects.ts";
 import { endedAttempt, type AttemptEnd } from "../../transactions/end-jobs.ts";
 import { undoLeases } from "../../transactions/undo-leases.ts";
 import type { JobSpans } from "../job-spans.ts";

@@ -3,7 +3,7 @@ import { it } from "node:test";
 
 import { aDatabase } from "../../../../test/database.ts";
 import { aLane, aRunningJob, aWorker } from "../../../../test/engine/a-job.ts";
-import { jobGet } from "../../store/jobs/job-read.ts";
+import { jobGet } from "../../jobs/store/job-read.ts";
 import { Reports } from "./reports.ts";
 
 it("progress of an earlier attempt does not replace that of the current one", async (t) => {

@@ -4,9 +4,9 @@ import { BATCH_BYTES_MAX, LOG_PENDING_BYTES_MAX, LOG_PENDING_MAX } from "../../.
 import type { Database } from "../../../db/db.ts";
 import { isolate } from "../../../db/isolate.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
-import { fenceOf, type NewLogLine } from "../../domain/job.ts";
+import { fenceOf, type NewLogLine } from "../../jobs/domain/job.ts";
 import { jobProgress, logAppend, type ProgressReport } from "../../store/jobs/job-notes.ts";
-import type { Effects } from "../../transactions/effects.ts";
+import type { Effects } from "../../jobs/transactions/effects.ts";
 
 /** Lines in one statement. */
 const LOG_BATCH = 1_000;

@@ -15,10 +15,10 @@ import {
   STOP_SLACK_MS,
 } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
-import type { NewJobExtra } from "../../domain/new-job.ts";
+import type { NewJobExtra } from "../../jobs/domain/new-job.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import { jobHear } from "../../store/jobs/job-notes.ts";
-import { attemptList, jobGet } from "../../store/jobs/job-read.ts";
+import { attemptList, jobGet } from "../../jobs/store/job-read.ts";
 import { Stops } from "./stops.ts";
 
 describe("Stops", () => {

@@ -9,11 +9,11 @@ import {
 } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
-import { fenceOf } from "../../domain/job.ts";
+import { fenceOf } from "../../jobs/domain/job.ts";
 import type { ReportedOutcome } from "../../domain/outcome.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import { jobHeard } from "../../store/jobs/job-notes.ts";
-import type { StopNotice } from "../../transactions/effects.ts";
+import type { StopNotice } from "../../jobs/transactions/effects.ts";
 import type { Lanes } from "../lanes.ts";
 import type { HeldAttempt, StopReason, WorkerSession } from "../workers/worker-session.ts";
 import { CATCH_UP_MS } from "../workers/stream-reading.ts";

@@ -7,7 +7,7 @@ import { jobsPolledBeforeRestore } from "../../store/lineage.ts";
 import { lostValueList } from "../../store/lost-value.ts";
 import { stateRisks } from "../../store/manifests/state.ts";
 import { sharedNames } from "../../store/namesake.ts";
-import { namespaceNames } from "../../store/namespace.ts";
+import { namespaceNames } from "../../jobs/store/namespace.ts";
 import { pauseList } from "../../store/pause.ts";
 import { incidentList, runsOfJobs } from "../../store/risk.ts";
 import { setAsideCounts } from "../../store/set-aside.ts";

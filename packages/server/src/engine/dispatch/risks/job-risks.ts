@@ -1,7 +1,7 @@
 /** Jobs that are dead, or that will not start by themselves. */
 import type { Db } from "../../../db/db.ts";
 import { blockerRepairs } from "../../domain/orders/blocker.ts";
-import { mayHaveWorked } from "../../domain/outcomes/at-most-once.ts";
+import { mayHaveWorked } from "../../jobs/domain/at-most-once.ts";
 import {
   FOUND_MAX,
   GROUPS_MAX,
@@ -10,10 +10,10 @@ import {
   type RiskQuery,
 } from "../../domain/risk-list.ts";
 import { BEHIND_MS_MIN } from "../../domain/risks.ts";
-import type { ErrorGroupView } from "../../domain/views/job-statistics.ts";
-import { hasLabels, readWants, TEMPLATES_LABEL } from "../../domain/wants.ts";
-import { splitCodeVersions } from "../../domain/workers/code-versions.ts";
-import { missingTimeText } from "../../domain/workers/time-fit.ts";
+import type { ErrorGroupView } from "../../jobs/domain/job-statistics.ts";
+import { hasLabels, readWants, TEMPLATES_LABEL } from "../../jobs/domain/worker-selector.ts";
+import { splitCodeVersions } from "../../jobs/domain/code-versions.ts";
+import { missingTimeText } from "../../jobs/domain/time-fit.ts";
 import { laneFacts } from "../../store/hold.ts";
 import { deadPlaces, errorGroups, GROUPED_JOBS_MAX } from "../../store/jobs/error-group.ts";
 import { jobNeeds } from "../../store/jobs/time-fit.ts";

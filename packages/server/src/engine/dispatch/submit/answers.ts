@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 
 import { AppError } from "../../../base/errors.ts";
-import type { SubmitResult } from "../../domain/job-spec.ts";
-import { debounceKeyOf, fingerprintOf } from "../../domain/new-job.ts";
+import type { SubmitResult } from "../../jobs/domain/job-spec.ts";
+import { debounceKeyOf, fingerprintOf } from "../../jobs/domain/new-job.ts";
 import {
   isRefusal,
   type Entrant,

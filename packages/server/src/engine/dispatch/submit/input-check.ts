@@ -10,9 +10,9 @@ import { hasOpaque } from "@baton/sdk/internal";
 
 import { AppError, invalidWorkflow } from "../../../base/errors.ts";
 import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../../../base/limits.ts";
-import type { JobSpec } from "../../domain/job-spec.ts";
-import { FUNCTION_TASK_PREFIX } from "../../domain/job.ts";
-import type { RunInput } from "../../domain/job-target.ts";
+import type { JobSpec } from "../../jobs/domain/job-spec.ts";
+import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
+import type { RunInput } from "../../jobs/domain/job-target.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import { checkInThread } from "./input-check-threads.ts";
 import type { SchemaInput, Verdict } from "./input-schema.ts";

@@ -2,12 +2,12 @@
 import { newJobId } from "../../../base/job-id.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { PermitsOfJob } from "../../domain/job-limit.ts";
-import { isWithoutDefinition, queueOf, isOrdered } from "../../domain/new-job.ts";
-import { wantsText } from "../../domain/wants.ts";
-import { jobTakeBack } from "../../store/jobs/job-change.ts";
-import { refersToValues, valuesOwn } from "../../store/value-owner.ts";
-import { NO_EFFECTS, type Effects } from "../../transactions/effects.ts";
-import type { OwnedJob } from "../../transactions/job-owner.ts";
+import { isWithoutDefinition, queueOf, isOrdered } from "../../jobs/domain/new-job.ts";
+import { wantsText } from "../../jobs/domain/worker-selector.ts";
+import { jobTakeBack } from "../../jobs/store/job-change.ts";
+import { refersToValues, valuesOwn } from "../../jobs/store/value-owner.ts";
+import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
+import type { OwnedJob } from "../../jobs/transactions/job-owner.ts";
 import { inheritTurns } from "../../transactions/turns.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";

@@ -16,8 +16,8 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { sql } from "../../../db/sql.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import type { Owner } from "../../domain/job.ts";
-import { jobGet } from "../../store/jobs/job-read.ts";
+import type { Owner } from "../../jobs/domain/job.ts";
+import { jobGet } from "../../jobs/store/job-read.ts";
 import type { Lane } from "../lane.ts";
 import type { CheckedJob } from "./submit-check.ts";
 

@@ -9,7 +9,7 @@ import {
   type Admitted,
 } from "../../transactions/admission/admit-jobs.ts";
 import { jobsOf, stateOf, type Entrant } from "../../transactions/admission/entrant.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import type { Lane } from "../lane.ts";
 import type { JobDelivery } from "../workers/worker-session.ts";
 import type { ReservedSlot } from "../workers/reserved-slot.ts";

@@ -8,7 +8,7 @@ import { AppError } from "../../../base/errors.ts";
 import { QUOTA_COUNT_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
-import { quotaList, quotaWaitingCount, type Quota } from "../../store/namespace.ts";
+import { quotaList, quotaWaitingCount, type Quota } from "../../jobs/store/namespace.ts";
 
 interface Use {
   readonly namespaceId: number;

@@ -3,10 +3,10 @@ import { AppError, refuseBadJobs, type BadJob } from "../../../base/errors.ts";
 import { newJobId, type RequestId } from "../../../base/job-id.ts";
 import { BULK_JOBS_MAX } from "../../../base/limits.ts";
 import type { SpecProblem } from "../../../base/names.ts";
-import { isAtMostOnce } from "../../domain/outcomes/at-most-once.ts";
-import { checkSpec, maxAttemptsOf } from "../../domain/check-spec.ts";
+import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
+import { checkSpec, maxAttemptsOf } from "../../jobs/domain/check-spec.ts";
 import type { PermitsOfJob } from "../../domain/job-limit.ts";
-import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
+import type { JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
 import {
   DEFAULT_QUEUE,
   hasKey,
@@ -14,9 +14,9 @@ import {
   numberedSpecs,
   queueOf,
   repeatedKey,
-} from "../../domain/new-job.ts";
+} from "../../jobs/domain/new-job.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
-import { wantsText } from "../../domain/wants.ts";
+import { wantsText } from "../../jobs/domain/worker-selector.ts";
 import type { NewJob } from "../../store/jobs/job-insert.ts";
 import type { LaneName } from "../../store/lane.ts";
 import type { Lane } from "../lane.ts";

@@ -13,7 +13,7 @@ import { present } from "../../../../test/engine/a-job.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { DEFAULT_SCOPE } from "../../../base/scope.ts";
 import { sql } from "../../../db/sql.ts";
-import type { JobSpec, SubmitResult } from "../../domain/job-spec.ts";
+import type { JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
 import { SubmitCheck } from "./submit-check.ts";
 import { PACED_JOBS_MIN } from "./submit-pace.ts";
 import { Submissions } from "./submit.ts";

@@ -15,8 +15,8 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { DEFAULT_SCOPE } from "../../../base/scope.ts";
 import { sql } from "../../../db/sql.ts";
-import type { JobSpec } from "../../domain/job-spec.ts";
-import { jobGet } from "../../store/jobs/job-read.ts";
+import type { JobSpec } from "../../jobs/domain/job-spec.ts";
+import { jobGet } from "../../jobs/store/job-read.ts";
 import type { Lane } from "../lane.ts";
 
 const INSERT = "job_insert";

@@ -1,4 +1,4 @@
-import { fenceOf, type AttemptRef } from "../../domain/job.ts";
+import { fenceOf, type AttemptRef } from "../../jobs/domain/job.ts";
 
 /** Attempts of one worker whose outcomes are being written. Identified by their objects, which is cheap. */
 export class EndingAttempts {

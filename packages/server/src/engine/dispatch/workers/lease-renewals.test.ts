@@ -6,10 +6,10 @@ import { aLane, aRunningJob, aWorker, present, seenWorker } from "../../../../te
 import { DEFAULT_SCOPE, type Scope } from "../../../base/scope.ts";
 import { sql } from "../../../db/sql.ts";
 import { SteadyClock } from "../../domain/workers/steady-clock.ts";
-import { jobGet } from "../../store/jobs/job-read.ts";
+import { jobGet } from "../../jobs/store/job-read.ts";
 import { leaseFind } from "../../store/overdue.ts";
 import { workerDetach } from "../../store/worker.ts";
-import { NO_OWNERS } from "../../transactions/job-owner.ts";
+import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { reapWorker } from "../../transactions/sweep.ts";
 import { LeaseRenewals } from "./lease-renewals.ts";
 

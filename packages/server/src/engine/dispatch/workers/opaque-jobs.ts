@@ -3,8 +3,8 @@ import { hasOpaque, unreadableDelayMs } from "@baton/sdk/internal";
 
 import { OPAQUE_WORDS } from "../../../base/json/opaque-json.ts";
 import type { Database } from "../../../db/db.ts";
-import type { AttemptRef } from "../../domain/job.ts";
-import { VALUES_LABEL } from "../../domain/wants.ts";
+import type { AttemptRef } from "../../jobs/domain/job.ts";
+import { VALUES_LABEL } from "../../jobs/domain/worker-selector.ts";
 import type { Lanes } from "../lanes.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";
 import type { JobDelivery, WorkerSession } from "./worker-session.ts";

@@ -6,7 +6,7 @@ import { AppError } from "../../../base/errors.ts";
 import { POLLING_LEASE_MS } from "../../../base/limits.ts";
 import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
-import type { AttemptRef } from "../../domain/job.ts";
+import type { AttemptRef } from "../../jobs/domain/job.ts";
 import { GIVEN_BACK, type ReportedOutcome } from "../../domain/outcome.ts";
 import { jobHeldBy } from "../../store/jobs/job-lease.ts";
 import { workerDetachedPolling, workerHolding, type DetachedWorker } from "../../store/worker.ts";

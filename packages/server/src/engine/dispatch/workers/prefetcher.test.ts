@@ -12,7 +12,7 @@ import { until } from "../../../../test/until.ts";
 import { DEFAULT_SCOPE } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import type { JobSpec } from "../../domain/job-spec.ts";
+import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import { limitPut } from "../../store/limits/job-limit.ts";
 import { EndWriter } from "../outcomes/end-writer.ts";
 import { PREFETCH_WAIT_MS_MAX, PrefetchBuffer } from "./prefetch-buffer.ts";

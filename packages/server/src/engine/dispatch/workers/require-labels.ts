@@ -1,7 +1,7 @@
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
-import type { AttemptRef } from "../../domain/job.ts";
-import { wantsText, type Labels } from "../../domain/wants.ts";
+import type { AttemptRef } from "../../jobs/domain/job.ts";
+import { wantsText, type Labels } from "../../jobs/domain/worker-selector.ts";
 import { jobLaneSet } from "../../store/jobs/job-move.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";

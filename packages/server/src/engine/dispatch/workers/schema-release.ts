@@ -4,11 +4,11 @@
  */
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
-import { SCHEMAS_LABEL, wantsText, type Labels } from "../../domain/wants.ts";
+import { SCHEMAS_LABEL, wantsText, type Labels } from "../../jobs/domain/worker-selector.ts";
 import { VALIDATOR_MISMATCH } from "../../domain/workers/input-schemas.ts";
 import { readyInputs, readyMove, readyMoveSome } from "../../store/jobs/job-move.ts";
 import { lanesWithoutSchemas, runningSchemas } from "../../store/running-schema.ts";
-import type { Effects } from "../../transactions/effects.ts";
+import type { Effects } from "../../jobs/transactions/effects.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
 import {

@@ -6,18 +6,18 @@ import { DELAY_MS_MAX, LOG_LINES_PER_ATTEMPT_MAX } from "../../../base/limits.ts
 import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
-import { fenceOf, type AttemptRef, type JobError, type NewLogLine } from "../../domain/job.ts";
+import { fenceOf, type AttemptRef, type JobError, type NewLogLine } from "../../jobs/domain/job.ts";
 import { BLOCKED_MS_MIN, isAbandonedInReleasedWords, type RiskKind } from "../../domain/risks.ts";
 import { remainingLeaseMs, type LeaseTerms } from "../../domain/worker-hello.ts";
 import { jobHear, logCount, type ProgressReport } from "../../store/jobs/job-notes.ts";
 import { overdueAttemptPut } from "../../store/limits/overdue-attempt.ts";
 import { incidentNote } from "../../store/risk.ts";
 import { secretInputs } from "../../store/secret.ts";
-import { valuesOwn } from "../../store/value-owner.ts";
+import { valuesOwn } from "../../jobs/store/value-owner.ts";
 import { workerDeadline } from "../../store/worker.ts";
 import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";
 import type { Reports } from "../outcomes/reports.ts";
-import { requireValues } from "../require-values.ts";
+import { requireValues } from "../../jobs/dispatch/require-values.ts";
 import type { WorkerSecrets } from "./worker-secrets.ts";
 import type { HeldAttempt, WorkerSession } from "./worker-session.ts";
 

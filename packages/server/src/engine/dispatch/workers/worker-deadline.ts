@@ -2,8 +2,8 @@
  * The time that a worker with a deadline has left. Such a worker is a group of its own, with its own views of lanes, and gets jobs only
  * from leases, which pass over those that do not fit. So these keep their places, and other workers notice nothing.
  */
-import type { JobOptions } from "../../domain/check-spec.ts";
-import { FUNCTION_TASK_PREFIX } from "../../domain/job.ts";
+import type { JobOptions } from "../../jobs/domain/check-spec.ts";
+import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
 import type { TimeFit } from "../../store/jobs/time-fit.ts";
 import type { Lane } from "../lane.ts";
 

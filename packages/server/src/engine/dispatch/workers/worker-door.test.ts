@@ -19,7 +19,7 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import { jobGet } from "../../store/jobs/job-read.ts";
+import { jobGet } from "../../jobs/store/job-read.ts";
 import { serverStart, serverStop } from "../../store/server.ts";
 import { workerList } from "../../store/worker.ts";
 import type { WorkerConnection } from "./worker-connection.ts";

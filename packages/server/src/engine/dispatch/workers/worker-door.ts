@@ -11,12 +11,12 @@ import type { Database } from "../../../db/db.ts";
 import { withPatientRetry, withRetry } from "../../../db/retry.ts";
 import { declarationsOf } from "../../domain/batches/declaration.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heartbeat.ts";
-import type { AttemptRef } from "../../domain/job.ts";
-import { SYSTEM_QUEUE } from "../../domain/new-job.ts";
+import type { AttemptRef } from "../../jobs/domain/job.ts";
+import { SYSTEM_QUEUE } from "../../jobs/domain/new-job.ts";
 import { surplusWorkers } from "../../domain/workers/surplus-workers.ts";
 import type { Namesake } from "../../domain/workers/namesakes.ts";
-import { withCodeVersions } from "../../domain/workers/code-versions.ts";
-import { VALUES_LABEL } from "../../domain/wants.ts";
+import { withCodeVersions } from "../../jobs/domain/code-versions.ts";
+import { VALUES_LABEL } from "../../jobs/domain/worker-selector.ts";
 import {
   checkHello,
   remainingLeaseMs,
@@ -32,7 +32,7 @@ import {
   workerReplaced,
   type WorkerKey,
 } from "../../store/worker.ts";
-import type { JobOwners } from "../../transactions/job-owner.ts";
+import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { takeJob } from "../../transactions/permits.ts";
 import { NO_SECRET_KEYS, readSecrets, type SecretKeys } from "../../transactions/secrets.ts";
 import { releaseWorker } from "../../transactions/sweep.ts";

@@ -1,7 +1,7 @@
 /** Connected workers that can run the same lanes: the unit for which jobs are leased. */
 import { NO_DECLARATIONS, type Declarations } from "../../domain/batches/declaration.ts";
 import { URGENT_PRIORITY_MIN, type SchedulingPolicy } from "../../domain/scheduling-policy.ts";
-import { hasLabels, type Labels } from "../../domain/wants.ts";
+import { hasLabels, type Labels } from "../../jobs/domain/worker-selector.ts";
 import type { BacklogCounter, Lane } from "../lane.ts";
 import { canPrefetch } from "./prefetch-buffer.ts";
 import type { WorkerDeadline } from "./worker-deadline.ts";

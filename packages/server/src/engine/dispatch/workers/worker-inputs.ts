@@ -10,7 +10,7 @@ import { show } from "../../../base/names.ts";
 import { withPatientRetry, withRetry } from "../../../db/retry.ts";
 import { keyOf } from "../../domain/batches/form-batches.ts";
 import { templateContext } from "../../domain/job-limit.ts";
-import type { JobError } from "../../domain/job.ts";
+import type { JobError } from "../../jobs/domain/job.ts";
 import { MISMATCH_CODE, RISKS } from "../../domain/risks.ts";
 import { VALIDATOR_MISMATCH } from "../../domain/workers/input-schemas.ts";
 import { runningInput, type JobInput } from "../../store/jobs/job-move.ts";
@@ -21,7 +21,7 @@ import type { JobDelivery, WorkerSession, WorkerSink } from "./worker-session.ts
 import type { WorkerSchemas } from "./worker-schemas.ts";
 import type { WorkerTemplates } from "./worker-templates.ts";
 import { requireLabels } from "./require-labels.ts";
-import { TEMPLATES_LABEL } from "../../domain/wants.ts";
+import { TEMPLATES_LABEL } from "../../jobs/domain/worker-selector.ts";
 
 /** Versions that one job stays away from. */
 const AVOIDED_MAX = 4;

@@ -7,7 +7,7 @@ import { hasOpaque } from "@baton/sdk/internal";
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Database } from "../../../db/db.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
-import { hasLabels, SCHEMAS_LABEL, type Labels } from "../../domain/wants.ts";
+import { hasLabels, SCHEMAS_LABEL, type Labels } from "../../jobs/domain/worker-selector.ts";
 import type { WorkerHello } from "../../domain/worker-hello.ts";
 import { inputSchemasOf, memberOf, schemaLabels } from "../../domain/workers/input-schemas.ts";
 import type { JobInput } from "../../store/jobs/job-move.ts";

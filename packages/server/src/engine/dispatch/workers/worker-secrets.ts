@@ -13,8 +13,8 @@ import {
   type GivenSecret,
   type SecretValue,
 } from "../../../base/secret-text.ts";
-import type { AttemptRef, JobError, NewLogLine } from "../../domain/job.ts";
-import type { FilledLinks, OwnerLinks } from "../../transactions/job-owner.ts";
+import type { AttemptRef, JobError, NewLogLine } from "../../jobs/domain/job.ts";
+import type { FilledLinks, OwnerLinks } from "../../jobs/transactions/job-owner.ts";
 import type { AttemptOutcome } from "../outcomes/outcomes.ts";
 import type { JobDelivery, StopReason, WorkerSink } from "./worker-session.ts";
 

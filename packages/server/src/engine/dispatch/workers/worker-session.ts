@@ -4,15 +4,15 @@
  */
 import type { GivenSecret } from "../../../base/secret-text.ts";
 import { NO_DECLARATIONS, type Declarations } from "../../domain/batches/declaration.ts";
-import type { Membership } from "../../domain/batches/membership.ts";
-import type { JobOptions } from "../../domain/check-spec.ts";
+import type { Membership } from "../../jobs/domain/batch-membership.ts";
+import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import { idleSilenceMsMax } from "../../domain/heartbeat.ts";
 import type { Permits } from "../../domain/job-limit.ts";
-import { fenceOf, type AttemptRef, type Owner } from "../../domain/job.ts";
+import { fenceOf, type AttemptRef, type Owner } from "../../jobs/domain/job.ts";
 import { SUSPECT_CRASHES } from "../../domain/suspects.ts";
-import type { Labels } from "../../domain/wants.ts";
+import type { Labels } from "../../jobs/domain/worker-selector.ts";
 import type { HeldJob, LeasedJob } from "../../store/jobs/job-lease.ts";
-import { ownerOf } from "../../store/jobs/owner.ts";
+import { ownerOf } from "../../jobs/store/owner.ts";
 import type { WorkerKey } from "../../store/worker.ts";
 import type { Lane } from "../lane.ts";
 import { EndingAttempts } from "./ending-attempts.ts";

@@ -15,7 +15,7 @@ import {
 } from "../../domain/manifests/templates.ts";
 import type { WorkerHello } from "../../domain/worker-hello.ts";
 import { declaredAround, type Declared } from "../../store/manifests/declared.ts";
-import { TEMPLATES_LABEL, type Labels } from "../../domain/wants.ts";
+import { TEMPLATES_LABEL, type Labels } from "../../jobs/domain/worker-selector.ts";
 
 /** A released SDK makes its calls directly after its welcome, or none if it declares nothing. */
 const CALLS_MS_MAX = 10_000;

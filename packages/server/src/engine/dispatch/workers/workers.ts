@@ -11,10 +11,10 @@ import {
 import { partsOf } from "../../../base/parts.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
-import { fenceOf, type AttemptRef } from "../../domain/job.ts";
+import { fenceOf, type AttemptRef } from "../../jobs/domain/job.ts";
 import type { SchedulingPolicy } from "../../domain/scheduling-policy.ts";
 import { SUSPECT_CRASHES } from "../../domain/suspects.ts";
-import { hasLabels } from "../../domain/wants.ts";
+import { hasLabels } from "../../jobs/domain/worker-selector.ts";
 import type { PresentedAttempt } from "../../domain/worker-hello.ts";
 import { jobHeldBy, jobHeldLong, jobInputs } from "../../store/jobs/job-lease.ts";
 import { workerPaused } from "../../store/pause.ts";

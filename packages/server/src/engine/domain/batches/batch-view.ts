@@ -1,7 +1,7 @@
 import { Type } from "typebox";
 
 import { resource, type View } from "../../../base/schema.ts";
-import { State } from "../views/job-view.ts";
+import { State } from "../../jobs/domain/job-view.ts";
 
 export const AttemptBatch = resource({
   attempt: Type.Integer({ description: "The job's attempt that ran in it." }),

@@ -2,7 +2,7 @@
 import { ITEMS_MAX, ITEM_WAIT_MS_MAX } from "@baton/sdk/internal";
 
 import type { SpecProblem } from "../../../base/names.ts";
-import { checkInteger } from "../check-options.ts";
+import { checkInteger } from "../../jobs/domain/check-options.ts";
 import { checkLimitTemplate } from "../job-limit.ts";
 import type { TaskBatch, TaskDefinition } from "../views/task-view.ts";
 

@@ -3,8 +3,8 @@ import { hashText } from "../../../base/hash-text.ts";
 import { contentOf } from "../../../base/json/fingerprints.ts";
 import { show } from "../../../base/names.ts";
 import type { Caller, Permission } from "../../../base/scope.ts";
-import { workflowOf } from "../job-target.ts";
-import { FUNCTION_TASK_PREFIX } from "../job.ts";
+import { workflowOf } from "../../jobs/domain/job-target.ts";
+import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
 import { storableText } from "../../../base/cut-text.ts";
 import type { AppError } from "../../../base/errors.ts";
 

@@ -9,8 +9,8 @@ import {
   type View,
   withDefault,
 } from "../../../base/schema.ts";
-import { optionSchemas } from "../option-schemas.ts";
-import type { RetryPolicy } from "../retry.ts";
+import { optionSchemas } from "../../jobs/domain/option-schemas.ts";
+import type { RetryPolicy } from "../../jobs/domain/retry.ts";
 import { LimitDefinition } from "./limit-view.ts";
 
 const notify = Type.Array(Type.String(), {

@@ -4,7 +4,7 @@
  */
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
 import type { AttemptBatchView } from "../../domain/batches/batch-view.ts";
-import { expiryOf } from "../event.ts";
+import { expiryOf } from "../../jobs/store/event.ts";
 
 /** Enough to halve the largest batch down to one item. */
 const ATTEMPTS_MAX = 20;

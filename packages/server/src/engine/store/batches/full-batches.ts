@@ -14,7 +14,7 @@ import {
   type LeaseRow,
 } from "../jobs/job-lease.ts";
 import { leaseTransition } from "../jobs/lease-transition.ts";
-import { membershipText } from "./membership.ts";
+import { membershipText } from "../../jobs/store/batch-membership.ts";
 
 /**
  * Leases the first jobs of a lane. It leases none if one of them needs a closer look: its batch was halved, or its input is large.

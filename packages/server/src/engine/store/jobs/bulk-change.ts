@@ -10,8 +10,8 @@ import {
   type SkippedJob,
   type SkipReason,
 } from "../../domain/bulk-change.ts";
-import type { JobFilter } from "../../domain/views/job-filter.ts";
-import { filterConditions, isInDoubt } from "./job-change.ts";
+import type { JobFilter } from "../../jobs/domain/job-filter.ts";
+import { filterConditions, isInDoubt } from "../../jobs/store/job-change.ts";
 
 const INSTANTS = ["createdAfter", "createdBefore", "finishedAfter", "finishedBefore"] as const;
 

@@ -5,9 +5,9 @@
 import { bigintArray, integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import type { JobOptions } from "../../domain/check-spec.ts";
+import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import type { Permits } from "../../domain/job-limit.ts";
-import { insertJobEvents } from "../event.ts";
+import { insertJobEvents } from "../../jobs/store/event.ts";
 import { hasTurn } from "../limits/turn.ts";
 import type { NewJob } from "./job-insert.ts";
 

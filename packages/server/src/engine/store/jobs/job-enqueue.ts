@@ -3,7 +3,7 @@ import type { Fingerprints } from "../../../base/json/fingerprints.ts";
 import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import type { JobState } from "../../domain/job.ts";
+import type { JobState } from "../../jobs/domain/job.ts";
 
 export interface PresentJob {
   readonly id: string;

@@ -16,7 +16,7 @@ import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { jobFinish, jobReschedule, jobSucceed } from "./job-finish.ts";
 import type { LeasedJob } from "./job-lease.ts";
-import { attemptList, attemptRecorded, jobGet } from "./job-read.ts";
+import { attemptList, attemptRecorded, jobGet } from "../../jobs/store/job-read.ts";
 
 describe("the end of an attempt", () => {
   let db: Database;

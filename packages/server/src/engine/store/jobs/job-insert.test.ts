@@ -11,12 +11,12 @@ import { pauseQueue } from "../../../../test/engine/pause-queue.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import { JOB_STATES, OUTCOMES, type Owner } from "../../domain/job.ts";
-import type { NewJobExtra } from "../../domain/new-job.ts";
+import { JOB_STATES, OUTCOMES, type Owner } from "../../jobs/domain/job.ts";
+import type { NewJobExtra } from "../../jobs/domain/new-job.ts";
 import { jobPresent } from "./job-enqueue.ts";
 import { jobInsert } from "./job-insert.ts";
-import { jobGet } from "./job-read.ts";
-import { ownerColumns, ownerOf, type OwnerColumns } from "./owner.ts";
+import { jobGet } from "../../jobs/store/job-read.ts";
+import { ownerColumns, ownerOf, type OwnerColumns } from "../../jobs/store/owner.ts";
 
 describe("jobInsert", () => {
   let db: Database;

@@ -6,11 +6,11 @@ import { integerArray } from "../../../db/array-parameter.ts";
 import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import type { JobState, Owner } from "../../domain/job.ts";
-import type { NewJobExtra } from "../../domain/new-job.ts";
-import { insertJobEvents } from "../event.ts";
-import { insertBatches } from "./lease-batch.ts";
-import { insertReceipts, type Receipt } from "./receipt.ts";
+import type { JobState, Owner } from "../../jobs/domain/job.ts";
+import type { NewJobExtra } from "../../jobs/domain/new-job.ts";
+import { insertJobEvents } from "../../jobs/store/event.ts";
+import { insertBatches } from "../../jobs/store/lease-batch.ts";
+import { insertReceipts, type Receipt } from "../../jobs/store/receipt.ts";
 
 /** A checked job on its way into the table. */
 export interface NewJob {

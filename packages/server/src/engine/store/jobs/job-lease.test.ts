@@ -15,7 +15,7 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import { BATCH_BYTES_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { jobLease, laneReady, laneShares } from "./job-lease.ts";
-import { jobGet } from "./job-read.ts";
+import { jobGet } from "../../jobs/store/job-read.ts";
 
 describe("jobLease", () => {
   let db: Database;

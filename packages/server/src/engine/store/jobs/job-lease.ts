@@ -18,19 +18,19 @@ import { PRIORITY_MAX } from "../../../base/limits.ts";
 import { bigintArray, integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import type { Membership } from "../../domain/batches/membership.ts";
-import type { JobOptions } from "../../domain/check-spec.ts";
+import type { Membership } from "../../jobs/domain/batch-membership.ts";
+import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import type { Permits } from "../../domain/job-limit.ts";
-import type { JobError } from "../../domain/job.ts";
+import type { JobError } from "../../jobs/domain/job.ts";
 import { BLOCKED } from "../../domain/suspects.ts";
-import { membershipText, runningBatch } from "../batches/membership.ts";
-import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
-import { runsLongWith, runsWith } from "./lease-batch.ts";
+import { membershipText, runningBatch } from "../../jobs/store/batch-membership.ts";
+import { fenceRows, runsUnder, type AttemptKey } from "../../jobs/store/fence.ts";
+import { runsLongWith, runsWith } from "../../jobs/store/lease-batch.ts";
 import { jobColumns, leaseTransition } from "./lease-transition.ts";
-import type { OwnerColumns } from "./owner.ts";
+import type { OwnerColumns } from "../../jobs/store/owner.ts";
 import { isSuspect } from "./suspect.ts";
 import { fitsInto, type TimeFit } from "./time-fit.ts";
-import { hasCode } from "./error-fingerprint.ts";
+import { hasCode } from "../../jobs/store/error-fingerprint.ts";
 
 /** What its worker is told of a job, without its input. */
 interface JobRow {

@@ -2,7 +2,7 @@
 import { MINUTE_QUEUES_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import type { JobFlow } from "../../domain/views/job-statistics.ts";
+import type { JobFlow } from "../../jobs/domain/job-statistics.ts";
 
 /** What was counted or sampled of one lane since the last time. Absent: 0. */
 export interface LaneFlow {

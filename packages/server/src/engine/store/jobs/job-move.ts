@@ -2,7 +2,7 @@
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { queryViews, sql } from "../../../db/sql.ts";
-import type { AttemptRef } from "../../domain/job.ts";
+import type { AttemptRef } from "../../jobs/domain/job.ts";
 
 const isReady = sql`job.lane_id = lane.id and job.is_in_line and job.state = 'queued'`;
 

@@ -2,8 +2,8 @@
 import { storableText } from "../../../base/cut-text.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import type { NewLogLine } from "../../domain/job.ts";
-import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
+import type { NewLogLine } from "../../jobs/domain/job.ts";
+import { fenceRows, runsUnder, type AttemptKey } from "../../jobs/store/fence.ts";
 
 export interface ProgressReport {
   readonly jobId: string;

@@ -4,14 +4,14 @@
  */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import type { Membership } from "../../domain/batches/membership.ts";
+import type { Membership } from "../../jobs/domain/batch-membership.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import { insertBatchHistory } from "../batches/batch-history.ts";
-import { leasedBatchId, leasedIn, runningBatch } from "../batches/membership.ts";
-import { insertJobEvents } from "../event.ts";
-import { fenceRows, runsUnder, type AttemptKey } from "./fence.ts";
-import { insertBatches } from "./lease-batch.ts";
-import { ownerColumn } from "./owner.ts";
+import { leasedBatchId, leasedIn, runningBatch } from "../../jobs/store/batch-membership.ts";
+import { insertJobEvents } from "../../jobs/store/event.ts";
+import { fenceRows, runsUnder, type AttemptKey } from "../../jobs/store/fence.ts";
+import { insertBatches } from "../../jobs/store/lease-batch.ts";
+import { ownerColumn } from "../../jobs/store/owner.ts";
 
 export const jobColumns = sql`
     job.id, job.attempt, job.lane_id, job.input_content_type, job.priority, job.max_attempts,

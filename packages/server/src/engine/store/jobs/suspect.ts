@@ -1,8 +1,8 @@
 /** Statements about jobs that were lost with their workers, see engine/domain/suspects.ts. */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import type { AttemptRef, JobError } from "../../domain/job.ts";
-import { hasCode } from "./error-fingerprint.ts";
+import type { AttemptRef, JobError } from "../../jobs/domain/job.ts";
+import { hasCode } from "../../jobs/store/error-fingerprint.ts";
 
 /** The condition that a row called `job` is a suspect. A literal, so that prepared statements use the index `job_suspect`. */
 export const isSuspect: Statement = sql`job.crash_count >= 2`;

@@ -1,8 +1,8 @@
 /** Statements about the time that jobs need, for workers with a deadline. */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import { FUNCTION_TASK_PREFIX } from "../../domain/job.ts";
-import { REPLAY_MS, type NextStep, type TimeNeed } from "../../domain/workers/time-fit.ts";
+import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
+import { REPLAY_MS, type NextStep, type TimeNeed } from "../../jobs/domain/time-fit.ts";
 
 /** What one worker has time for. */
 export interface TimeFit {

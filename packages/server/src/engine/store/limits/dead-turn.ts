@@ -5,8 +5,8 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Blocker } from "../../domain/orders/blocker.ts";
 import { FOUND_MAX, type RiskQuery } from "../../domain/risk-list.ts";
-import { expiryOf } from "../event.ts";
-import { errorMember } from "../jobs/error-fingerprint.ts";
+import { expiryOf } from "../../jobs/store/event.ts";
+import { errorMember } from "../../jobs/store/error-fingerprint.ts";
 import { isAsked, isAskedTask, isAskedWork, namespaceName, type RiskRow } from "../risk.ts";
 import { firstOf, whenDeadOf } from "./turn.ts";
 

@@ -3,9 +3,9 @@ import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Permits } from "../../domain/job-limit.ts";
-import { runningBatch } from "../batches/membership.ts";
-import { insertJobEvents } from "../event.ts";
-import { isIndexedFor } from "../namespace.ts";
+import { runningBatch } from "../../jobs/store/batch-membership.ts";
+import { insertJobEvents } from "../../jobs/store/event.ts";
+import { isIndexedFor } from "../../jobs/store/namespace.ts";
 import { KEY_LOCK } from "./permit.ts";
 import { hasTurn } from "./turn.ts";
 

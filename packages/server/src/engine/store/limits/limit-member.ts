@@ -3,7 +3,7 @@ import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { CapMember } from "../../domain/when-full.ts";
-import { hasNoOwner } from "../jobs/owner.ts";
+import { hasNoOwner } from "../../jobs/store/owner.ts";
 import { KEY_LOCK } from "./permit.ts";
 
 /** Makes transactions that add jobs with these keys take turns, until they end. @param locks ascending */

@@ -1,7 +1,7 @@
 /** Attempts that keep their permits beyond a cancel or timeout, because their handlers still run. */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import type { AttemptRef } from "../../domain/job.ts";
+import type { AttemptRef } from "../../jobs/domain/job.ts";
 
 const stillRuns = sql`holder.id = overdue_attempt.job_id and holder.attempt = overdue_attempt.attempt and holder.worker_id is not null`;
 

@@ -10,9 +10,9 @@ import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import type { JobState } from "../../domain/job.ts";
+import type { JobState } from "../../jobs/domain/job.ts";
 import { turnsBatchedWith } from "../batches/batched-turn.ts";
-import { insertJobEvents } from "../event.ts";
+import { insertJobEvents } from "../../jobs/store/event.ts";
 
 /** Subtracted from a position, it makes that negative. */
 const FRONT = sql`(1::bigint << 61)`;

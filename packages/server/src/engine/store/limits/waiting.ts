@@ -10,7 +10,7 @@ import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import { jobsForBatches } from "../batches/batch-permit.ts";
-import { insertJobEvents } from "../event.ts";
+import { insertJobEvents } from "../../jobs/store/event.ts";
 import { isReadyIn, nameFor, openLane, type LaneShare } from "../jobs/job-lease.ts";
 import { fitsInto, type TimeFit } from "../jobs/time-fit.ts";
 import { isAnyPlaceKept, keepersOf } from "./kept-place.ts";

@@ -1,5 +1,5 @@
 import { sql, type Db } from "../../../db/sql.ts";
-import type { AttemptRef } from "../../domain/job.ts";
+import type { AttemptRef } from "../../jobs/domain/job.ts";
 import type { Mapping } from "../../domain/manifests/templates.ts";
 
 /** Stores what the handler of a running attempt gets, with a line in its log. Safe to repeat. */

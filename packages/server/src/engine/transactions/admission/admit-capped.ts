@@ -1,7 +1,7 @@
 /** Lets jobs in whose limits do not let them wait: some are refused, some end at once, and some take the place of others. */
 import type { Transaction } from "../../../db/transaction.ts";
 import { limitIdOf } from "../../domain/job-limit.ts";
-import { LIVE_STATES } from "../../domain/job.ts";
+import { LIVE_STATES } from "../../jobs/domain/job.ts";
 import {
   decideCaps,
   reachedText,
@@ -9,12 +9,12 @@ import {
   type CapKey,
   type ReachedCap,
 } from "../../domain/when-full.ts";
-import { jobLockMany } from "../../store/jobs/job-change.ts";
+import { jobLockMany } from "../../jobs/store/job-change.ts";
 import { limitGet } from "../../store/limits/job-limit.ts";
 import * as store from "../../store/limits/limit-member.ts";
 import { cancelJobsIn } from "../change-jobs.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../effects.ts";
-import { NO_OWNERS } from "../job-owner.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
+import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { locksOf } from "../key-locks.ts";
 import type { Entrant } from "./entrant.ts";
 

@@ -9,7 +9,7 @@ import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { NewJob } from "../../store/jobs/job-insert.ts";
 import { jobSucceed } from "../../store/jobs/job-finish.ts";
-import { jobGet } from "../../store/jobs/job-read.ts";
+import { jobGet } from "../../jobs/store/job-read.ts";
 import { limitPut } from "../../store/limits/job-limit.ts";
 import { admit, admitAgain, admitPlain } from "../../../../test/engine/admit.ts";
 import type { Entrant, Verdict } from "./entrant.ts";

@@ -6,8 +6,8 @@ import type { Database } from "../../../db/db.ts";
 import { asOneStatement, type Transaction } from "../../../db/transaction.ts";
 import { reachedText } from "../../domain/when-full.ts";
 import type { InsertedJob, NewJob } from "../../store/jobs/job-insert.ts";
-import { receiptInsert, type Receipt } from "../../store/jobs/receipt.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../effects.ts";
+import { receiptInsert, type Receipt } from "../../jobs/store/receipt.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { decideStarts } from "../permits.ts";
 import { findPlaces, takePlaces } from "../place-shared.ts";
 import { ALL_WAIT, decideCapped, settleCapped } from "./admit-capped.ts";
@@ -28,7 +28,7 @@ import {
   type KeyOptions,
 } from "./job-keys.ts";
 import { acceptPresent, refuseOvertaken, untilNotOvertaken } from "./repeats.ts";
-import { isOrdered } from "../../domain/new-job.ts";
+import { isOrdered } from "../../jobs/domain/new-job.ts";
 import { insertAdmitted } from "../insert-jobs.ts";
 
 interface Exemptions {

@@ -1,13 +1,13 @@
 /** Lets new jobs with debounce keys replace the jobs that have the same keys and are not running. */
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { LIVE_STATES } from "../../domain/job.ts";
+import { LIVE_STATES } from "../../jobs/domain/job.ts";
 import * as store from "../../store/jobs/debounce.ts";
-import { jobLockMany } from "../../store/jobs/job-change.ts";
-import { valuesOwn } from "../../store/value-owner.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../effects.ts";
+import { jobLockMany } from "../../jobs/store/job-change.ts";
+import { valuesOwn } from "../../jobs/store/value-owner.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { endIdleJobs } from "../end-jobs.ts";
-import { NO_OWNERS } from "../job-owner.ts";
+import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { replaceInLine } from "../permits.ts";
 import type { Entrant } from "./entrant.ts";
 

@@ -1,7 +1,7 @@
 /** An admission that follows one whose answer was lost. The earlier one may have committed, or may still do so. */
 import type { Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
-import { isFinal } from "../../domain/job.ts";
+import { isFinal } from "../../jobs/domain/job.ts";
 import { jobPresent } from "../../store/jobs/job-enqueue.ts";
 import type { Entrant, Verdicts } from "./entrant.ts";
 

@@ -1,5 +1,5 @@
 /** What a run does when no step can go on: deferred commands, compensations, `finally`, and its end. */
-import type { JobError } from "../../../engine/domain/job.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { FailedStep, RunEnd } from "../decision.ts";
 import { FINALLY } from "../program-graph.ts";
 import { TOP } from "../run-state.ts";

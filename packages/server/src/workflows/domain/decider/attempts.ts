@@ -1,6 +1,6 @@
 /** Retries and time limits of steps that are no jobs: see `StepAttempts`. */
-import type { JobError } from "../../../engine/domain/job.ts";
-import { retryDelayMs } from "../../../engine/domain/retry.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
+import { retryDelayMs } from "../../../engine/jobs/domain/retry.ts";
 import type { Ended } from "../decision.ts";
 import type { RunDraft } from "./run-draft.ts";
 

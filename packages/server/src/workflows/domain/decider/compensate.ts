@@ -4,7 +4,7 @@
  */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
-import { isDoubt } from "../../../engine/domain/outcomes/at-most-once.ts";
+import { isDoubt } from "../../../engine/jobs/domain/at-most-once.ts";
 import type { Ended } from "../decision.ts";
 import type { JobAction, RunAction } from "../program.ts";
 import type { Repair, RunState, UndoLog } from "../run-state.ts";

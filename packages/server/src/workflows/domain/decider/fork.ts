@@ -1,8 +1,8 @@
 /** `each`: a job or a child run, called a branch, for each item of a list. */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
-import { IN_DOUBT } from "../../../engine/domain/outcomes/at-most-once.ts";
-import type { JobError } from "../../../engine/domain/job.ts";
+import { IN_DOUBT } from "../../../engine/jobs/domain/at-most-once.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { Ended } from "../decision.ts";
 import type { EachAction } from "../program.ts";
 import type { Fork } from "../run-state.ts";

@@ -1,6 +1,6 @@
 /** A run during one decision: its state, what it has decided so far, and the changes that all kinds of steps share. */
 import { cutText, storableText } from "../../../base/cut-text.ts";
-import type { JobError } from "../../../engine/domain/job.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type {
   AwaitedSignal,
   Budget,

@@ -2,8 +2,8 @@
  * A job with `idempotent: false` spends its key when it starts, and no other job starts under a spent key, whatever has reset its step.
  * A rerun or a compensation brings a new key. An end without an effect frees the key, as does a redrive of that job.
  */
-import { IN_DOUBT, isAtMostOnce, isDoubt } from "../../../engine/domain/outcomes/at-most-once.ts";
-import type { JobTarget } from "../../../engine/domain/job-target.ts";
+import { IN_DOUBT, isAtMostOnce, isDoubt } from "../../../engine/jobs/domain/at-most-once.ts";
+import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { Ended } from "../decision.ts";
 import type { Place, RunState } from "../run-state.ts";
 import { StepProblem } from "../step-problem.ts";

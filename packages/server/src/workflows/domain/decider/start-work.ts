@@ -2,7 +2,7 @@
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson, rounded } from "../../../base/json/exact-json.ts";
 import { checkWorkName, type SpecProblem } from "../../../base/names.ts";
-import { checkTags } from "../../../engine/domain/check-spec.ts";
+import { checkTags } from "../../../engine/jobs/domain/check-spec.ts";
 import type { EarlierChild, Ended, StartedJob, StartedRun } from "../decision.ts";
 import type { JobAction, RunAction } from "../program.ts";
 import { StepProblem } from "../step-problem.ts";

@@ -1,6 +1,6 @@
 /** The rows of a run's undo log. */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
-import type { JobError } from "../../../engine/domain/job.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { ValueRef } from "../decision.ts";
 import type { Place, UndoLog } from "../run-state.ts";
 import { nameOf } from "./keys.ts";

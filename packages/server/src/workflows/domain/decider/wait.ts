@@ -2,7 +2,7 @@
 import { storableText } from "../../../base/cut-text.ts";
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
-import type { JobError } from "../../../engine/domain/job.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { readDecision, requireApprover } from "../approvals/approvers.ts";
 import { RefusedChange, type Happening } from "../decision.ts";
 import { approvalOf, type WaitAction } from "../program.ts";

@@ -2,8 +2,8 @@
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
-import type { JobError } from "../../../engine/domain/job.ts";
-import type { NextStep } from "../../../engine/domain/workers/time-fit.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
+import type { NextStep } from "../../../engine/jobs/domain/time-fit.ts";
 import type { Ended } from "../decision.ts";
 import { readPause } from "../repairs/retry-hint.ts";
 import { shortened, warn } from "../repairs/unresolved.ts";

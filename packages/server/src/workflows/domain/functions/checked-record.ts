@@ -1,5 +1,5 @@
 /** A record from a worker, as the decider gets it. */
-import type { JobTarget } from "../../../engine/domain/job-target.ts";
+import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { JobRate } from "../../../engine/domain/views/limit-view.ts";
 import type { NewRecord, RecordHead } from "./history.ts";
 import type { KeyOnFailure } from "../program.ts";

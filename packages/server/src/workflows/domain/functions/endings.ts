@@ -1,5 +1,5 @@
 /** How the run of a durable function stops, ends and begins again. */
-import type { JobError } from "../../../engine/domain/job.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { Happening, RunEnd } from "../decision.ts";
 import { unpackStep } from "../program.ts";
 import { startsAtMs, type Ending } from "../run-state.ts";

@@ -1,8 +1,8 @@
 /** The run of a durable function during one decision: its state, and what must be written. */
 import { formatKey, isShortKey, SHORT_KEYS } from "@baton/sdk/internal";
 
-import type { NextStep } from "../../../engine/domain/workers/time-fit.ts";
-import type { JobError } from "../../../engine/domain/job.ts";
+import type { NextStep } from "../../../engine/jobs/domain/time-fit.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { RunEnd, RunFacts, StartedJob, StartedRun, StartedTimer } from "../decision.ts";
 import { EXECUTIONS_MAX, packStep, type Program } from "../program.ts";
 import type { Pause } from "../repairs/retry-hint.ts";

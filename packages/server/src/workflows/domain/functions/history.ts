@@ -15,7 +15,7 @@ import {
   type PlanRequest,
 } from "@baton/sdk/internal";
 
-import type { JobError } from "../../../engine/domain/job.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { Approvers } from "../program.ts";
 import { ReplayOrder } from "./replay-order.ts";
 

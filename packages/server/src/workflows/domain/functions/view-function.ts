@@ -1,6 +1,6 @@
 /** The steps of a durable function as callers see them. */
 import { readJson } from "../../../base/json/exact-json.ts";
-import type { AttemptView } from "../../../engine/domain/views/job-view.ts";
+import type { AttemptView } from "../../../engine/jobs/domain/job-view.ts";
 import { unpackStep, FUNCTION_NAME } from "../program.ts";
 import type { RunHistoryEntryView } from "../run-history.ts";
 import type { StepState } from "../run-state.ts";

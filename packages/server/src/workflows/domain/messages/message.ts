@@ -10,7 +10,7 @@ import { areOtherClasses, withoutUnsetFields } from "../../../base/json/type-not
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { checkText, checkWorkName, show, type SpecProblem } from "../../../base/names.ts";
 import { refuse } from "../../../base/pages.ts";
-import { checkRunOptions } from "../../../engine/domain/check-spec.ts";
+import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
 
 /** The id of a run, or its unique key. */
 export type Address = string | KeyAddress;

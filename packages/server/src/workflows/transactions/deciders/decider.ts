@@ -7,7 +7,7 @@ import type { Page } from "../../../base/page.ts";
 import type { PageOptions } from "../../../base/pages.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import type { JobError } from "../../../engine/domain/job.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { Approval } from "../../domain/approvals/approval-link.ts";
 import type { ApprovalListView } from "../../domain/approvals/approval-view.ts";
 import type { Happening } from "../../domain/decision.ts";

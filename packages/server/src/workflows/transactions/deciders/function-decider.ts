@@ -3,8 +3,8 @@ import { nextStepForget } from "../../../engine/store/jobs/time-fit.ts";
 import { storableText } from "../../../base/cut-text.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { namespaceNames } from "../../../engine/store/namespace.ts";
-import { mergeEffects } from "../../../engine/transactions/effects.ts";
+import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
+import { mergeEffects } from "../../../engine/jobs/transactions/effects.ts";
 import {
   CHILD_COMPENSATION_FAILED,
   COMPENSATION_FAILED,

@@ -1,7 +1,7 @@
 /** The decider of graphs: gives `decide` the values that it asks for, and the ends of children that cannot start. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-import { isAtMostOnce } from "../../../engine/domain/outcomes/at-most-once.ts";
+import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
 import { decide, decideBroken } from "../../domain/decide.ts";
 import type { RunEnd } from "../../domain/decision.ts";
 import type { DialectFacts } from "../../domain/dialect.ts";

@@ -5,7 +5,7 @@ import { RUN_HISTORY_MAX } from "../../../base/limits.ts";
 import { page, positionOf } from "../../../base/pages.ts";
 import type { Db } from "../../../db/db.ts";
 import { read } from "../../../db/read.ts";
-import { jobGet } from "../../../engine/store/jobs/job-read.ts";
+import { jobGet } from "../../../engine/jobs/store/job-read.ts";
 import { APPROVAL_LINK_MS, type Approval } from "../../domain/approvals/approval-link.ts";
 import { graphOf } from "../../domain/program-graph.ts";
 import {

@@ -3,8 +3,8 @@ import type { Transaction } from "../../../db/transaction.ts";
 import {
   splitCodeVersions,
   withCodeVersions,
-} from "../../../engine/domain/workers/code-versions.ts";
-import { wantsText } from "../../../engine/domain/wants.ts";
+} from "../../../engine/jobs/domain/code-versions.ts";
+import { wantsText } from "../../../engine/jobs/domain/worker-selector.ts";
 import { jobLaneSet } from "../../../engine/store/jobs/job-move.ts";
 import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
 import { FUNCTION_STEP } from "../../domain/functions/function-state.ts";

@@ -6,7 +6,7 @@ import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import { commandText } from "../../../base/shell/command-line.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { namespaceNames } from "../../../engine/store/namespace.ts";
+import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
 import { missedCancelFind, missedSignalsQueue, nameLock } from "../../store/missed-event.ts";
 import { runSubscriptionSetEnded } from "../../store/run-subscription.ts";
 import type { LockedRun } from "../deciders/decider.ts";

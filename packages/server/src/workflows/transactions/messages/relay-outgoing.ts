@@ -9,7 +9,7 @@ import type { Among } from "../../../db/among.ts";
 import type { Database } from "../../../db/db.ts";
 import { withConflictRetry } from "../../../db/retry.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { Ended } from "../../domain/decision.ts";
 import { waitsOf } from "../../domain/functions/function-state.ts";
 import { warn } from "../../domain/repairs/unresolved.ts";

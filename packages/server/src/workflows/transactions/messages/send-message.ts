@@ -11,7 +11,7 @@ import { show } from "../../../base/names.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import { waitsOf } from "../../domain/functions/function-state.ts";
 import { arrivalAt } from "../../domain/functions/signals.ts";
 import {

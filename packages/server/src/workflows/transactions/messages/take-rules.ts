@@ -6,8 +6,8 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { targetOf } from "../../../engine/domain/manifests/manifest.ts";
-import type { Labels } from "../../../engine/domain/wants.ts";
-import { withCodeVersions } from "../../../engine/domain/workers/code-versions.ts";
+import type { Labels } from "../../../engine/jobs/domain/worker-selector.ts";
+import { withCodeVersions } from "../../../engine/jobs/domain/code-versions.ts";
 import { declaredByWorkers } from "../../../engine/store/manifests/declared.ts";
 import {
   ruleId,

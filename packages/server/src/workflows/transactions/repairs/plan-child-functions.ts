@@ -1,6 +1,6 @@
 /** The functions below a repaired run. The repair continues them later, when no operator can be asked, so their questions are part of its plan. */
 import type { Transaction } from "../../../db/transaction.ts";
-import { valuesOwn } from "../../../engine/store/value-owner.ts";
+import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
 import type { PlannedStep } from "../../domain/repairs/retry-plan.ts";
 import { warnOfRepair } from "../../domain/repairs/dangers.ts";
 import { unpackStep } from "../../domain/program.ts";

@@ -1,8 +1,8 @@
 /** The redrive of a dead job that belongs to a run. It is a repair without decisions, in which the job's step starts a new job. */
 import { AppError } from "../../../base/errors.ts";
 import { commandText } from "../../../base/shell/command-line.ts";
-import { namespaceNames } from "../../../engine/store/namespace.ts";
-import type { Effects } from "../../../engine/transactions/effects.ts";
+import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
+import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { Approver } from "../../domain/approvals/approvers.ts";
 import { UndecidedRepair, undecidedText } from "../../domain/repairs/decisions.ts";
 import type { Repair } from "../../domain/run-state.ts";

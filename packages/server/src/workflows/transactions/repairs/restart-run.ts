@@ -4,7 +4,7 @@ import { runCommandInsert, runCommandSupersede } from "../../store/run-command.t
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { mergeEffects, type Effects } from "../../../engine/transactions/effects.ts";
+import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { Approver } from "../../domain/approvals/approvers.ts";
 import { impliedSchemaOf } from "../../domain/program.ts";
 import { limitOfRun } from "../../domain/run-limit.ts";

@@ -1,0 +1,49 @@
+import type { JOB_OPTIONS, OptionValues } from "@baton/sdk/internal";
+
+import type { RetryPolicy } from "./retry.ts";
+import type { Mapping } from "../../domain/manifests/templates.ts";
+import type { NextStep } from "./time-fit.ts";
+
+/** Calls with one key, and one task or workflow, become one job or run, which starts `delayMs` after the last, and at most `maxDelayMs` after the first. */
+export type Debounce = NonNullable<JobSpec["debounce"]>;
+
+/**
+ * What a caller asks for, after its door has translated names and before it is checked.
+ * Absent options come from the task's definition, then from the option table. All durations are milliseconds.
+ */
+export interface JobSpec extends OptionValues<typeof JOB_OPTIONS> {
+  readonly task: string;
+  /** JSON text, or text in `inputContentType`'s own encoding (base64 for bytes). */
+  readonly input: string;
+  /** Time spent in an outbox, which is taken off the delay. */
+  readonly waitedMs?: number | undefined;
+  /** Of a call's first job: whether its sender has no earlier job under way. @default true, but false from an outbox */
+  readonly isInOrder?: boolean | undefined;
+  readonly retry?: RetryPolicy | undefined;
+  /** What counts when neither the job nor its task says. It is not checked here. */
+  readonly fallback?: Pick<JobSpec, "maxAttempts" | "retry"> | undefined;
+  /** Replaces the server's limit. Only owners set it, no API. */
+  readonly resultBytesMax?: number | undefined;
+  /** Only functions set it, no API. */
+  readonly nextStep?: NextStep | undefined;
+  /** Only events, ticks and their runs set it, no API. */
+  readonly mapping?: Mapping | undefined;
+  /** Of W3C Trace Context; ignored when it is none. */
+  readonly traceParent?: string | undefined;
+}
+
+/** What became of a spec. */
+export interface SubmitResult {
+  readonly jobId: string;
+  readonly isDuplicate: boolean;
+  readonly state: string;
+  /** Why the job will wait, when no connected worker serves it. Only on the first job of a queue and task. */
+  readonly warning?: string | undefined;
+}
+
+/** Wraps the submits of callers. It calls `submit` at most once, with as many specs, and returns its results. */
+export type AroundSubmit = (
+  namespace: string,
+  specs: readonly JobSpec[],
+  submit: (specs: readonly JobSpec[]) => Promise<readonly SubmitResult[]>,
+) => Promise<readonly SubmitResult[]>;

@@ -1,0 +1,94 @@
+/** Counts of jobs: by state, by error and over time. */
+import { Type } from "typebox";
+
+import { instant, optional, resource, type View } from "../../../base/schema.ts";
+import { JOB_STATES } from "./job.ts";
+
+export const JobCountsSchema = resource(
+  {
+    counts: Type.Record(Type.Enum(JOB_STATES, { type: "string" }), Type.Integer()),
+    isPartial: Type.Boolean({
+      description: "More jobs may match: counting stopped at 1,000,000, or earlier when quick.",
+    }),
+  },
+  { $id: "JobCounts" },
+);
+export type JobCounts = View<typeof JobCountsSchema>;
+
+export const ErrorGroup = resource({
+  task: Type.String(),
+  code: Type.String(),
+  fingerprint: Type.String({
+    description: "As `errorCode` of a filter, it matches exactly this group.",
+  }),
+  count: Type.Integer(),
+  stepCount: Type.Integer({
+    description: "Those that are steps of runs. Retry their runs to repeat them.",
+  }),
+  trend: Type.Array(Type.Integer(), { description: "Counts of the last 24 hours, oldest first." }),
+  known: optional(
+    resource({
+      at: instant(),
+      by: Type.String(),
+      note: optional(Type.String()),
+      sinceCount: Type.Integer({ description: "Jobs that have died since it was marked." }),
+    }),
+  ),
+  firstAt: instant(),
+  lastAt: instant(),
+  message: Type.String({ description: "From the most recent job in the group." }),
+  jobId: Type.String({
+    format: "uuid",
+    description: "From the most recent job in the group.",
+  }),
+  runId: optional(Type.String({ description: "The run of that job, if it is a step." })),
+  workflow: optional(
+    Type.String({ description: "The durable function whose own code has failed." }),
+  ),
+});
+export type ErrorGroupView = View<typeof ErrorGroup>;
+
+export const ErrorGroupsSchema = resource(
+  {
+    items: Type.Array(ErrorGroup),
+    isPartial: Type.Boolean({
+      description: "More than 100,000 dead jobs match: only the latest were grouped.",
+    }),
+  },
+  { $id: "ErrorGroups", description: "Dead jobs by task, error code and normalised message." },
+);
+
+export interface ErrorGroups {
+  /** The largest first. */
+  readonly groups: readonly ErrorGroupView[];
+  readonly isPartial: boolean;
+}
+
+export const JobHistorySchema = resource(
+  {
+    stepMs: Type.Integer({ description: "Bucket width." }),
+    items: Type.Array(
+      resource({
+        at: instant(),
+        submitted: Type.Integer(),
+        succeeded: Type.Integer(),
+        dead: Type.Integer(),
+        cancelled: Type.Integer(),
+        backlog: Type.Integer({
+          description: "The most jobs that waited for a worker or a limit. Sampled.",
+        }),
+        waitMs: Type.Integer({
+          description: "The longest that a job had waited for a worker. Sampled.",
+        }),
+        durationMs: optional(
+          Type.Number({ description: "Mean duration of the attempts that ended." }),
+        ),
+        longestMs: optional(Type.Integer({ description: "Duration of the longest of them." })),
+      }),
+      { description: "Oldest first. Empty buckets are omitted." },
+    ),
+  },
+  { $id: "JobHistory", description: "Time series of submitted and finished jobs." },
+);
+export type JobHistory = View<typeof JobHistorySchema>;
+export type JobFlow = JobHistory["items"][number];

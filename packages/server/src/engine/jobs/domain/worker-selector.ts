@@ -1,0 +1,106 @@
+/**
+ * Which workers may run a job, by their labels and slots. What jobs want is part of their lane: so it is decided once for each
+ * group of workers and each lane, and never for a job.
+ */
+import { compareVersions } from "../../../base/compare-versions.ts";
+
+/** Values of labels by name. A value that begins with `>=` is the least version. */
+export type Labels = Readonly<Record<string, string>>;
+
+export interface Wants {
+  /** Only workers with these labels run the job. */
+  readonly requires?: Labels | undefined;
+  /** Workers with these labels get the job first, when they have a free slot. */
+  readonly prefers?: Labels | undefined;
+  /** Slots of a worker that the job takes while it runs. Absent: 1. */
+  readonly slots?: number | undefined;
+}
+
+/** What most jobs want: nothing. */
+export const ANYWHERE = "";
+/** The server gives this label to workers that can read opaque values, and does not show it. */
+export const VALUES_LABEL = "baton.values";
+/** Another hidden one: the hash of a worker's input templates. A job requires that it is none of those that have not fitted. */
+export const TEMPLATES_LABEL = "baton.templates";
+/** Another hidden one: the hash of a worker's input schemas. A job that another version has refused requires one that accepts it. */
+export const SCHEMAS_LABEL = "baton.schemas";
+/** Another hidden one: while this worker's input schema is in force, a call may also have an input that another running version accepts. */
+export const OLDER_INPUTS_LABEL = "baton.older-inputs";
+export const HIDDEN_LABELS = [VALUES_LABEL, TEMPLATES_LABEL, SCHEMAS_LABEL, OLDER_INPUTS_LABEL];
+const LEAST = ">=";
+
+/**
+ * The same text for the same wishes; a job's own replace those of its task.
+ *
+ * {@link SCHEMAS_LABEL} is stored as the member `schemas`, which a server of release 0.4 ignores. Such a server gives that label to no
+ * worker, so after a rollback, a job that listed the label under `requires` would wait for ever.
+ */
+export function wantsText(job: Wants, task: Wants | undefined): string {
+  const requires = job.requires ?? task?.requires;
+  const prefers = job.prefers ?? task?.prefers;
+  const slots = job.slots ?? task?.slots ?? 1;
+  if (requires === undefined && prefers === undefined && slots === 1) return ANYWHERE;
+  const { [SCHEMAS_LABEL]: schemas, ...labels } = requires ?? {};
+  const wanted = {
+    ...sorted("requires", labels),
+    ...(schemas === undefined ? undefined : { schemas }),
+    ...sorted("prefers", prefers),
+    ...(slots === 1 ? undefined : { slots }),
+  };
+  return Object.keys(wanted).length === 0 ? ANYWHERE : JSON.stringify(wanted);
+}
+
+function sorted(name: string, labels: Labels = {}): Readonly<Record<string, object>> {
+  const entries = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
+  return entries.length === 0 ? {} : { [name]: Object.fromEntries(entries) };
+}
+
+/** Reads what {@link wantsText} wrote. */
+export function readWants(text: string): Wants {
+  const { schemas, ...wants } = parseWants(text);
+  if (schemas === undefined) return wants;
+  return { ...wants, requires: { ...wants.requires, [SCHEMAS_LABEL]: schemas } };
+}
+
+/** As {@link readWants}, without the version that Baton has chosen for the job's input. */
+export function wantsBesideVersion(text: string): Wants {
+  const { schemas: _version, ...wants } = parseWants(text);
+  return wants;
+}
+
+function parseWants(text: string): Wants & { readonly schemas?: string | undefined } {
+  if (text === ANYWHERE) return {};
+  const wanted: unknown = JSON.parse(text);
+  if (typeof wanted !== "object" || wanted === null) return {};
+  return {
+    schemas: "schemas" in wanted && typeof wanted.schemas === "string" ? wanted.schemas : undefined,
+    requires: "requires" in wanted ? labelsIn(wanted.requires) : undefined,
+    prefers: "prefers" in wanted ? labelsIn(wanted.prefers) : undefined,
+    slots: "slots" in wanted && typeof wanted.slots === "number" ? wanted.slots : undefined,
+  };
+}
+
+function labelsIn(value: unknown): Labels {
+  const entries: readonly (readonly [string, unknown])[] = Object.entries(value ?? {});
+  return Object.fromEntries(
+    entries.map(([name, label]) => [name, typeof label === "string" ? label : ""]),
+  );
+}
+
+/** Whether a worker has all these labels. */
+export function hasLabels(worker: Labels, wanted: Labels = {}): boolean {
+  return Object.entries(wanted).every(([name, value]) => {
+    const own = Object.hasOwn(worker, name) ? worker[name] : undefined;
+    if (name === TEMPLATES_LABEL) return own === undefined || !value.includes(own);
+    if (own === undefined) return false;
+    if (!value.startsWith(LEAST)) return own === value;
+    return compareVersions(own, value.slice(LEAST.length).trim()) >= 0;
+  });
+}
+
+/** For people. Example: `gpu=true, version>=2.1` */
+export function labelsText(labels: Labels): string {
+  return Object.entries(labels)
+    .map(([name, value]) => (value.startsWith(LEAST) ? `${name}${value}` : `${name}=${value}`))
+    .join(", ");
+}

@@ -1,0 +1,197 @@
+/** Operations that show the jobs of a filter. */
+import { encodeCursor } from "../../../base/cursor.ts";
+import { jobIdTimeMs } from "../../../base/job-id.ts";
+import { COUNT_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
+import { IN_NAMESPACE, operation, stream } from "../../../base/operation.ts";
+import type { Page } from "../../../base/page.ts";
+import {
+  checkLimit,
+  page,
+  positionOf,
+  refuse,
+  withoutInstants,
+  type PageOptions,
+} from "../../../base/pages.ts";
+import { read } from "../../../db/read.ts";
+import { searchJobs } from "../dispatch/search-jobs.ts";
+import type { SharedRead } from "../../dispatch/shared-reads.ts";
+import { checkFilter } from "../domain/check-spec.ts";
+import { isFinal } from "../domain/job.ts";
+import type { JobFilter } from "../domain/job-filter.ts";
+import type { JobCounts } from "../domain/job-statistics.ts";
+import type { EventPosition, JobEventView, JobView } from "../domain/job-view.ts";
+import { jobCount } from "../store/job-count.ts";
+import {
+  finishedJobBelow,
+  historyOf,
+  isRareTag,
+  jobCounts,
+  jobList,
+} from "../store/job-read.ts";
+import type { EngineContext } from "../../operations/context.ts";
+import { JOB_PAYLOADS, OF_FILTER, withinTasks, withoutRunPayloads } from "./job-policy.ts";
+
+/** Rows of each table that a count for programs looks at: up to seconds of PostgreSQL's time. */
+const EXACT_COUNT_MAX = 1_000_000;
+
+/** With fewer finished jobs, those of a tag are looked up and sorted; with more, the latest of all are searched. */
+const TAGGED_JOBS_MAX = 20_000;
+
+/** Finished jobs that a count for screens looks at: a tenth of a second. */
+const QUICK_COUNT_JOBS = 100_000;
+
+export interface JobListOptions extends PageOptions {
+  readonly filter?: JobFilter | undefined;
+  readonly includePayloads?: boolean | undefined;
+  /** After this time a search through the history answers with what it has found. @default SEARCH_MS_MAX */
+  readonly searchMs?: number | undefined;
+  readonly shared?: SharedRead | undefined;
+}
+
+const READS = { ...OF_FILTER, permission: "jobs:read", payloads: "none" } as const;
+
+export const JOB_LISTS = {
+  /** Newest first. A page may be short, and say so, when few of many jobs match. @throws AppError invalid_cursor, invalid_argument */
+  jobList: operation({
+    permission: "jobs:read",
+    namespace: "existing",
+    tasks: {
+      narrowed: (options, tasks) => ({
+        ...options,
+        filter: withinTasks(options.filter ?? {}, tasks),
+      }),
+    },
+    object: "none",
+    payloads: { items: JOB_PAYLOADS },
+    withoutRuns: (found) => ({ ...found, items: found.items.map(withoutRunPayloads) }),
+    run: async (context: EngineContext, options: JobListOptions): Promise<Page<JobView>> => {
+      const { filter = {}, limit = LIST_LIMIT_DEFAULT, shared } = options;
+      checkLimit(limit, LIST_LIMIT_MAX);
+      refuse(checkFilter(filter));
+      // Holds name other jobs, so callers of different tasks must not share a page.
+      const tasks = context.caller.tasks && [...context.caller.tasks];
+      const effective = [context.namespaceId, tasks, withoutInstants(filter)];
+      return context.sharedJobs.read(effective, shared, () =>
+        jobPage(context, filter, limit, options),
+      );
+    },
+  }),
+  /** By state; counting stops at 1,000,000. With `isQuick` at 10,000, and only the latest 100,000 finished jobs count. */
+  jobCount: operation({
+    ...READS,
+    run: async (
+      context: EngineContext,
+      filter: JobFilter,
+      options?: { readonly isQuick?: boolean },
+    ): Promise<JobCounts> => {
+      refuse(checkFilter(filter));
+      return options?.isQuick === true
+        ? countQuickly(context, filter)
+        : countExactly(context, filter);
+    },
+  }),
+  /** Totals by state, each exact up to 10,000, for compatibility APIs. */
+  jobCounts: operation({
+    ...READS,
+    ...IN_NAMESPACE,
+    object: "none",
+    run: ({ reads, namespaceId }: EngineContext) =>
+      read(reads, () => jobCounts(reads, namespaceId, COUNT_MAX)),
+  }),
+  /** Changes of matching jobs, from now on or after a sequence. @throws AppError resource_exhausted (too slow) */
+  watchEvents: stream({
+    ...READS,
+    run: (
+      context: EngineContext,
+      filter: JobFilter,
+      afterSequence: number | undefined,
+      signal: AbortSignal,
+      includesPositions?: boolean,
+    ): AsyncIterable<JobEventView | EventPosition> => {
+      refuse(checkFilter(filter));
+      return context.watchers.watchEvents(
+        context,
+        filter,
+        afterSequence,
+        signal,
+        includesPositions,
+      );
+    },
+  }),
+};
+
+async function jobPage(
+  context: EngineContext,
+  filter: JobFilter,
+  limit: number,
+  { cursor, includePayloads = false, searchMs }: JobListOptions,
+): Promise<Page<JobView>> {
+  const { reads, namespaceId, holds } = context;
+  // The next page may come from an older server, which lacks that condition.
+  const { hideEndedFunctions: _hide, ...released } = filter;
+  const list = ["jobs", withoutInstants(released)];
+  const { tag } = filter;
+  const isLookedUp =
+    tag !== undefined &&
+    wantsHistory(filter) &&
+    (await read(reads, () => isRareTag(reads, tag, TAGGED_JOBS_MAX)));
+  const { items, stoppedAt } = await searchJobs({
+    limit: limit + 1,
+    before: positionOf(list, cursor),
+    createdAfter: filter.createdAfter,
+    searchMs,
+    find: ({ before: beforeId, downTo: downToId }, most) =>
+      read(reads, () =>
+        jobList(reads, namespaceId, {
+          filter,
+          limit: most,
+          beforeId,
+          downToId,
+          includePayloads,
+          isTagRare: isLookedUp,
+        }),
+      ),
+    idBelow: async (before, count) =>
+      wantsHistory(filter) && !isLookedUp
+        ? read(reads, () =>
+            finishedJobBelow(reads, namespaceId, before, count, historyOf(filter.states)),
+          )
+        : undefined,
+  });
+  const found =
+    stoppedAt === undefined
+      ? page(list, items, limit, (job) => job.id)
+      : {
+          items,
+          nextCursor: encodeCursor(list, stoppedAt),
+          searchedBackTo: new Date(jobIdTimeMs(stoppedAt)),
+        };
+  return { ...found, items: await holds.explain(context, found.items) };
+}
+
+function countExactly(
+  { reads, namespaceId }: EngineContext,
+  filter: JobFilter,
+): Promise<JobCounts> {
+  return read(reads, () => jobCount(reads, namespaceId, filter, { most: EXACT_COUNT_MAX }));
+}
+
+/** Exact, except in a long history. */
+export async function countQuickly(context: EngineContext, filter: JobFilter): Promise<JobCounts> {
+  if (!wantsHistory(filter)) return countExactly(context, filter);
+  const { reads, namespaceId } = context;
+  const [found, older] = await Promise.all([
+    read(reads, () =>
+      jobCount(reads, namespaceId, filter, { most: COUNT_MAX, latest: QUICK_COUNT_JOBS }),
+    ),
+    read(reads, () => finishedJobBelow(reads, namespaceId, undefined, QUICK_COUNT_JOBS)),
+  ]);
+  return { ...found, isPartial: found.isPartial || older !== undefined };
+}
+
+/** Whether a filter makes PostgreSQL look through the history. */
+function wantsHistory({ states = [], jobIds, idPrefix }: JobFilter): boolean {
+  return (
+    jobIds === undefined && idPrefix === undefined && (states.length === 0 || states.some(isFinal))
+  );
+}

@@ -1,0 +1,88 @@
+/** Expressions that tell which jobs have the same error. Conditions are on a row called `job`. */
+import { RUN_REPAIRS, STEP_REPAIRS } from "@baton/sdk/internal";
+
+import { STEP_NUMBERS } from "../../../base/limits.ts";
+import { readableJson, sql, type Statement } from "../../../db/sql.ts";
+import { FINGERPRINT_PREFIX } from "../domain/error-fingerprint.ts";
+import { FUNCTION_TASK_PREFIX } from "../domain/job.ts";
+
+/** The code or the message of an error; empty without one. */
+export function errorMember(error: Statement, name: "code" | "message"): Statement {
+  return sql`coalesce(${readableJson(error)} ->> ${name}::text, '')`;
+}
+
+/** Code and message, as searches see them. Not the stack, which has line numbers, and can have a payload. */
+export function errorText(error: Statement): Statement {
+  return sql`concat(${errorMember(error, "code")}, ': ', ${errorMember(error, "message")})`;
+}
+
+/** As much of a message as its fingerprint depends on. */
+export const errorMessageStart = sql`left(${errorMember(sql`job.error`, "message")}, 1000)`;
+
+/** A word with a digit or an @: numbers, ids, times and addresses. */
+const VARIABLE = "[a-zA-Z_.+-]*[0-9@][a-zA-Z0-9_.@+-]*";
+/** "HTTP 404" and "HTTP 500" are different errors. */
+const STATUS =
+  "(?i)(?:^|(?:http|smtp|status|code|error|responded with|answered)[^a-z0-9]{1,3})([1-5][0-9][0-9])(?![0-9a-z])";
+
+/** The same for errors of one task and code whose messages differ only in their variable words. Marks of known errors depend on it. */
+export function fingerprintOf(task: Statement, code: Statement, message: Statement): Statement {
+  const normalised = sql`left(regexp_replace(${message} collate "C", ${VARIABLE}, '#', 'g'), 300)`;
+  const status = sql`substring(${message} collate "C" from ${STATUS}::text)`;
+  const text = sql`concat_ws(' ', ${task}, ${code}, ${status}, ${normalised})`;
+  // Not md5, which PostgreSQL refuses in FIPS mode.
+  return sql`${FINGERPRINT_PREFIX}::text || left(encode(sha256(convert_to(${text}, 'UTF8')), 'hex'), 16)`;
+}
+
+/** False for a step whose run was told to repeat or skip it after it had died. */
+export const isUnrepaired = sql`(job.run_id is null or not exists (
+  select from baton.run_command as command
+   where command.run_id = job.run_id and command.at >= job.finished_at
+     and (command.kind = any(${RUN_REPAIRS}::text[])
+          or command.step = job.step % ${STEP_NUMBERS}::integer
+          or command.kind = any(${[...STEP_REPAIRS, "commanded"]}::text[])
+             and exists (select from baton.run_finished as run where run.id = job.run_id and run.outcome = 'succeeded'))))`;
+
+/** The lanes of the jobs that run durable functions. */
+export const FUNCTION_LANES = sql`(select id from baton.lane where starts_with(task, ${FUNCTION_TASK_PREFIX}::text))`;
+
+/** The name of the step whose error has failed a function, as JSON text. See `(failure)` in docs/protocol.md. */
+const FIRST_CAUSE = String.raw`"causes": *\[("(?:[^"\\]|\\.)*")`;
+
+function latestRecord(name: Statement): Statement {
+  return sql`from baton.function_record where run_id = job.run_id and strpos(head, '"name":' || ${name}) > 0
+              order by revision desc, number desc limit 1`;
+}
+
+/** Whether the job of a record is dead, or one in its child run or below. A child can also fail without one, as by a timeout. */
+const hasDeadWork = sql`exists (
+  with recursive work(id) as (
+    select substring(head from '"workId":"([0-9a-f-]{36})"')::uuid
+    union all
+    select child.id from work cross join lateral (
+      select id from baton.run_finished where parent_id = work.id and outcome = 'failed' offset 0) as child
+  )
+  select from work
+   where exists (select from baton.job_dead as dead where dead.id = work.id offset 0)
+      or exists (select from baton.job_dead as dead where dead.run_id = work.id offset 0))`;
+
+/** The job of a function that has only passed on a rejection, or the death of another job, which counts by itself. */
+const isConsequence = sql`case
+  when job.run_id is not null and job.lane_id in ${FUNCTION_LANES} and ${errorMember(sql`job.error`, "code")} <> 'compensation_failed'
+  then (select strpos(head, '"state":"failed"') > 0 and (strpos(head, '"decision":') > 0 or ${hasDeadWork})
+          ${latestRecord(sql`(select substring(output from ${FIRST_CAUSE}::text) ${latestRecord(sql`'"(failure)"'`)})`)}) end`;
+
+/** Whether a dead job belongs to an error group. */
+export const isGrouped = sql`${isUnrepaired} and (${isConsequence}) is not true`;
+
+/** The condition that a job is in the group of this fingerprint. */
+export function isInErrorGroup(fingerprint: string): Statement {
+  const task = sql`(select task from baton.lane where lane.id = job.lane_id)`;
+  const own = fingerprintOf(task, errorMember(sql`job.error`, "code"), errorMessageStart);
+  return sql`case when job.state = 'dead' then ${own} = ${fingerprint} and ${isGrouped} end`;
+}
+
+/** The condition that an error has one of these codes. By its text: `->>` fails for JSON that contains a NUL anywhere. */
+export function hasCode(error: Statement, ...codes: readonly string[]): Statement {
+  return sql`coalesce(${error}::text ~ ${`"code":"(${codes.join("|")})"`}, false)`;
+}

@@ -1,0 +1,149 @@
+/** Statements about events, partitions and wake-ups. */
+import type { Client } from "pg";
+
+import { answerWithin } from "../../../db/connection-watch.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import type { JobState } from "../domain/job.ts";
+
+/** One event: jobs that went to a state in one transaction. */
+export interface EventRow {
+  readonly sequence: number;
+  readonly at: Date;
+  readonly state: JobState;
+  readonly job_ids: readonly string[];
+  readonly lane_ids: readonly number[];
+  readonly attempts: readonly number[];
+}
+
+/**
+ * Writes the events of jobs that changed, one row for each state.
+ *
+ * @param changed a relation with `id`, `lane_id` and `attempt`
+ * @param state of all of them; absent: the relation's column `state`
+ */
+export function insertJobEvents(changed: Statement, state?: JobState): Statement {
+  const kind = state === undefined ? sql`state::text` : sql`${state}::text`;
+  const groups = state === undefined ? sql`group by state` : sql``;
+  return sql`
+      insert into baton.event (sequence, kind, job_ids, lane_ids, attempts)
+      select baton.event_sequence(${kind}::baton.event_kind), ${kind}::baton.event_kind,
+             array_agg(id), array_agg(lane_id), array_agg(attempt)
+        from ${changed}
+       ${groups}
+      having count(*) > 0`;
+}
+
+/** The position behind all events that are certain by now. */
+export async function eventHorizon(db: Db): Promise<number> {
+  const rows = await db.query<{ horizon: number }>(
+    sql`select baton.event_horizon() - 1 as horizon`,
+  );
+  return rows[0]?.horizon ?? 0;
+}
+
+/** The latest position that is visible; 0 before the first event. */
+export async function eventLatest(db: Db): Promise<number> {
+  const rows = await db.query<{ sequence: number }>(
+    sql`select sequence from baton.event order by sequence desc limit 1`,
+  );
+  return rows[0]?.sequence ?? 0;
+}
+
+/** The position up to which events may have been dropped; 0 while all are kept. */
+export async function eventFloor(db: Db): Promise<number> {
+  const rows = await db.query<{ sequence: number }>(sql`select sequence from baton.event_floor`);
+  return rows[0]?.sequence ?? 0;
+}
+
+/**
+ * Translates a position that a watcher saved before migration 0003 renumbered its event; returns any other unchanged. A position
+ * that fits both numberings counts as new, which may repeat events but skips none.
+ */
+export async function eventPosition(db: Db, saved: number): Promise<number> {
+  // Inside a batch, a watcher's position is one below that of its event.
+  const rows = await db.query<{ renumbered: number }>(sql`
+    select renumbered
+      from baton.event_floor,
+           (select ${saved}::bigint as saved) as given,
+           lateral (select saved / 16 * 64 + saved % 16 as renumbered) as translated
+     where renumbered <= renumbered_max
+       and (saved % 64 >= 16
+            or (saved > event_floor.sequence
+                and not exists (select from baton.event where event.sequence in (saved, saved + 1))))`);
+  return rows[0]?.renumbered ?? saved;
+}
+
+/**
+ * Events of jobs after a position, in order. Stops below the oldest running transaction: whatever it writes comes later, so
+ * nothing is passed over.
+ */
+export function eventList(
+  db: Db,
+  afterSequence: number,
+  limit: number,
+): Promise<readonly EventRow[]> {
+  return db.query<EventRow>(
+    sql`
+    select sequence, at, kind::text as state, job_ids, lane_ids, attempts
+      from baton.event
+     where sequence > ${afterSequence}::bigint
+       and sequence < baton.event_horizon()
+       and job_ids is not null
+     order by sequence
+     limit ${limit}`,
+    "event_list",
+  );
+}
+
+/** Makes the partitions of today and the next days. */
+export async function partitionEnsure(db: Db, daysAhead: number): Promise<void> {
+  await db.query(sql`select baton.partition_ensure(${daysAhead})`);
+}
+
+export const PARTITIONED = [
+  "job_ended",
+  "job_dead",
+  "attempt",
+  "log_line",
+  "event",
+  "tick",
+  "delivery",
+  "audit",
+  "run_finished",
+  "run_step",
+] as const;
+export type Partitioned = (typeof PARTITIONED)[number];
+
+/** Rows before it are about to be dropped. A day early, because midnight can pass before the drop. */
+export function expiryOf(daysKept: number): Statement {
+  return sql`(select date_trunc('day', baton.clock(), 'UTC') - make_interval(hours => 24 * ${Math.max(0, daysKept - 1)}::integer))`;
+}
+
+/** Drops partitions whose day ended more than so many days ago. @returns their names */
+export async function partitionDrop(
+  db: Db,
+  table: Partitioned,
+  daysKept: number,
+): Promise<readonly string[]> {
+  const rows = await db.query<{ name: string }>(sql`
+    select baton.partition_drop(${table}, ${daysKept}) as name`);
+  return rows.map((row) => row.name);
+}
+
+/** Wakes the other servers. @param payload at most 8,000 bytes, PostgreSQL's bound */
+export async function notify(db: Db, payload: string): Promise<void> {
+  await db.query(sql`select pg_notify('baton', ${payload})`);
+}
+
+/** A connection that leaves `listen` without an answer for this time is dead. */
+const LISTEN_ANSWER_MS_MAX = 3_000;
+
+/**
+ * Makes a connection hear what {@link notify} sends. Changes nothing when it does already, which shows that it lives.
+ *
+ * @throws when there is no answer in time; the connection is closed then
+ */
+export async function listen(client: Client): Promise<void> {
+  await answerWithin(client, LISTEN_ANSWER_MS_MAX, () => client.query("listen baton"));
+}

@@ -1,0 +1,71 @@
+/** Statements that count jobs. Each looks at a bounded number of rows. */
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import { LIVE_STATES, type JobState } from "../domain/job.ts";
+import type { JobFilter } from "../domain/job-filter.ts";
+import type { JobCounts } from "../domain/job-statistics.ts";
+import { isIndexedFor } from "./namespace.ts";
+import { filterConditions } from "./job-change.ts";
+
+const NO_JOBS: Readonly<Record<JobState, number>> = {
+  waiting: 0,
+  scheduled: 0,
+  queued: 0,
+  running: 0,
+  succeeded: 0,
+  dead: 0,
+  cancelled: 0,
+};
+
+export interface JobCountOptions {
+  /** Jobs counted in each table: live, ended, dead. */
+  readonly most: number;
+  /** Only so many of the finished jobs are looked at, the latest. Absent: all. Jobs with a tag have an index. */
+  readonly latest?: number;
+}
+
+/** Jobs that match a filter, by state. */
+export async function jobCount(
+  db: Db,
+  namespaceId: number,
+  filter: JobFilter,
+  { most, latest }: JobCountOptions,
+): Promise<JobCounts> {
+  const states = filter.states?.length ? filter.states : undefined;
+  const inState =
+    states === undefined ? sql`` : sql`and job.state = any(${states}::baton.job_state[])`;
+  const isSearched = latest !== undefined && filter.tag === undefined;
+  const rowsOf = (table: Statement, isLive: boolean): Statement => sql`
+    (select job.state from ${isSearched && !isLive ? latestOf(namespaceId, table, latest) : table} as job
+      where ${filterConditions(namespaceId, filter, isLive)} ${inState}
+      limit ${most})`;
+  const wants = (candidates: readonly JobState[]): boolean =>
+    states === undefined || states.some((state) => candidates.includes(state));
+  const tables = [
+    ...(wants(LIVE_STATES) ? [rowsOf(sql`baton.job`, true)] : []),
+    ...(wants(["succeeded", "cancelled"]) ? [rowsOf(sql`baton.job_ended`, false)] : []),
+    ...(wants(["dead"]) ? [rowsOf(sql`baton.job_dead`, false)] : []),
+  ];
+  const all = tables.reduce((one, other) => sql`${one} union all ${other}`);
+  const rows = await db.query<{ state: JobState; count: number }>(sql`
+    select state, count(*) as count from (${all}) as job group by state`);
+  const counts = { ...NO_JOBS };
+  for (const { state, count } of rows) counts[state] = count;
+  // A table that was not counted to its end has as many rows as were looked at.
+  const tableCounts = [
+    counts.waiting + counts.scheduled + counts.queued + counts.running,
+    counts.succeeded + counts.cancelled,
+    counts.dead,
+  ];
+  return { counts, isPartial: tableCounts.some((count) => count >= most) };
+}
+
+/** The latest finished jobs of a table, with the columns that filters look at. */
+function latestOf(namespaceId: number, table: Statement, count: number): Statement {
+  return sql`
+    (select id, state, lane_id, created_at, finished_at, tags, error, run_id, step
+       from ${table} as job
+      where ${isIndexedFor(namespaceId)}
+      order by id desc
+      limit ${count})`;
+}

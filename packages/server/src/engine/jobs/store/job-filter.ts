@@ -1,0 +1,53 @@
+/** Conditions of filters on ids, errors and the time of the end, on a row called `job`. */
+import { jobIdsFrom, jobIdTimeMs } from "../../../base/job-id.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import { isFingerprint } from "../domain/error-fingerprint.ts";
+import type { JobFilter } from "../domain/job-filter.ts";
+import { FUNCTION_LANES, isInErrorGroup } from "./error-fingerprint.ts";
+
+/** @param isLive whether the row is of the table of live jobs */
+export function rarerConditions(filter: JobFilter, isLive: boolean): Statement {
+  return sql`${idCondition(filter, isLive)} ${errorCondition(filter, isLive)} ${finishedConditions(filter, isLive)}
+    ${filter.hideEndedFunctions && !isLive ? NO_ENDED_FUNCTION : sql``}`;
+}
+
+const NO_ENDED_FUNCTION = sql`and (job.run_id is null or job.state = 'dead' or job.lane_id not in ${FUNCTION_LANES})`;
+
+/** Clocks of the servers that make ids may differ from the database's by so much. */
+const CLOCK_DIFFERENCE_MS_MAX = 24 * 60 * 60 * 1_000;
+
+function idCondition({ jobIds, idPrefix }: JobFilter, isLive: boolean): Statement {
+  if (idPrefix !== undefined) {
+    const [lowest, highest] = jobIdsFrom(idPrefix) ?? [];
+    return sql`and job.id between ${lowest ?? null} and ${highest ?? null}`;
+  }
+  if (jobIds === undefined) return sql``;
+  const isOneOf = sql`and job.id = any(${jobIds}::uuid[])`;
+  const [first] = [...jobIds].sort();
+  if (isLive || first === undefined) return isOneOf;
+  // No job ended before it was made: the partitions of earlier days need not be looked through for each id.
+  const since = new Date(Math.max(0, jobIdTimeMs(first) - CLOCK_DIFFERENCE_MS_MAX));
+  return sql`${isOneOf} and job.finished_at >= ${since}`;
+}
+
+/** The code of a row's error, as JSON text without quotes. `->>` fails for errors that hold a NUL. */
+const errorCodeText = sql`substring(job.error::text from '^\\{"code"\\s*:\\s*"((?:[^"\\\\]|\\\\.)*)"')`;
+
+function errorCondition({ errorCode }: JobFilter, isLive: boolean): Statement {
+  if (errorCode === undefined) return sql``;
+  if (isFingerprint(errorCode))
+    return isLive ? sql`and false` : sql`and ${isInErrorGroup(errorCode)}`;
+  return sql`and ${errorCodeText} = ${JSON.stringify(errorCode).slice(1, -1)}`;
+}
+
+function finishedConditions(
+  { finishedAfter, finishedBefore }: JobFilter,
+  isLive: boolean,
+): Statement {
+  if (finishedAfter === undefined && finishedBefore === undefined) return sql``;
+  if (isLive) return sql`and false`;
+  const after = finishedAfter === undefined ? sql`` : sql`and job.finished_at >= ${finishedAfter}`;
+  const before =
+    finishedBefore === undefined ? sql`` : sql`and job.finished_at < ${finishedBefore}`;
+  return sql`${after} ${before}`;
+}
