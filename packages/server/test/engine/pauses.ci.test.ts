@@ -7,7 +7,7 @@ import type { App } from "../../src/app/start-app.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import { PAUSABLE_KINDS, type Pausable } from "../../src/engine/domain/pause.ts";
+import { PAUSABLE_KINDS, type Pausable } from "../../src/engine/pauses/domain/pause.ts";
 import { anEngine, aPlayedWorker, refOf } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";

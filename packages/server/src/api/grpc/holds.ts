@@ -2,7 +2,7 @@
 import { HoldServiceDefinition } from "@baton/sdk/contract";
 import { EXPLAINED_KINDS } from "../../app/domain/explanation.ts";
 import { memberOf } from "../../base/pages.ts";
-import { PAUSABLE_KINDS } from "../../engine/domain/pause.ts";
+import { PAUSABLE_KINDS } from "../../engine/pauses/domain/pause.ts";
 import type { Method, MethodContext } from "./methods.ts";
 import { presentText } from "../../requests/present.ts";
 import { serve } from "./serve.ts";

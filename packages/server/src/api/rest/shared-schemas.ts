@@ -8,7 +8,7 @@ import {
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import { SearchPage } from "../../app/domain/search-view.ts";
 import { BulkChange, BulkChangeWithJobs } from "../../engine/domain/bulk-change.ts";
-import { PauseSchema } from "../../engine/domain/pause.ts";
+import { PauseSchema } from "../../engine/pauses/domain/pause.ts";
 import { Diagnosis, Loop } from "../../engine/domain/views/health-view.ts";
 import {
   ErrorGroupsSchema,

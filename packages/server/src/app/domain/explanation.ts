@@ -20,7 +20,7 @@ import {
   type LimitFacts,
 } from "../../engine/domain/holds.ts";
 import { mayHaveWorked } from "../../engine/jobs/domain/at-most-once.ts";
-import type { Pause } from "../../engine/domain/pause.ts";
+import type { Pause } from "../../engine/pauses/domain/pause.ts";
 import type { JobView } from "../../engine/jobs/domain/job-view.ts";
 import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
 import type { RunView, StepView } from "../../workflows/domain/run-view.ts";

@@ -14,7 +14,7 @@ import { requireQueue } from "../../engine/operations/queues.ts";
 import { batchesOfJob } from "../../engine/store/batches/batch-history.ts";
 import { queueLimited } from "../../engine/store/hold.ts";
 import { jobsAhead, queueMoments, queueWaiting } from "../../engine/store/pace.ts";
-import { pauseFind } from "../../engine/store/pause.ts";
+import { pauseFind } from "../../engine/pauses/store/pause.ts";
 import { laneKey } from "../../engine/transactions/make-lanes.ts";
 import type { WorkflowContext } from "../../workflows/operations/context.ts";
 import { runGet } from "../../workflows/operations/run-reads.ts";

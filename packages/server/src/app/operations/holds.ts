@@ -14,12 +14,12 @@ import {
   type Pausable,
   type Pause,
   type PauseRequest,
-} from "../../engine/domain/pause.ts";
+} from "../../engine/pauses/domain/pause.ts";
 import type { JobLimit } from "../../engine/domain/views/limit-view.ts";
 import { limitNotFound } from "../../engine/operations/limits.ts";
 import { requireTask } from "../../engine/operations/tasks.ts";
 import { limitList } from "../../engine/store/limits/job-limit.ts";
-import { pauseList } from "../../engine/store/pause.ts";
+import { pauseList } from "../../engine/pauses/store/pause.ts";
 import { workerIsKnown } from "../../engine/store/worker.ts";
 import { beginPause, endPause } from "../../engine/transactions/change-pauses.ts";
 import { SCHEDULE_CHANGES } from "../../schedules/operations/schedule-changes.ts";

@@ -6,7 +6,7 @@ import { FUNCTION_TASK_PREFIX } from "../../engine/jobs/domain/job.ts";
 import type { Mapping } from "../../engine/domain/manifests/templates.ts";
 import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../../engine/jobs/domain/code-versions.ts";
 import type { FunctionVersionView, ManifestView } from "../domain/deployments/deployment-view.ts";
-import { isActiveSchedule } from "../../engine/store/pause.ts";
+import { isActiveSchedule } from "../../engine/pauses/store/pause.ts";
 import { isOpen } from "../../engine/store/worker.ts";
 
 const WORKERS_MAX = 20;

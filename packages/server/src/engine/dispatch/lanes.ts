@@ -19,7 +19,7 @@ import {
 } from "../transactions/make-lanes.ts";
 import { JobLimits } from "./job-limits.ts";
 import { Lane } from "./lane.ts";
-import { laneHeld } from "../store/pause.ts";
+import { laneHeld } from "../pauses/store/pause.ts";
 
 /** A call that waits for new lanes. */
 interface MakeCall {

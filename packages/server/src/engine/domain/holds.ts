@@ -7,7 +7,7 @@ import { cutText } from "../../base/cut-text.ts";
 import type { JobError, JobState } from "../jobs/domain/job.ts";
 import { blockerRepairs, type Blocker } from "./orders/blocker.ts";
 import { mayHaveWorked } from "../jobs/domain/at-most-once.ts";
-import { resumeCommand, type Pausable, type Pause } from "./pause.ts";
+import { resumeCommand, type Pausable, type Pause } from "../pauses/domain/pause.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
 import type { JobLimit } from "./views/limit-view.ts";
 import type { TaskBatch } from "./views/task-view.ts";

@@ -7,7 +7,7 @@ import type { TaskDefinition } from "../domain/views/task-view.ts";
 import { ANYWHERE } from "../jobs/domain/worker-selector.ts";
 import { running } from "../jobs/store/lease-batch.ts";
 import { inNamespace } from "../jobs/store/namespace.ts";
-import { isLaneHeld } from "./pause.ts";
+import { isLaneHeld } from "../pauses/store/pause.ts";
 
 /** Slots that each job of a lane takes. */
 export const slotsTaken = sql`(case when lane.wants = '' then 1 else coalesce((lane.wants::json ->> 'slots')::int, 1) end)`;

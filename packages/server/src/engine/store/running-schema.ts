@@ -6,7 +6,7 @@ import { sql, type Db } from "../../db/sql.ts";
 import { FUNCTION_TASK_PREFIX } from "../jobs/domain/job.ts";
 import { SCHEMAS_LABEL, type Labels } from "../jobs/domain/worker-selector.ts";
 import { schemaIn } from "../domain/workers/input-schemas.ts";
-import { isWorkerPaused } from "./pause.ts";
+import { isWorkerPaused } from "../pauses/store/pause.ts";
 import { GRACE_MS_DEFAULT } from "../../base/limits.ts";
 
 /** A version of a task, with its workers. */

@@ -22,7 +22,7 @@ import {
 } from "../store/limits/limit-change.ts";
 import { inactiveDeclarationPut } from "../store/manifests/inactive-declaration.ts";
 import { namespaceLock, resourceLock } from "../jobs/store/namespace.ts";
-import { laneHoldsRefresh } from "../store/pause.ts";
+import { laneHoldsRefresh } from "../pauses/store/pause.ts";
 import { incidentNote } from "../store/risk.ts";
 import { renamedShares } from "../domain/orders/renamed-order.ts";
 

@@ -3,10 +3,10 @@ import { AppError } from "../../base/errors.ts";
 import { PAUSES_MAX } from "../../base/limits.ts";
 import { clockMs } from "../../db/clock.ts";
 import type { Database, Db } from "../../db/db.ts";
-import type { Pausable, Pause } from "../domain/pause.ts";
+import type { Pausable, Pause } from "../pauses/domain/pause.ts";
 import { inactivePauseDelete } from "../store/limits/inactive-limit.ts";
 import { namespaceLock } from "../jobs/store/namespace.ts";
-import * as store from "../store/pause.ts";
+import * as store from "../pauses/store/pause.ts";
 import { mergeEffects, type Effects } from "../jobs/transactions/effects.ts";
 import { holdKeys } from "./wake-keys.ts";
 

@@ -21,7 +21,7 @@ import { waitingReturn } from "../store/limits/waiting.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { locksOf } from "./key-locks.ts";
 import { wakeFirst } from "./turns.ts";
-import { laneHeld } from "../store/pause.ts";
+import { laneHeld } from "../pauses/store/pause.ts";
 
 /** New jobs that may be inserted as leased. */
 export interface Starting {

@@ -2,7 +2,7 @@
 import type { Among } from "../../db/among.ts";
 import { LEASE_BATCH_MAX } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
-import { splitKeyName } from "../domain/pause.ts";
+import { splitKeyName } from "../pauses/domain/pause.ts";
 import { limitList } from "../store/limits/job-limit.ts";
 import * as store from "../store/limits/permit.ts";
 import { waitingKeys } from "../store/limits/waiting.ts";
@@ -14,7 +14,7 @@ import { wakeTurns } from "./wake-ordered-keys.ts";
 /**
  * Keeps jobs with keys of limits from starting, or lets them go on.
  *
- * @param names of the keys, see engine/domain/pause.ts
+ * @param names of the keys, see engine/pauses/domain/pause.ts
  */
 export async function holdKeys(
   tx: Db,

@@ -1,6 +1,6 @@
 /** Statements about calendars. */
 import { sql, type Db } from "../../db/sql.ts";
-import { isActiveSchedule } from "../../engine/store/pause.ts";
+import { isActiveSchedule } from "../../engine/pauses/store/pause.ts";
 import type { Calendar } from "../domain/rule.ts";
 
 /** Calendars of a namespace, by name. */

@@ -1,7 +1,7 @@
 /** Statements about schedules that have left the code, and about the ticks that they have missed. */
 import { queryViews, sql, type Db, type Statement } from "../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
-import { isActiveSchedule } from "../../engine/store/pause.ts";
+import { isActiveSchedule } from "../../engine/pauses/store/pause.ts";
 import { isAsked, namespaceName, type RiskRow } from "../../engine/store/risk.ts";
 import { GAP_DAYS, type Inactivity } from "../domain/inactivity.ts";
 import { INACTIVE_DAYS } from "../../base/limits.ts";

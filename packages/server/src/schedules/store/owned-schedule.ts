@@ -1,6 +1,6 @@
 /** Reads the schedules that manifests report or prune. */
 import { sql, type Db } from "../../db/sql.ts";
-import { isActiveSchedule } from "../../engine/store/pause.ts";
+import { isActiveSchedule } from "../../engine/pauses/store/pause.ts";
 
 /** Of a namespace, for reports and pruning. */
 const OWNED_MAX = 50_000;

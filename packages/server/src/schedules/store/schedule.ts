@@ -7,7 +7,7 @@ import { dueIn, isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { bigintArray, integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
-import { isActiveSchedule } from "../../engine/store/pause.ts";
+import { isActiveSchedule } from "../../engine/pauses/store/pause.ts";
 import type { ScheduleState } from "../domain/advance-schedule.ts";
 import type { Inactivity } from "../domain/inactivity.ts";
 import type { RuleChange } from "../domain/periods.ts";

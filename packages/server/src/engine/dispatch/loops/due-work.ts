@@ -4,7 +4,7 @@ import { SWEEP_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { jobExpired, jobNextDue, type jobPromote } from "../../jobs/store/job-change.ts";
 import { limitKeyNextOpening } from "../../store/limits/permit.ts";
-import { pauseNextOver } from "../../store/pause.ts";
+import { pauseNextOver } from "../../pauses/store/pause.ts";
 import { endPausesOver } from "../../transactions/change-pauses.ts";
 import { NO_EFFECTS } from "../../jobs/transactions/effects.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";

@@ -13,7 +13,7 @@ import { inactivePrune } from "../../store/limits/inactive-limit.ts";
 import { memberPrune } from "../../store/limits/limit-member.ts";
 import { sharePrune } from "../../store/limits/share.ts";
 import { turnPrune } from "../../store/limits/turn.ts";
-import { workerPausePrune } from "../../store/pause.ts";
+import { workerPausePrune } from "../../pauses/store/pause.ts";
 import { serverPrune } from "../../store/server.ts";
 import { undeliveredPrune } from "../../store/undelivered.ts";
 import { workerPrune } from "../../store/worker.ts";

@@ -1,14 +1,14 @@
 /** The engine's sources of risks. */
 import { PAUSES_MAX } from "../../../base/limits.ts";
 import { NEEDS, workflowOfTarget } from "../../domain/manifests/manifest.ts";
-import { resumeCommand } from "../../domain/pause.ts";
+import { resumeCommand } from "../../pauses/domain/pause.ts";
 import type { Repair } from "../../domain/risk-list.ts";
 import { jobsPolledBeforeRestore } from "../../store/lineage.ts";
 import { lostValueList } from "../../store/lost-value.ts";
 import { stateRisks } from "../../store/manifests/state.ts";
 import { sharedNames } from "../../store/namesake.ts";
 import { namespaceNames } from "../../jobs/store/namespace.ts";
-import { pauseList } from "../../store/pause.ts";
+import { pauseList } from "../../pauses/store/pause.ts";
 import { incidentList, runsOfJobs } from "../../store/risk.ts";
 import { setAsideCounts } from "../../store/set-aside.ts";
 import { undeliveredRecent } from "../../store/undelivered.ts";

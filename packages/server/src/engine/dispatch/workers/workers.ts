@@ -17,7 +17,7 @@ import { SUSPECT_CRASHES } from "../../domain/suspects.ts";
 import { hasLabels } from "../../jobs/domain/worker-selector.ts";
 import type { PresentedAttempt } from "../../domain/worker-hello.ts";
 import { jobHeldBy, jobHeldLong, jobInputs } from "../../store/jobs/job-lease.ts";
-import { workerPaused } from "../../store/pause.ts";
+import { workerPaused } from "../../pauses/store/pause.ts";
 import { workerHolding } from "../../store/worker.ts";
 import type { JobSpans } from "../job-spans.ts";
 import type { Lane } from "../lane.ts";

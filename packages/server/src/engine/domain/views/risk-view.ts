@@ -2,7 +2,7 @@ import { Type } from "typebox";
 
 import { omitted } from "../../../base/payloads.ts";
 import { instant, optional, resource, type View } from "../../../base/schema.ts";
-import { PAUSABLE_KINDS } from "../pause.ts";
+import { PAUSABLE_KINDS } from "../../pauses/domain/pause.ts";
 
 const text = (description?: string) =>
   optional(Type.String({ ...(description && { description }) }));

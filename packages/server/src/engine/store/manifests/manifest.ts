@@ -6,7 +6,7 @@ import { bigintArray, textArray } from "../../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
 import type { Manifest, Outline } from "../../domain/manifests/manifest.ts";
 import type { StoredManifest } from "../../domain/manifests/standing.ts";
-import { isWorkerPaused } from "../pause.ts";
+import { isWorkerPaused } from "../../pauses/store/pause.ts";
 import { hasVersion } from "./choice.ts";
 import { isOpen } from "../worker.ts";
 import { GRACE_MS_DEFAULT } from "../../../base/limits.ts";

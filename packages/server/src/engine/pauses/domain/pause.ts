@@ -1,8 +1,8 @@
 /** What people can pause: while it is paused, it starts nothing new. What runs goes on. */
 import { Type } from "typebox";
 
-import type { CommandLine } from "../../base/shell/command-line.ts";
-import { instant, optional, resource, type View, withDefault } from "../../base/schema.ts";
+import type { CommandLine } from "../../../base/shell/command-line.ts";
+import { instant, optional, resource, type View, withDefault } from "../../../base/schema.ts";
 
 export const PAUSABLE_KINDS = [
   "namespace",
