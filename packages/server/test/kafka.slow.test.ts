@@ -16,7 +16,7 @@ import { startEventHandlers } from "../src/compat/start-events.ts";
 import type { KafkaSettings } from "../src/config/config.ts";
 import type { Database } from "../src/db/db.ts";
 import { sql } from "../src/db/sql.ts";
-import { incidentNote } from "../src/engine/store/risk.ts";
+import { incidentNote } from "../src/engine/risks/store/risk.ts";
 import { joinInstallations } from "../src/homes/transactions/join.ts";
 import { topicGroup } from "../src/kafka/store/kafka.ts";
 import { pruneJobs } from "../src/engine/dispatch/loops/prune-jobs.ts";

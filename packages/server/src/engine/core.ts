@@ -36,7 +36,7 @@ import { Workers } from "./dispatch/workers/workers.ts";
 import type { SchedulingPolicy } from "./domain/scheduling-policy.ts";
 import { partitionEnsure } from "./jobs/store/event.ts";
 import type { JobOwners } from "./jobs/transactions/job-owner.ts";
-import { incidentNoteTasks } from "./store/risk.ts";
+import { incidentNoteTasks } from "./risks/store/risk.ts";
 import { NO_SECRET_KEYS, type SecretKeys } from "./transactions/secrets.ts";
 import { Manifests } from "./dispatch/manifests/manifests.ts";
 

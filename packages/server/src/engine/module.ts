@@ -1,6 +1,6 @@
 /** The engine: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. */
 import { engineRisks } from "./dispatch/risks/engine-risks.ts";
-import { RiskReader } from "./dispatch/risks/risk-reader.ts";
+import { RiskReader } from "./risks/dispatch/risk-reader.ts";
 import { Untidy } from "./jobs/domain/untidy.ts";
 import { LOOP_REPORT_MS, LoopReports } from "./dispatch/loops/loop-reports.ts";
 import { ERROR_GROUPS } from "./operations/errors.ts";

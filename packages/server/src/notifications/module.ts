@@ -1,6 +1,6 @@
 /** Notifications: tells people and systems about events. */
 import { DueService } from "../base/due-service.ts";
-import { incidentSource } from "../engine/dispatch/risks/incident-source.ts";
+import { incidentSource } from "../engine/risks/dispatch/incident-source.ts";
 import { logFailure } from "../engine/log-failure.ts";
 import { dropPartitions, historyDays } from "../engine/dispatch/loops/pruner.ts";
 import type { Engine } from "../engine/module.ts";

@@ -1,5 +1,5 @@
-import type { RiskSource } from "../engine/dispatch/risks/risk-reader.ts";
-import type { Repair } from "../engine/domain/risk-list.ts";
+import type { RiskSource } from "../engine/risks/dispatch/risk-reader.ts";
+import type { Repair } from "../engine/risks/domain/risk-list.ts";
 import { entriesStuck, outboxIsReadable } from "./store/stuck-entry.ts";
 import { outboxProblem } from "../db/application/outbox-proof.ts";
 

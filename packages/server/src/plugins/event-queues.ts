@@ -10,7 +10,7 @@ import { previewOf, whyNotKept } from "../base/memory/refused-body.ts";
 import type { Database } from "../db/db.ts";
 import { Strikes } from "../db/strikes.ts";
 import { resendOnce } from "../engine/dispatch/loops/resend.ts";
-import { incidentNote } from "../engine/store/risk.ts";
+import { incidentNote } from "../engine/risks/store/risk.ts";
 import { setAsideClear, setAsideNote } from "../engine/store/set-aside.ts";
 import { undeliveredKeep } from "../engine/store/undelivered.ts";
 import type { RunningPlugin } from "./running-plugin.ts";

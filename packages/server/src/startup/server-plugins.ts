@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 
 import { AppError } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
-import { incidentNote } from "../engine/store/risk.ts";
+import { incidentNote } from "../engine/risks/store/risk.ts";
 import { kafkaPlugin, type KafkaParts } from "../kafka/kafka-plugin.ts";
 import { channelPlugin } from "../notifications/channels/channel-plugin.ts";
 import { amqpPlugin } from "../plugins/brokers/amqp-plugin.ts";

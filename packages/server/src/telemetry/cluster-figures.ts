@@ -14,8 +14,8 @@ import {
 } from "../base/limits.ts";
 import type { Database } from "../db/db.ts";
 import { LineClock } from "../engine/dispatch/loops/line-clock.ts";
-import type { RiskReader } from "../engine/dispatch/risks/risk-reader.ts";
-import type { Found } from "../engine/domain/risk-list.ts";
+import type { RiskReader } from "../engine/risks/dispatch/risk-reader.ts";
+import type { Found } from "../engine/risks/domain/risk-list.ts";
 import {
   clusterCounts,
   databaseHealth,

@@ -1,6 +1,6 @@
 /** The list of risks as samples of gauges. */
-import { countOf, type Found } from "../engine/domain/risk-list.ts";
-import { RISK_KINDS, severityOf, type RiskKind } from "../engine/domain/risks.ts";
+import { countOf, type Found } from "../engine/risks/domain/risk-list.ts";
+import { RISK_KINDS, severityOf, type RiskKind } from "../engine/risks/domain/risks.ts";
 
 type Samples = readonly { readonly labels?: readonly string[]; readonly value: number }[];
 

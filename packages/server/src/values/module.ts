@@ -1,5 +1,5 @@
 /** Large values, which payloads refer to. See docs/adr/0016-live-work.md. */
-import { RISKS } from "../engine/domain/risks.ts";
+import { RISKS } from "../engine/risks/domain/risks.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
 import { bucketCheck } from "./dispatch/bucket-check.ts";

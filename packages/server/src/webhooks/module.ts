@@ -1,7 +1,7 @@
 /** Incoming webhooks: signed requests that submit jobs, start runs or send signals. */
 import { atStart } from "../engine/core.ts";
 import { untilDone } from "../engine/dispatch/loops/pruner.ts";
-import { incidentSource } from "../engine/dispatch/risks/incident-source.ts";
+import { incidentSource } from "../engine/risks/dispatch/incident-source.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
 import { linkKey } from "../workflows/store/link-key.ts";

@@ -10,7 +10,7 @@ import type { Operations } from "../../src/app/operations.ts";
 import { AppError } from "../../src/base/errors.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import { sql } from "../../src/db/sql.ts";
-import { incidentList } from "../../src/engine/store/risk.ts";
+import { incidentList } from "../../src/engine/risks/store/risk.ts";
 import { undeliveredKeep, undeliveredPrune } from "../../src/engine/store/undelivered.ts";
 import type { Send } from "../../src/notifications/domain/notification.ts";
 import { startPluginLoops } from "../../src/plugins/plugin-loops.ts";

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 
 import { task, OUTBOX_SQL } from "@baton/sdk";
 
-import type { RiskKind } from "../../src/engine/domain/risks.ts";
+import type { RiskKind } from "../../src/engine/risks/domain/risks.ts";
 import { until } from "../until.ts";
 import { trouble, type Caused } from "./trouble.ts";
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 
 import { durable, task, workflow } from "@baton/sdk";
 
-import type { RiskKind } from "../../src/engine/domain/risks.ts";
+import type { RiskKind } from "../../src/engine/risks/domain/risks.ts";
 import { aReceiver } from "../notifications/a-receiver.ts";
 import { until } from "../until.ts";
 import type { Place } from "./a-place.ts";

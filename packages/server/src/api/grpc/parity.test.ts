@@ -17,7 +17,7 @@ import {
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 
 import { SearchPage } from "../../app/domain/search-view.ts";
-import { Diagnosis, Loop } from "../../engine/domain/views/health-view.ts";
+import { Diagnosis, Loop } from "../../engine/risks/domain/health-view.ts";
 import { AuditEntry, Identity, Key, Role } from "../../access/domain/access-view.ts";
 import { DeploymentList } from "../../app/domain/deployments/deployment-view.ts";
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
@@ -29,7 +29,7 @@ import { JobWithAttempts, LogLine } from "../../engine/jobs/domain/job-view.ts";
 import { Limit, StepLimitUse } from "../../engine/domain/views/limit-view.ts";
 import { Namespace, Quota } from "../../engine/jobs/domain/namespace-view.ts";
 import { Queue } from "../../engine/domain/views/queue-view.ts";
-import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
+import { RiskSchema } from "../../engine/risks/domain/risk-view.ts";
 import { Secret } from "../../engine/domain/views/secret-view.ts";
 import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
 import { Task } from "../../engine/domain/views/task-view.ts";

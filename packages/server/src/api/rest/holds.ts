@@ -4,7 +4,7 @@ import { type Static, Type } from "@fastify/type-provider-typebox";
 import { memberOf } from "../../base/pages.ts";
 import { optional } from "../../base/schema.ts";
 import { PAUSABLE_KINDS, type Pausable, PauseSchema } from "../../engine/pauses/domain/pause.ts";
-import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
+import { RiskSchema } from "../../engine/risks/domain/risk-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { sharedRead } from "../http/shared-read.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";

@@ -9,7 +9,7 @@ import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import { SearchPage } from "../../app/domain/search-view.ts";
 import { BulkChange, BulkChangeWithJobs } from "../../engine/domain/bulk-change.ts";
 import { PauseSchema } from "../../engine/pauses/domain/pause.ts";
-import { Diagnosis, Loop } from "../../engine/domain/views/health-view.ts";
+import { Diagnosis, Loop } from "../../engine/risks/domain/health-view.ts";
 import {
   ErrorGroupsSchema,
   JobCountsSchema,
@@ -28,7 +28,7 @@ import {
 import { Limit, StepLimitUse } from "../../engine/domain/views/limit-view.ts";
 import { Namespace } from "../../engine/jobs/domain/namespace-view.ts";
 import { Queue, Summary } from "../../engine/domain/views/queue-view.ts";
-import { RiskSchema } from "../../engine/domain/views/risk-view.ts";
+import { RiskSchema } from "../../engine/risks/domain/risk-view.ts";
 import { Secret } from "../../engine/domain/views/secret-view.ts";
 import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
 import { Task } from "../../engine/domain/views/task-view.ts";

@@ -1,5 +1,5 @@
 import { Type } from "@fastify/type-provider-typebox";
-import { Diagnosis, Loop } from "../../engine/domain/views/health-view.ts";
+import { Diagnosis, Loop } from "../../engine/risks/domain/health-view.ts";
 import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
 import { Worker } from "../../engine/domain/views/worker-view.ts";
 import type { HttpApp } from "../http/app.ts";

@@ -2,7 +2,7 @@
 import { COUNT_MAX } from "../../base/limits.ts";
 import { workflowOfTarget } from "../../engine/domain/manifests/manifest.ts";
 import { gapsUndecided } from "../store/gap.ts";
-import type { RiskSource } from "../../engine/dispatch/risks/risk-reader.ts";
+import type { RiskSource } from "../../engine/risks/dispatch/risk-reader.ts";
 import { removal } from "../../engine/domain/manifests/notes.ts";
 import { eventRepairs } from "../../engine/domain/orders/blocker.ts";
 import {

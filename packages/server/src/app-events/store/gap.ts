@@ -4,8 +4,8 @@ import { isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { bigintArray, uuidArray } from "../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../db/sql.ts";
 import { RESTART_MS_MAX, type Inactive } from "../../engine/domain/manifests/manifest.ts";
-import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
-import { isAsked, namespaceName, type RiskRow } from "../../engine/store/risk.ts";
+import { FOUND_MAX, type RiskQuery } from "../../engine/risks/domain/risk-list.ts";
+import { isAsked, namespaceName, type RiskRow } from "../../engine/risks/store/risk.ts";
 import type { Deactivation } from "../domain/gap.ts";
 
 const LISTED_MAX = 1_000;

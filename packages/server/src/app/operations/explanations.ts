@@ -2,8 +2,8 @@
 import { eventsOfWork } from "../../app-events/store/delivery.ts";
 import { isPermittedForAll } from "../../base/scope.ts";
 import { isFinal } from "../../engine/jobs/domain/job.ts";
-import { riskViews } from "../../engine/domain/risk-list.ts";
-import { RISK_PAYLOADS } from "../../engine/domain/views/risk-view.ts";
+import { riskViews } from "../../engine/risks/domain/risk-list.ts";
+import { RISK_PAYLOADS } from "../../engine/risks/domain/risk-view.ts";
 import { setAsideHas } from "../../engine/store/set-aside.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";

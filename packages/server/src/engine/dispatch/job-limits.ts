@@ -28,7 +28,7 @@ import {
   upgradeUnfinished,
 } from "../jobs/store/old-server.ts";
 import { limitChangeHold } from "../store/limits/limit-change.ts";
-import { incidentNote } from "../store/risk.ts";
+import { incidentNote } from "../risks/store/risk.ts";
 import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { wakeWaitingJobs } from "../transactions/wake-keys.ts";

@@ -19,7 +19,7 @@ import {
 import { missingTimeText, type TimeNeed, type WorkerTimes } from "../jobs/domain/time-fit.ts";
 import { SCHEMAS_LABEL, VALUES_LABEL, labelsText, type Labels, TEMPLATES_LABEL } from "../jobs/domain/worker-selector.ts";
 import { TICK_AWAITED } from "../jobs/domain/job.ts";
-import { MISMATCH_CODE, RISKS } from "./risks.ts";
+import { MISMATCH_CODE, RISKS } from "../risks/domain/risks.ts";
 import type { HoldKind, Hold } from "../jobs/domain/wait-reason-view.ts";
 
 /** What decides whether jobs of one task in one queue can start. Workers count while they are connected and take jobs. */

@@ -3,9 +3,9 @@ import { GLOBAL, IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { checkDatabase } from "../../db/check-database.ts";
 import { read } from "../../db/read.ts";
 import type { SharedRead } from "../dispatch/shared-reads.ts";
-import { riskFindings, riskViews } from "../domain/risk-list.ts";
-import type { DiagnosisView, LoopView } from "../domain/views/health-view.ts";
-import { RISK_PAYLOADS, type RiskView } from "../domain/views/risk-view.ts";
+import { riskFindings, riskViews } from "../risks/domain/risk-list.ts";
+import type { DiagnosisView, LoopView } from "../risks/domain/health-view.ts";
+import { RISK_PAYLOADS, type RiskView } from "../risks/domain/risk-view.ts";
 import { setAsideList } from "../store/set-aside.ts";
 import type { EngineContext } from "./context.ts";
 

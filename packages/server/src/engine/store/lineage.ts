@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 
 import { STEP_NUMBERS } from "../../base/limits.ts";
 import { sql, type Db } from "../../db/sql.ts";
-import { GROUPS_MAX, type RiskQuery } from "../domain/risk-list.ts";
+import { GROUPS_MAX, type RiskQuery } from "../risks/domain/risk-list.ts";
 import { FUNCTION_LANES } from "../jobs/store/error-fingerprint.ts";
 import { runsWith } from "../jobs/store/lease-batch.ts";
-import { isAsked, namespaceName, type RiskRow } from "./risk.ts";
+import { isAsked, namespaceName, type RiskRow } from "../risks/store/risk.ts";
 
 export interface Lineage {
   /** Changes with each restore. Null until a server has adopted the restored database. */

@@ -5,7 +5,7 @@ import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 import type { ServerView } from "../domain/views/server-view.ts";
 import { leadershipPassed } from "./leadership.ts";
-import { incidentInsert } from "./risk.ts";
+import { incidentInsert } from "../risks/store/risk.ts";
 import { detached, lockedWorkers } from "./worker.ts";
 
 /** Where a server listens, and how it is. */

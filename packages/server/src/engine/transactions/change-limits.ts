@@ -23,7 +23,7 @@ import {
 import { inactiveDeclarationPut } from "../store/manifests/inactive-declaration.ts";
 import { namespaceLock, resourceLock } from "../jobs/store/namespace.ts";
 import { laneHoldsRefresh } from "../pauses/store/pause.ts";
-import { incidentNote } from "../store/risk.ts";
+import { incidentNote } from "../risks/store/risk.ts";
 import { renamedShares } from "../domain/orders/renamed-order.ts";
 
 /** Deletes a limit. @returns its id, if it existed */

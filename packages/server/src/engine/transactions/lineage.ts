@@ -12,7 +12,7 @@
 import type { Database, Db } from "../../db/db.ts";
 import { standbyRefusal } from "../../db/errors.ts";
 import * as store from "../store/lineage.ts";
-import { incidentNote } from "../store/risk.ts";
+import { incidentNote } from "../risks/store/risk.ts";
 
 /** `rewind`: a point-in-time restore or a failover. */
 export type Restore = "dump" | "rewind";

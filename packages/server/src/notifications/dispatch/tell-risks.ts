@@ -2,9 +2,9 @@
 import { NOTIFICATION_REPEAT_MS_DEFAULT } from "../../base/limits.ts";
 import { DEFAULT_NAMESPACE, LOCAL_ADMINISTRATOR } from "../../base/scope.ts";
 import type { Database, Db } from "../../db/db.ts";
-import type { RiskReader } from "../../engine/dispatch/risks/risk-reader.ts";
-import { countOf, type Found } from "../../engine/domain/risk-list.ts";
-import { RISKS } from "../../engine/domain/risks.ts";
+import type { RiskReader } from "../../engine/risks/dispatch/risk-reader.ts";
+import { countOf, type Found } from "../../engine/risks/domain/risk-list.ts";
+import { RISKS } from "../../engine/risks/domain/risks.ts";
 import { namespaceNames } from "../../engine/jobs/store/namespace.ts";
 import { hasServerWithoutAtMostOnce } from "../../engine/jobs/store/old-server.ts";
 import { RISK_EVENT, selects, tells, type NotificationRule } from "../domain/notification-rule.ts";

@@ -1,7 +1,7 @@
 /** Messages about events: what they say, and when they are sent. */
 import { cutText, storableText } from "../../base/cut-text.ts";
 import type { JobError } from "../../engine/jobs/domain/job.ts";
-import { RISK_KINDS, RISKS } from "../../engine/domain/risks.ts";
+import { RISK_KINDS, RISKS } from "../../engine/risks/domain/risks.ts";
 import type { Channel, ChannelKind } from "./channel.ts";
 import { escaped, oneLine, printable } from "./message-markup.ts";
 import { asTitle, fillMessageTemplate, type MessageTemplates } from "./message-template.ts";

@@ -5,7 +5,7 @@ import type { SpecProblem } from "../../base/names.ts";
 import type { Database } from "../../db/db.ts";
 import type { Db } from "../../db/sql.ts";
 import type { SecretKey } from "../../engine/domain/sealed-secret.ts";
-import { incidentClear, incidentNote } from "../../engine/store/risk.ts";
+import { incidentClear, incidentNote } from "../../engine/risks/store/risk.ts";
 import { checkChannel, memberOf, type Channel, type ChannelKinds } from "../domain/channel.ts";
 import { checkNotificationRule, type NotificationRule } from "../domain/notification-rule.ts";
 import {

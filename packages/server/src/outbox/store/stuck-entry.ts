@@ -1,6 +1,6 @@
 /** Statements that find the entries which need a person, also in an outbox that only relays serve. */
 import { sql, type Db } from "../../db/sql.ts";
-import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
+import { FOUND_MAX, type RiskQuery } from "../../engine/risks/domain/risk-list.ts";
 
 export async function outboxIsReadable(db: Db): Promise<boolean> {
   return (await db.query(sql`select where baton.outbox_allows('entry', 'select')`)).length > 0;

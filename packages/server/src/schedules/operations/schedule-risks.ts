@@ -1,7 +1,7 @@
 /** The sources of risks about schedules. */
 import { show } from "../../base/names.ts";
-import { incidentSource } from "../../engine/dispatch/risks/incident-source.ts";
-import type { RiskSource } from "../../engine/dispatch/risks/risk-reader.ts";
+import { incidentSource } from "../../engine/risks/dispatch/incident-source.ts";
+import type { RiskSource } from "../../engine/risks/dispatch/risk-reader.ts";
 import { removal } from "../../engine/domain/manifests/notes.ts";
 import { schedulesFailing } from "../store/failing-schedule.ts";
 import { gapsListed } from "../store/inactive-schedule.ts";

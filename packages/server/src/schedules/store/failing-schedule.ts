@@ -1,6 +1,6 @@
 import { sql, type Db } from "../../db/sql.ts";
-import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
-import { isAsked, namespaceName, type RiskRow } from "../../engine/store/risk.ts";
+import { FOUND_MAX, type RiskQuery } from "../../engine/risks/domain/risk-list.ts";
+import { isAsked, namespaceName, type RiskRow } from "../../engine/risks/store/risk.ts";
 
 /** Schedules whose latest job or run has failed, since their last success. A paused one has no tick that could end this. */
 export function schedulesFailing(

@@ -1,8 +1,8 @@
 /** Statements about schedules that have left the code, and about the ticks that they have missed. */
 import { queryViews, sql, type Db, type Statement } from "../../db/sql.ts";
-import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
+import { FOUND_MAX, type RiskQuery } from "../../engine/risks/domain/risk-list.ts";
 import { isActiveSchedule } from "../../engine/pauses/store/pause.ts";
-import { isAsked, namespaceName, type RiskRow } from "../../engine/store/risk.ts";
+import { isAsked, namespaceName, type RiskRow } from "../../engine/risks/store/risk.ts";
 import { GAP_DAYS, type Inactivity } from "../domain/inactivity.ts";
 import { INACTIVE_DAYS } from "../../base/limits.ts";
 

@@ -1,7 +1,7 @@
 /** The schedules that programs declare in their code. */
 import { compareVersions } from "../../base/compare-versions.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { incidentClear, incidentNote } from "../../engine/store/risk.ts";
+import { incidentClear, incidentNote } from "../../engine/risks/store/risk.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { ScheduleRequest, ScheduleSpec } from "../domain/schedule-spec.ts";
 import type { AppliedSchedule, ApplyResult } from "../domain/schedule-view.ts";

@@ -10,7 +10,7 @@ import type { Config } from "../../config/config.ts";
 import { settingDocs } from "../../config/settings.ts";
 import { readShared, type SharedConfig, type Stated } from "../../config/shared-settings.ts";
 import type { Database, Db } from "../../db/db.ts";
-import { RISKS } from "../../engine/domain/risks.ts";
+import { RISKS } from "../../engine/risks/domain/risks.ts";
 import type { SecretKeys } from "../../engine/transactions/secrets.ts";
 import {
   changesOf,

@@ -1,8 +1,8 @@
 /** The sources of risks about runs. */
 import { LOCAL_ADMINISTRATOR } from "../../base/scope.ts";
-import { incidentSource } from "../../engine/dispatch/risks/incident-source.ts";
-import type { RiskSource } from "../../engine/dispatch/risks/risk-reader.ts";
-import { SUBJECTS_MAX, type Found } from "../../engine/domain/risk-list.ts";
+import { incidentSource } from "../../engine/risks/dispatch/incident-source.ts";
+import type { RiskSource } from "../../engine/risks/dispatch/risk-reader.ts";
+import { SUBJECTS_MAX, type Found } from "../../engine/risks/domain/risk-list.ts";
 import { codeVersionsMissing } from "../../engine/store/code-version.ts";
 import { namespaceNames } from "../../engine/jobs/store/namespace.ts";
 import type { UnresolvedStep } from "../domain/repairs/unresolved.ts";

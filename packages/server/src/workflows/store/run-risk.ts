@@ -1,6 +1,6 @@
 /** Statements that find the runs which cannot go on by themselves. */
 import { sql, type Db } from "../../db/sql.ts";
-import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
+import { FOUND_MAX, type RiskQuery } from "../../engine/risks/domain/risk-list.ts";
 import { errorText, isUnrepaired } from "../../engine/jobs/store/error-fingerprint.ts";
 import {
   dayAgo,
@@ -9,7 +9,7 @@ import {
   isAskedWork,
   namespaceName,
   type RiskRow,
-} from "../../engine/store/risk.ts";
+} from "../../engine/risks/store/risk.ts";
 
 /** Bounds of the search for deadlocks. */
 const WAITS_READ_MAX = 100_000;

@@ -1,8 +1,8 @@
 /** The index of the runs that have unresolved steps. It changes together with their states. */
 import { integerArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
-import { FOUND_MAX, type RiskQuery } from "../../engine/domain/risk-list.ts";
-import { isAsked, isAskedWork, namespaceName, type RiskRow } from "../../engine/store/risk.ts";
+import { FOUND_MAX, type RiskQuery } from "../../engine/risks/domain/risk-list.ts";
+import { isAsked, isAskedWork, namespaceName, type RiskRow } from "../../engine/risks/store/risk.ts";
 import type { RunNotices } from "../domain/repairs/unresolved.ts";
 
 /** Writes the counts of locked live runs, and an event for each count that rises. */

@@ -1,7 +1,7 @@
 /** Writes how many jobs came and ended here, for the charts of the dashboard, and which tasks lost attempts. */
 import type { Db } from "../../../db/db.ts";
 import { jobMinuteAdd } from "../../store/jobs/job-minute.ts";
-import { incidentNoteTasks } from "../../store/risk.ts";
+import { incidentNoteTasks } from "../../risks/store/risk.ts";
 import type { JobTally } from "../job-tally.ts";
 
 /** One pass. What could not be written counts for a later minute. */

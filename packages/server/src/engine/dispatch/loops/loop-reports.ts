@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 import { STALLED_MS, type LoopTally } from "../../../base/loop-tally.ts";
 import type { Database } from "../../../db/db.ts";
 import type { Db } from "../../../db/sql.ts";
-import type { LoopView } from "../../domain/views/health-view.ts";
+import type { LoopView } from "../../risks/domain/health-view.ts";
 import { loopReportList, loopReportPut } from "../../store/loop-report.ts";
 import type { ServerLease } from "./server-lease.ts";
 

@@ -1,5 +1,5 @@
 import { blockerRenew } from "../../store/limits/dead-turn.ts";
-import { incidentPrune } from "../../store/risk.ts";
+import { incidentPrune } from "../../risks/store/risk.ts";
 import { setAsidePrune } from "../../store/set-aside.ts";
 import { PARTITION_DAYS_AHEAD } from "../../../base/limits.ts";
 import { readerUnsentDays } from "../../jobs/store/event-reader.ts";

@@ -2,22 +2,22 @@
 import { PAUSES_MAX } from "../../../base/limits.ts";
 import { NEEDS, workflowOfTarget } from "../../domain/manifests/manifest.ts";
 import { resumeCommand } from "../../pauses/domain/pause.ts";
-import type { Repair } from "../../domain/risk-list.ts";
+import type { Repair } from "../../risks/domain/risk-list.ts";
 import { jobsPolledBeforeRestore } from "../../store/lineage.ts";
-import { lostValueList } from "../../store/lost-value.ts";
+import { lostValueList } from "../../risks/store/lost-value.ts";
 import { stateRisks } from "../../store/manifests/state.ts";
 import { sharedNames } from "../../store/namesake.ts";
 import { namespaceNames } from "../../jobs/store/namespace.ts";
 import { pauseList } from "../../pauses/store/pause.ts";
-import { incidentList, runsOfJobs } from "../../store/risk.ts";
+import { incidentList, runsOfJobs } from "../../risks/store/risk.ts";
 import { setAsideCounts } from "../../store/set-aside.ts";
 import { undeliveredRecent } from "../../store/undelivered.ts";
 import type { Lanes } from "../lanes.ts";
 import type { LoopReports } from "../loops/loop-reports.ts";
 import type { Workers } from "../workers/workers.ts";
-import { incidentSource } from "./incident-source.ts";
+import { incidentSource } from "../../risks/dispatch/incident-source.ts";
 import { BLOCKED_KEYS, DEAD_JOBS, waitingJobs } from "./job-risks.ts";
-import type { RiskSource } from "./risk-reader.ts";
+import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
 
 export function engineRisks(
   lanes: Lanes,

@@ -8,8 +8,8 @@ import {
   type Found,
   type Repair,
   type RiskQuery,
-} from "../../domain/risk-list.ts";
-import { BEHIND_MS_MIN } from "../../domain/risks.ts";
+} from "../../risks/domain/risk-list.ts";
+import { BEHIND_MS_MIN } from "../../risks/domain/risks.ts";
 import type { ErrorGroupView } from "../../jobs/domain/job-statistics.ts";
 import { hasLabels, readWants, TEMPLATES_LABEL } from "../../jobs/domain/worker-selector.ts";
 import { splitCodeVersions } from "../../jobs/domain/code-versions.ts";
@@ -21,7 +21,7 @@ import { blockedKeys } from "../../store/limits/dead-turn.ts";
 import { laneHeads, laneQueuedCounts, type LaneHead } from "../../store/waiting-lane.ts";
 import type { Lanes } from "../lanes.ts";
 import type { Workers } from "../workers/workers.ts";
-import type { RiskSource } from "./risk-reader.ts";
+import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
 
 export const DEAD_JOBS: readonly RiskSource[] = [
   { kinds: ["jobs_dead"], find: (db, query) => findDead(db, query, false) },

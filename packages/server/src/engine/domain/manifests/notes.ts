@@ -1,8 +1,8 @@
 /** Where the declarations in force differ from the running code. Workers log these notes, and `baton doctor` lists them. */
 import { commandText } from "../../../base/shell/command-line.ts";
 import { show } from "../../../base/names.ts";
-import type { Repair } from "../risk-list.ts";
-import type { RiskKind } from "../risks.ts";
+import type { Repair } from "../../risks/domain/risk-list.ts";
+import type { RiskKind } from "../../risks/domain/risks.ts";
 import { liveByTarget, mayBeOfClient, mayPruneTask, shownOverrides } from "./elect.ts";
 import {
   isNamed,

@@ -1,6 +1,6 @@
 import type { JobState } from "../../jobs/domain/job.ts";
 import { mayHaveWorked } from "../../jobs/domain/at-most-once.ts";
-import type { Repair } from "../risk-list.ts";
+import type { Repair } from "../../risks/domain/risk-list.ts";
 
 /** The first job of an ordered key. Without a state and a task, it is deleted or does not exist yet. */
 export interface Blocker {

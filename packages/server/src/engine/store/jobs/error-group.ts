@@ -1,10 +1,10 @@
 /** Statements about groups of dead jobs that have the same error. */
 import { sql, type Db } from "../../../db/sql.ts";
 import { FUNCTION_TASK_PREFIX, type JobError } from "../../jobs/domain/job.ts";
-import { GROUPS_MAX, type RiskQuery } from "../../domain/risk-list.ts";
+import { GROUPS_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import type { JobFilter } from "../../jobs/domain/job-filter.ts";
 import type { ErrorGroups, ErrorGroupView } from "../../jobs/domain/job-statistics.ts";
-import { dayAgo, isAsked, isAskedTask, namespaceName } from "../risk.ts";
+import { dayAgo, isAsked, isAskedTask, namespaceName } from "../../risks/store/risk.ts";
 import { errorMember, errorMessageStart, fingerprintOf, isGrouped } from "../../jobs/store/error-fingerprint.ts";
 import { filterConditions, isInDoubt } from "../../jobs/store/job-change.ts";
 

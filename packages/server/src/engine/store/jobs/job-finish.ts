@@ -15,7 +15,7 @@ import { ALONE_CRASHES, HARMLESS_LOSSES } from "../../domain/suspects.ts";
 import { runningBatch } from "../../jobs/store/batch-membership.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 import { hasTurn } from "../limits/turn.ts";
-import { incidentInsert } from "../risk.ts";
+import { incidentInsert } from "../../risks/store/risk.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "../../jobs/store/fence.ts";
 import { startByBeforeLease } from "./lease-transition.ts";
 import { hasNoOwner, isPlain, ownerColumns, type OwnerColumns } from "../../jobs/store/owner.ts";

@@ -4,10 +4,10 @@ import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Blocker } from "../../domain/orders/blocker.ts";
-import { FOUND_MAX, type RiskQuery } from "../../domain/risk-list.ts";
+import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { expiryOf } from "../../jobs/store/event.ts";
 import { errorMember } from "../../jobs/store/error-fingerprint.ts";
-import { isAsked, isAskedTask, isAskedWork, namespaceName, type RiskRow } from "../risk.ts";
+import { isAsked, isAskedTask, isAskedWork, namespaceName, type RiskRow } from "../../risks/store/risk.ts";
 import { firstOf, whenDeadOf } from "./turn.ts";
 
 interface RunStep {

@@ -3,8 +3,8 @@ import { textArray } from "../../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
 import type { InForce, Part } from "../../domain/manifests/manifest.ts";
 import type { Note } from "../../domain/manifests/notes.ts";
-import { FOUND_MAX, type RiskQuery } from "../../domain/risk-list.ts";
-import { isAsked, namespaceName } from "../risk.ts";
+import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
+import { isAsked, namespaceName } from "../../risks/store/risk.ts";
 import { liveManifests, type ListedManifest } from "./manifest.ts";
 
 const epoch = sql`array(select id from baton.server where stopped_at is null and not has_at_most_once order by id)::text

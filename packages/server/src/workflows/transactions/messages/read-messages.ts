@@ -1,7 +1,7 @@
 /** Hands buffered messages to the waits of a locked run, as signals. A message leaves its table only for a step that waits for it. */
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Db } from "../../../db/sql.ts";
-import { incidentNote } from "../../../engine/store/risk.ts";
+import { incidentNote } from "../../../engine/risks/store/risk.ts";
 import type { Happening } from "../../domain/decision.ts";
 import type { CheckedRecord, ReceivedSignal } from "../../domain/functions/checked-record.ts";
 import type { FunctionDraft } from "../../domain/functions/function-draft.ts";

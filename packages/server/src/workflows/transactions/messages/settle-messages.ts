@@ -2,7 +2,7 @@
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { incidentClear, incidentNote } from "../../../engine/store/risk.ts";
+import { incidentClear, incidentNote } from "../../../engine/risks/store/risk.ts";
 import { NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
 import { replyHint } from "../../domain/messages/mailbox.ts";

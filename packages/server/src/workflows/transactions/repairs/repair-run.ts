@@ -12,7 +12,7 @@ import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { incidentNote } from "../../../engine/store/risk.ts";
+import { incidentNote } from "../../../engine/risks/store/risk.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { Approver } from "../../domain/approvals/approvers.ts";
 import {

@@ -1,10 +1,10 @@
 /** Turns what the modules have found into the list of risks, and into the findings of `baton doctor`. */
-import { commandWords, shellText, type CommandLine } from "../../base/shell/command-line.ts";
-import { cutText } from "../../base/cut-text.ts";
-import type { Finding } from "../../base/finding.ts";
-import { isPermitted, type Caller, type Permission } from "../../base/scope.ts";
+import { commandWords, shellText, type CommandLine } from "../../../base/shell/command-line.ts";
+import { cutText } from "../../../base/cut-text.ts";
+import type { Finding } from "../../../base/finding.ts";
+import { isPermitted, type Caller, type Permission } from "../../../base/scope.ts";
 import { RISKS, severityOf, type RiskKind } from "./risks.ts";
-import type { RepairView, RiskView, SubjectView } from "./views/risk-view.ts";
+import type { RepairView, RiskView, SubjectView } from "./risk-view.ts";
 
 /** Of each kind, the subjects that are read. */
 export const FOUND_MAX = 1_000;

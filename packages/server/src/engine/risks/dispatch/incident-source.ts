@@ -1,6 +1,6 @@
-import type { Found } from "../../domain/risk-list.ts";
-import { RISK_KINDS, type RiskKind } from "../../domain/risks.ts";
-import { incidentList } from "../../store/risk.ts";
+import type { Found } from "../domain/risk-list.ts";
+import { RISK_KINDS, type RiskKind } from "../domain/risks.ts";
+import { incidentList } from "../store/risk.ts";
 import type { RiskSource } from "./risk-reader.ts";
 
 /** The risks that `incidentNote` records. @param fields of a subject, by its kind */

@@ -1,7 +1,7 @@
 /** Statements about work at risk. A risk is read from the tables that show it, or else recorded as an incident when it happens. */
-import { cutText, storableText } from "../../base/cut-text.ts";
-import type { Db } from "../../db/db.ts";
-import { sql, type Statement } from "../../db/sql.ts";
+import { cutText, storableText } from "../../../base/cut-text.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../domain/risk-list.ts";
 import type { RiskKind } from "../domain/risks.ts";
 

@@ -1,6 +1,6 @@
 /** Stored values whose objects are missing from the bucket. */
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
 import { GROUPS_MAX, type RiskQuery } from "../domain/risk-list.ts";
 import { isAsked } from "./risk.ts";
 

@@ -1,6 +1,6 @@
 /** The ways in which work can be lost, doubled or stuck, or waits for a person. The modules' sources find them (ADR 27). */
-import type { Permission } from "../../base/scope.ts";
-import { MISSING_VERSION_REMEDY } from "../jobs/domain/code-versions.ts";
+import type { Permission } from "../../../base/scope.ts";
+import { MISSING_VERSION_REMEDY } from "../../jobs/domain/code-versions.ts";
 
 /** A job that could have started for so long is late. */
 export const BEHIND_MS_MIN = 5 * 60_000;

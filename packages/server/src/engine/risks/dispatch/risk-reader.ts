@@ -8,9 +8,9 @@ import {
   maySeeKind,
   type Found,
   type RiskQuery,
-} from "../../domain/risk-list.ts";
-import { severityOf, type RiskKind } from "../../domain/risks.ts";
-import { riskTimeoutsSet } from "../../store/risk.ts";
+} from "../domain/risk-list.ts";
+import { severityOf, type RiskKind } from "../domain/risks.ts";
+import { riskTimeoutsSet } from "../store/risk.ts";
 
 export interface RiskSource {
   readonly kinds: readonly RiskKind[];
