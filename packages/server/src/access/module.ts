@@ -7,7 +7,7 @@ import {
   historyDays,
   untilDone,
   type Prune,
-} from "../engine/dispatch/loops/pruner.ts";
+} from "../engine/background/dispatch/pruner.ts";
 import type { Engine } from "../engine/module.ts";
 import { every, provide, type Module } from "../engine/server-module.ts";
 import { AuditLog } from "./dispatch/audit-log.ts";

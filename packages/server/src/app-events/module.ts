@@ -1,7 +1,7 @@
 /** App events: one event starts jobs and runs, and cancels or signals the runs with its key (ADR 24). */
 import { SLOW_POLL_MS } from "../base/limits.ts";
-import { DueBatches } from "../engine/dispatch/loops/due-batches.ts";
-import { historyDays, untilDone } from "../engine/dispatch/loops/pruner.ts";
+import { DueBatches } from "../engine/background/dispatch/due-batches.ts";
+import { historyDays, untilDone } from "../engine/background/dispatch/pruner.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, unlessIdle, type Module } from "../engine/server-module.ts";
 import { NO_EFFECTS } from "../engine/jobs/transactions/effects.ts";

@@ -1,7 +1,7 @@
 /** Runs modules: their operations behind one entrance, their loops, their job owners and their retention. */
 import assert from "node:assert/strict";
 
-import { runApart } from "../engine/dispatch/loops/run-apart.ts";
+import { runApart } from "../engine/background/dispatch/run-apart.ts";
 import type { Access } from "../access/module.ts";
 import type { AppError } from "../base/errors.ts";
 import { SLOW_POLL_MS } from "../base/limits.ts";
@@ -9,10 +9,10 @@ import { intervalMsOf, runEvery } from "../base/loop.ts";
 import { clockSkip } from "../db/clock.ts";
 import { withRetry } from "../db/retry.ts";
 import type { Core, Dispatch } from "../engine/core.ts";
-import { logFailure } from "../engine/log-failure.ts";
+import { logFailure } from "../engine/background/dispatch/log-failure.ts";
 import type { Announcer } from "../engine/dispatch/announcer.ts";
 import type { Lane } from "../engine/dispatch/lane.ts";
-import type { Retention } from "../engine/dispatch/loops/pruner.ts";
+import type { Retention } from "../engine/background/dispatch/pruner.ts";
 import type { ServerAddresses } from "../engine/dispatch/loops/server-lease.ts";
 import type { WorkerDoor } from "../engine/dispatch/workers/worker-door.ts";
 import { STATUS_TASK } from "../engine/jobs/domain/check-spec.ts";

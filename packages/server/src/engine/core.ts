@@ -3,7 +3,7 @@ import type { Logger } from "pino";
 
 import type { ReadReplica } from "../db/replica/read-replica.ts";
 import type { AroundSubmit } from "./jobs/domain/job-spec.ts";
-import { logFailure } from "./log-failure.ts";
+import { logFailure } from "./background/dispatch/log-failure.ts";
 import { DueService } from "../base/due-service.ts";
 import { AppError } from "../base/errors.ts";
 import { PARTITION_DAYS_AHEAD, SLOW_POLL_MS } from "../base/limits.ts";

@@ -16,7 +16,7 @@ import {
   type EngineOptions,
 } from "./core.ts";
 import { pruneJobs } from "./dispatch/loops/prune-jobs.ts";
-import { SharedReads } from "./dispatch/shared-reads.ts";
+import { SharedReads } from "./background/dispatch/shared-reads.ts";
 import { Quotas } from "./dispatch/submit/quotas.ts";
 import { Summaries } from "./dispatch/summaries.ts";
 import { engineLoops, enginePasses, listen } from "./loops.ts";
@@ -30,7 +30,7 @@ import { LIMITS } from "./operations/limits.ts";
 import { QUEUES } from "./operations/queues.ts";
 import { SECRETS } from "./operations/secrets.ts";
 import { TASKS } from "./operations/tasks.ts";
-import { UNDELIVERED } from "./operations/undelivered.ts";
+import { UNDELIVERED } from "./background/operations/undelivered.ts";
 import { every, unlessIdle, provide, type Module } from "./server-module.ts";
 import { eventLatest } from "./jobs/store/event.ts";
 import { queueList } from "./store/lane.ts";

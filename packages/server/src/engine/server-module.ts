@@ -3,7 +3,7 @@ import type { DuePass } from "../base/due-service.ts";
 import type { LoopOptions } from "../base/loop.ts";
 import type { Declarations } from "../base/operation.ts";
 import type { Scope } from "../base/scope.ts";
-import type { Prune } from "./dispatch/loops/pruner.ts";
+import type { Prune } from "./background/dispatch/pruner.ts";
 import type { RiskSource } from "./risks/dispatch/risk-reader.ts";
 import type { JobOwners } from "./jobs/transactions/job-owner.ts";
 import type { ManifestParts } from "./dispatch/manifests/part.ts";

@@ -1,8 +1,8 @@
 /** Notifications: tells people and systems about events. */
 import { DueService } from "../base/due-service.ts";
 import { incidentSource } from "../engine/risks/dispatch/incident-source.ts";
-import { logFailure } from "../engine/log-failure.ts";
-import { dropPartitions, historyDays } from "../engine/dispatch/loops/pruner.ts";
+import { logFailure } from "../engine/background/dispatch/log-failure.ts";
+import { dropPartitions, historyDays } from "../engine/background/dispatch/pruner.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, unlessIdle, type Module } from "../engine/server-module.ts";
 import { NotificationService } from "./dispatch/notification-service.ts";

@@ -7,7 +7,7 @@ import type { Caller, Permission } from "../base/scope.ts";
 import { outboxProblem } from "../db/application/outbox-proof.ts";
 import { withRetry } from "../db/retry.ts";
 import { atStart } from "../engine/core.ts";
-import { historyDays, untilDone } from "../engine/dispatch/loops/pruner.ts";
+import { historyDays, untilDone } from "../engine/background/dispatch/pruner.ts";
 import type { Engine } from "../engine/module.ts";
 import { every, provide, type Module } from "../engine/server-module.ts";
 import { Barrier } from "./dispatch/barrier.ts";

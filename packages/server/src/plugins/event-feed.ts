@@ -11,9 +11,9 @@ import { SLOW_POLL_MS } from "../base/limits.ts";
 import type { Database } from "../db/db.ts";
 import { isolate } from "../db/isolate.ts";
 import { Strikes } from "../db/strikes.ts";
-import { resendOnce } from "../engine/dispatch/loops/resend.ts";
+import { resendOnce } from "../engine/background/dispatch/resend.ts";
 import * as store from "../engine/jobs/store/event-reader.ts";
-import { setAsideNote } from "../engine/store/set-aside.ts";
+import { setAsideNote } from "../engine/background/store/quarantine.ts";
 import {
   undeliveredDelete,
   undeliveredKeep,
@@ -21,7 +21,7 @@ import {
   type Resend,
   type Undelivered,
   type UnreadEvent,
-} from "../engine/store/undelivered.ts";
+} from "../engine/background/store/undelivered.ts";
 import { eventsOf } from "./events.ts";
 import { PluginError } from "./running-plugin.ts";
 

@@ -9,10 +9,10 @@ import { PROCESS_BUDGET } from "../base/memory/memory-budget.ts";
 import { previewOf, whyNotKept } from "../base/memory/refused-body.ts";
 import type { Database } from "../db/db.ts";
 import { Strikes } from "../db/strikes.ts";
-import { resendOnce } from "../engine/dispatch/loops/resend.ts";
+import { resendOnce } from "../engine/background/dispatch/resend.ts";
 import { incidentNote } from "../engine/risks/store/risk.ts";
-import { setAsideClear, setAsideNote } from "../engine/store/set-aside.ts";
-import { undeliveredKeep } from "../engine/store/undelivered.ts";
+import { setAsideClear, setAsideNote } from "../engine/background/store/quarantine.ts";
+import { undeliveredKeep } from "../engine/background/store/undelivered.ts";
 import type { RunningPlugin } from "./running-plugin.ts";
 import { partsOf } from "./start-plugins.ts";
 

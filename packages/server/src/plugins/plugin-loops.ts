@@ -6,7 +6,7 @@ import { DueService, type DuePass } from "../base/due-service.ts";
 import { reasonOf } from "../base/error-reason.ts";
 import type { LoopTally } from "../base/loop-tally.ts";
 import type { Database } from "../db/db.ts";
-import { logFailure } from "../engine/log-failure.ts";
+import { logFailure } from "../engine/background/dispatch/log-failure.ts";
 import { EventFeed, type EventFeedOptions } from "./event-feed.ts";
 import { QueueConsumers, type QueueHandlers } from "./event-queues.ts";
 import { tickEndsOf } from "./events.ts";

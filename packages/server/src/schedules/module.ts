@@ -1,7 +1,7 @@
 /** Schedules and calendars. Schedules own the jobs of their ticks. */
 import { DueService } from "../base/due-service.ts";
-import { dropPartitions, historyDays, untilDone } from "../engine/dispatch/loops/pruner.ts";
-import { logFailure } from "../engine/log-failure.ts";
+import { dropPartitions, historyDays, untilDone } from "../engine/background/dispatch/pruner.ts";
+import { logFailure } from "../engine/background/dispatch/log-failure.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
 import type { OwnedWork } from "../engine/jobs/transactions/job-owner.ts";

@@ -2,7 +2,7 @@
 import { LOWEST_ID } from "../base/job-id.ts";
 import { SWEEP_BATCH_MAX } from "../base/limits.ts";
 import type { Db } from "../db/db.ts";
-import { untilDone } from "../engine/dispatch/loops/pruner.ts";
+import { untilDone } from "../engine/background/dispatch/pruner.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
 import { Appends } from "./dispatch/appends.ts";

@@ -1,6 +1,6 @@
 /** Incoming webhooks: signed requests that submit jobs, start runs or send signals. */
 import { atStart } from "../engine/core.ts";
-import { untilDone } from "../engine/dispatch/loops/pruner.ts";
+import { untilDone } from "../engine/background/dispatch/pruner.ts";
 import { incidentSource } from "../engine/risks/dispatch/incident-source.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";

@@ -12,7 +12,7 @@ import type { Db } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import type { AttemptRef } from "../../src/engine/jobs/domain/job.ts";
 import { namespaceFind } from "../../src/engine/jobs/store/namespace.ts";
-import { undeliveredKeep } from "../../src/engine/store/undelivered.ts";
+import { undeliveredKeep } from "../../src/engine/background/store/undelivered.ts";
 import { aPlayedWorker, refOf, type PlayedWorker } from "../an-engine.ts";
 import { present } from "../engine/a-job.ts";
 import { until } from "../until.ts";

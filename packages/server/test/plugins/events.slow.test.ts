@@ -5,7 +5,7 @@ import { describe, it, type TestContext } from "node:test";
 import { channelKind, definePlugin, Fatal, type BatonEvent, type Extensions } from "@baton/sdk";
 import { z } from "zod";
 
-import { setAsideList } from "../../src/engine/store/set-aside.ts";
+import { setAsideList } from "../../src/engine/background/store/quarantine.ts";
 import { aDatabase } from "../database.ts";
 import { testCleanup } from "../suite.ts";
 import { until } from "../until.ts";

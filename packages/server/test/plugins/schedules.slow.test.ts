@@ -6,7 +6,7 @@ import { definePlugin, ruleKind, type DueTick, type EndedTick, type Extensions }
 import { z } from "zod";
 
 import { sql } from "../../src/db/sql.ts";
-import { setAsideList } from "../../src/engine/store/set-aside.ts";
+import { setAsideList } from "../../src/engine/background/store/quarantine.ts";
 import { aPlayedWorker } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { testCleanup } from "../suite.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { runApart } from "../../src/engine/dispatch/loops/run-apart.ts";
+import { runApart } from "../../src/engine/background/dispatch/run-apart.ts";
 import { clockSkip } from "../../src/db/clock.ts";
 import { sql } from "../../src/db/sql.ts";
 import { pruneRuns } from "../../src/workflows/module.ts";

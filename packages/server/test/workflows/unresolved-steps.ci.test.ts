@@ -5,7 +5,7 @@ import { before, beforeEach, describe, it } from "node:test";
 import { task, workflow } from "@baton/sdk";
 
 import { openDatabase } from "../../src/db/db.ts";
-import { runApart } from "../../src/engine/dispatch/loops/run-apart.ts";
+import { runApart } from "../../src/engine/background/dispatch/run-apart.ts";
 import { pruneRuns } from "../../src/workflows/module.ts";
 import { unresolvedStepCount } from "../../src/workflows/store/run-unresolved.ts";
 import { TestedBaton } from "../functions/a-baton.ts";

@@ -33,7 +33,7 @@ import { RiskSchema } from "../../engine/risks/domain/risk-view.ts";
 import { Secret } from "../../engine/domain/views/secret-view.ts";
 import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
 import { Task } from "../../engine/domain/views/task-view.ts";
-import { UndeliveredItem } from "../../engine/domain/views/undelivered-view.ts";
+import { UndeliveredItem } from "../../engine/background/domain/undelivered-view.ts";
 import { Worker } from "../../engine/domain/views/worker-view.ts";
 import { DESCRIPTORS } from "../../gen/descriptors.ts";
 import { ScheduleStatus, TickEntry } from "../../schedules/domain/schedule-view.ts";

@@ -1,6 +1,6 @@
 import type { FastifyRequest } from "fastify";
 
-import type { SharedRead } from "../../engine/dispatch/shared-reads.ts";
+import type { SharedRead } from "../../engine/background/dispatch/shared-reads.ts";
 
 const MAX_AGE = /(?:^|[\s,])max-age=(\d{1,2})(?:$|[\s,])/;
 

@@ -1,7 +1,7 @@
 import { Type } from "@fastify/type-provider-typebox";
 
 import { forDisplay } from "../../app/display.ts";
-import { UndeliveredItem } from "../../engine/domain/views/undelivered-view.ts";
+import { UndeliveredItem } from "../../engine/background/domain/undelivered-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { pageOf } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";

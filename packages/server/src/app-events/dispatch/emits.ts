@@ -13,7 +13,7 @@ import { isolateCalls } from "../../db/isolate.ts";
 import { withinMs, withRetry } from "../../db/retry.ts";
 import type { Quotas } from "../../engine/dispatch/submit/quotas.ts";
 import type { CheckedJob } from "../../engine/dispatch/submit/submit-check.ts";
-import { TurnReads } from "../../engine/dispatch/turn-reads.ts";
+import { TurnReads } from "../../engine/background/dispatch/tick-reads.ts";
 import { withRequestId } from "../../engine/transactions/request-ids.ts";
 import type { Emitted } from "../domain/app-event.ts";
 import type { NamedEvent } from "../domain/delivery.ts";

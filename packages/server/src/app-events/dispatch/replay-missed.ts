@@ -1,6 +1,6 @@
 /** Delivers the events that a subscription has missed while it was inactive, the oldest first. */
 import type { Database } from "../../db/db.ts";
-import type { DueWork } from "../../engine/dispatch/loops/due-batches.ts";
+import type { DueWork } from "../../engine/background/dispatch/due-batches.ts";
 import { NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
 import { eventRead } from "../store/app-event.ts";
 import { gapNextReplays, missedFirst } from "../store/gap.ts";

@@ -4,7 +4,7 @@ import { isPermittedForAll } from "../../base/scope.ts";
 import { isFinal } from "../../engine/jobs/domain/job.ts";
 import { riskViews } from "../../engine/risks/domain/risk-list.ts";
 import { RISK_PAYLOADS } from "../../engine/risks/domain/risk-view.ts";
-import { setAsideHas } from "../../engine/store/set-aside.ts";
+import { setAsideHas } from "../../engine/background/store/quarantine.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
 import type { JobView } from "../../engine/jobs/domain/job-view.ts";

@@ -7,7 +7,7 @@ import type { Among } from "../../db/among.ts";
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import { isolate } from "../../db/isolate.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { setAsideNote } from "../store/set-aside.ts";
+import { setAsideNote } from "../background/store/quarantine.ts";
 import { jobIdBefore } from "../../base/job-id.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";

@@ -18,7 +18,7 @@ import {
   type EventRow,
 } from "../jobs/store/event.ts";
 import { jobGet, jobGlance, jobMatching, type JobGlance } from "../jobs/store/job-read.ts";
-import { Hint, HintListeners } from "./hint-listeners.ts";
+import { Hint, HintListeners } from "../background/dispatch/hint-listeners.ts";
 import { holdsText, isWaiting, type HoldReader } from "./hold-reader.ts";
 import type { Lanes } from "./lanes.ts";
 

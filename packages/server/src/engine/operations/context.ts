@@ -8,7 +8,7 @@ import type { Database } from "../../db/db.ts";
 import type { HoldReader } from "../dispatch/hold-reader.ts";
 import type { JobSpans } from "../dispatch/job-spans.ts";
 import type { Lanes } from "../dispatch/lanes.ts";
-import type { SharedReads } from "../dispatch/shared-reads.ts";
+import type { SharedReads } from "../background/dispatch/shared-reads.ts";
 import type { Quotas } from "../dispatch/submit/quotas.ts";
 import type { Submissions } from "../dispatch/submit/submit.ts";
 import type { Summaries } from "../dispatch/summaries.ts";

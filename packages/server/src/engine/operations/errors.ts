@@ -6,7 +6,7 @@ import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { checkLimit, refuse, withoutInstants } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
-import type { SharedRead } from "../dispatch/shared-reads.ts";
+import type { SharedRead } from "../background/dispatch/shared-reads.ts";
 import { checkFilter } from "../jobs/domain/check-spec.ts";
 import { isFingerprint } from "../jobs/domain/error-fingerprint.ts";
 import type { JobFilter } from "../jobs/domain/job-filter.ts";

@@ -2,11 +2,11 @@
 import { GLOBAL, IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { checkDatabase } from "../../db/check-database.ts";
 import { read } from "../../db/read.ts";
-import type { SharedRead } from "../dispatch/shared-reads.ts";
+import type { SharedRead } from "../background/dispatch/shared-reads.ts";
 import { riskFindings, riskViews } from "../risks/domain/risk-list.ts";
 import type { DiagnosisView, LoopView } from "../risks/domain/health-view.ts";
 import { RISK_PAYLOADS, type RiskView } from "../risks/domain/risk-view.ts";
-import { setAsideList } from "../store/set-aside.ts";
+import { setAsideList } from "../background/store/quarantine.ts";
 import type { EngineContext } from "./context.ts";
 
 const READS = { ...GLOBAL, permission: "servers:read", object: "none", payloads: "none" } as const;

@@ -1,7 +1,7 @@
 /** One step of a change of many jobs: some jobs and the progress of the change, in one transaction. */
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import { isolate } from "../../db/isolate.ts";
-import { setAsideNote } from "../store/set-aside.ts";
+import { setAsideNote } from "../background/store/quarantine.ts";
 import { BULK_CHANGE_IDS_MAX, BULK_CHANGE_STEP_JOBS } from "../../base/limits.ts";
 import type { Database } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";

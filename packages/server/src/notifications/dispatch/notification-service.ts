@@ -9,9 +9,9 @@ import type { Db } from "../../db/db.ts";
 import { isolate } from "../../db/isolate.ts";
 import { withPatientRetry } from "../../db/retry.ts";
 import { Strikes } from "../../db/strikes.ts";
-import { resendOnce } from "../../engine/dispatch/loops/resend.ts";
-import { setAsideNote } from "../../engine/store/set-aside.ts";
-import { undeliveredKeep } from "../../engine/store/undelivered.ts";
+import { resendOnce } from "../../engine/background/dispatch/resend.ts";
+import { setAsideNote } from "../../engine/background/store/quarantine.ts";
+import { undeliveredKeep } from "../../engine/background/store/undelivered.ts";
 import { isRetried, nextAttemptMs } from "../domain/next-attempt.ts";
 import { NOTIFICATION_LOOP, type SendResult } from "../domain/notification.ts";
 import {

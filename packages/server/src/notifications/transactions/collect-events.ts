@@ -21,7 +21,7 @@ import {
   type ReaderRow,
 } from "../../engine/jobs/store/event-reader.ts";
 import { laneGet, type LaneRow } from "../../engine/store/lane.ts";
-import { unreadEvent } from "../../engine/store/undelivered.ts";
+import { unreadEvent } from "../../engine/background/store/undelivered.ts";
 import {
   NOTIFY_EVENTS,
   NOTIFY_RULE,

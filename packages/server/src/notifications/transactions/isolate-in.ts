@@ -1,8 +1,8 @@
 /** Keeps one bad event, rule or group from stopping the others in a transaction. */
 import type { Strikes } from "../../db/strikes.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { setAsideNote, type SetAside } from "../../engine/store/set-aside.ts";
-import { undeliveredKeep, type Undelivered } from "../../engine/store/undelivered.ts";
+import { setAsideNote, type SetAside } from "../../engine/background/store/quarantine.ts";
+import { undeliveredKeep, type Undelivered } from "../../engine/background/store/undelivered.ts";
 import { NOTIFICATION_LOOP } from "../domain/notification.ts";
 import { groupAdd, type GroupAddition, type GroupKey } from "../store/group.ts";
 

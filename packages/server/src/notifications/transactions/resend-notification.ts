@@ -4,7 +4,7 @@ import {
   undeliveredDelete,
   type Resend,
   type UnreadEvent,
-} from "../../engine/store/undelivered.ts";
+} from "../../engine/background/store/undelivered.ts";
 import { groupAdd, type GroupAddition } from "../store/group.ts";
 import { notificationRestore, type KeptNotification } from "../store/notification.ts";
 import { collectAgain } from "./collect-events.ts";

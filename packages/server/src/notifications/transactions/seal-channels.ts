@@ -10,7 +10,7 @@ import type { Db } from "../../db/db.ts";
 import { isolate } from "../../db/isolate.ts";
 import { NONCE_BYTES, type SecretKey } from "../../engine/domain/sealed-secret.ts";
 import { hasServerOf010 } from "../../engine/jobs/store/old-server.ts";
-import { setAsideNote } from "../../engine/store/set-aside.ts";
+import { setAsideNote } from "../../engine/background/store/quarantine.ts";
 import type { Channel } from "../domain/channel.ts";
 import { NOTIFICATION_LOOP } from "../domain/notification.ts";
 import { openChannel, sealChannel, type StoredChannel } from "../domain/sealed-channel.ts";

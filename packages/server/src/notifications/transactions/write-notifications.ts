@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { NOTIFICATION_JOBS_MAX } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { isolate } from "../../db/isolate.ts";
-import { setAsideNote } from "../../engine/store/set-aside.ts";
+import { setAsideNote } from "../../engine/background/store/quarantine.ts";
 import type { ChannelKind } from "../domain/channel.ts";
 import { isLateEvent, NOTIFY_RULE, RISK_EVENT } from "../domain/notification-rule.ts";
 import {

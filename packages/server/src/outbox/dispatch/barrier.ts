@@ -12,7 +12,7 @@ import type { Intent } from "../../app/domain/order-intent.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
-import { Hint } from "../../engine/dispatch/hint-listeners.ts";
+import { Hint } from "../../engine/background/dispatch/hint-listeners.ts";
 import type { Taker } from "./taker.ts";
 
 const POLL_MS = { min: 2, max: 200 };

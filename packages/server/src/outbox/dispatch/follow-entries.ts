@@ -3,7 +3,7 @@ import { isStream } from "../../app/pipeline.ts";
 import { AppError } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
 import type { Scope } from "../../base/scope.ts";
-import { Hint } from "../../engine/dispatch/hint-listeners.ts";
+import { Hint } from "../../engine/background/dispatch/hint-listeners.ts";
 import type { Call } from "../../engine/server-module.ts";
 import type { Location } from "../store/outbox.ts";
 

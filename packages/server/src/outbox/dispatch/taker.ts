@@ -6,7 +6,7 @@
  */
 import { loadOutboxDelivery, type Line } from "@baton/sdk/internal";
 
-import { Hint } from "../../engine/dispatch/hint-listeners.ts";
+import { Hint } from "../../engine/background/dispatch/hint-listeners.ts";
 import type { Load, Look } from "../store/outbox.ts";
 import type { OwnRoute } from "./route.ts";
 

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { ELSEWHERE_MS, type DuePass } from "../../base/due-service.ts";
 import { SLOW_POLL_MS, TICK_BATCH_MAX } from "../../base/limits.ts";
-import { DueBatches, type LoopParts } from "../../engine/dispatch/loops/due-batches.ts";
+import { DueBatches, type LoopParts } from "../../engine/background/dispatch/due-batches.ts";
 import { NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
 import { backfillNext } from "../store/backfill.ts";
 import { scheduleNextDue } from "../store/schedule.ts";

@@ -3,7 +3,7 @@ import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Among } from "../../../db/among.ts";
 import { jobLeaseProbe, jobsFirstInLine } from "../../store/jobs/job-lease.ts";
 import { NO_EFFECTS } from "../../jobs/transactions/effects.ts";
-import { DueBatches, type LoopParts } from "../loops/due-batches.ts";
+import { DueBatches, type LoopParts } from "../../background/dispatch/due-batches.ts";
 
 const ROLLED_BACK = new Error("the probe is rolled back");
 

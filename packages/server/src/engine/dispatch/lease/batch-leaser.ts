@@ -5,7 +5,7 @@ import { fullBatchesLease } from "../../store/batches/full-batches.ts";
 import { LANE_HEAD, type JobChoice, type LeaseRow } from "../../store/jobs/job-lease.ts";
 import { leaseItems, newBatchId } from "../../transactions/lease-items.ts";
 import type { Lane } from "../lane.ts";
-import type { LoopParts } from "../loops/due-batches.ts";
+import type { LoopParts } from "../../background/dispatch/due-batches.ts";
 import { release, type ReservedSlot } from "../workers/reserved-slot.ts";
 import { toDelivery, type JobDelivery } from "../workers/worker-session.ts";
 import type { Workers } from "../workers/workers.ts";

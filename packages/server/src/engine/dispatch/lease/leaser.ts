@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { isOutage } from "../../../db/errors.ts";
-import type { LoopParts } from "../loops/due-batches.ts";
+import type { LoopParts } from "../../background/dispatch/due-batches.ts";
 import { BadJobs } from "./bad-jobs.ts";
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX, LEASE_LANES_MAX } from "../../../base/limits.ts";

@@ -6,7 +6,7 @@ import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import { unfitKeys } from "../../store/jobs/time-fit.ts";
 import { waitingReturn } from "../../store/limits/waiting.ts";
 import type { Lane } from "../lane.ts";
-import type { LoopParts } from "../loops/due-batches.ts";
+import type { LoopParts } from "../../background/dispatch/due-batches.ts";
 import type { WorkerDeadline } from "../workers/worker-deadline.ts";
 
 export class UnfitJobs {

@@ -10,7 +10,7 @@ import { NO_EFFECTS } from "../../jobs/transactions/effects.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { openKeys } from "../../transactions/wake-keys.ts";
 import { expireJobs } from "../../transactions/sweep.ts";
-import type { DueWork } from "./due-batches.ts";
+import type { DueWork } from "../../background/dispatch/due-batches.ts";
 
 /** Queues scheduled jobs. */
 export function promotion(

@@ -1,7 +1,7 @@
 /** Takes back what lost workers held. Safe on every server at the same time. */
 import { LEASE_MS_MIN, REAP_INTERVAL_MS } from "../../../base/limits.ts";
 import { only } from "../../../db/among.ts";
-import { runApart } from "./run-apart.ts";
+import { runApart } from "../../background/dispatch/run-apart.ts";
 import type { Database } from "../../../db/db.ts";
 import { leaseFind } from "../../store/overdue.ts";
 import { serverBury } from "../../store/server.ts";

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { isolate } from "../../../db/isolate.ts";
-import { setAsideClear, setAsideNote } from "../../store/set-aside.ts";
+import { setAsideClear, setAsideNote } from "../../background/store/quarantine.ts";
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { Batcher } from "../../../base/batcher.ts";
 import {

@@ -12,7 +12,7 @@ import { checkRenewal, type RenewalRequest } from "../../domain/worker-hello.ts"
 import { incidentNote } from "../../risks/store/risk.ts";
 import { workerRenew, type RenewedWorker, type WorkerRenewal } from "../../store/worker-renewal.ts";
 import type { ServerLease } from "../loops/server-lease.ts";
-import { batchCalls } from "./batch-calls.ts";
+import { batchCalls } from "../../background/dispatch/batch-calls.ts";
 
 export interface LeaseRenewalsOptions {
   readonly db: Database;

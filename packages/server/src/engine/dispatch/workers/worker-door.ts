@@ -39,7 +39,7 @@ import { releaseWorker } from "../../transactions/sweep.ts";
 import type { RegisterParts, Registration } from "../manifests/register-worker.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";
 import type { Reports } from "../outcomes/reports.ts";
-import { batchCalls } from "./batch-calls.ts";
+import { batchCalls } from "../../background/dispatch/batch-calls.ts";
 import { HelloQueue } from "./hello-queue.ts";
 import { admits, referToNewerWorker } from "./opaque-jobs.ts";
 import { PrefetchBuffer } from "./prefetch-buffer.ts";

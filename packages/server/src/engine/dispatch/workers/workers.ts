@@ -22,7 +22,7 @@ import { workerHolding } from "../../store/worker.ts";
 import type { JobSpans } from "../job-spans.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
-import { batchCalls } from "./batch-calls.ts";
+import { batchCalls } from "../../background/dispatch/batch-calls.ts";
 import { release, reservedAhead, reservedSlot, type ReservedSlot } from "./reserved-slot.ts";
 import { WorkerGroup } from "./worker-group.ts";
 import {

@@ -14,7 +14,7 @@ import {
 } from "../../../base/pages.ts";
 import { read } from "../../../db/read.ts";
 import { searchJobs } from "../dispatch/search-jobs.ts";
-import type { SharedRead } from "../../dispatch/shared-reads.ts";
+import type { SharedRead } from "../../background/dispatch/shared-reads.ts";
 import { checkFilter } from "../domain/check-spec.ts";
 import { isFinal } from "../domain/job.ts";
 import type { JobFilter } from "../domain/job-filter.ts";

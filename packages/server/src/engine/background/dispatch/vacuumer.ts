@@ -5,7 +5,7 @@
  */
 import type { Database } from "../../../db/db.ts";
 import { isLockTimeout } from "../../../db/errors.ts";
-import { jobVacuum, jobWaste, type JobWaste } from "../../store/vacuum.ts";
+import { jobVacuum, jobWaste, type JobWaste } from "../store/vacuum.ts";
 
 /** A pass that takes longer waits for something that does not come. */
 const PASS_MS_MAX = 30 * 60_000;

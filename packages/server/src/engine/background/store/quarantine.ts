@@ -1,11 +1,11 @@
 /** Statements about items that background loops could not process. */
-import { FOUND_MAX, type RiskQuery } from "../risks/domain/risk-list.ts";
-import type { SetAsideView } from "../risks/domain/health-view.ts";
-import { cutText, storableText } from "../../base/cut-text.ts";
-import { reasonOf } from "../../base/error-reason.ts";
-import type { Db } from "../../db/db.ts";
-import { sql, type Statement } from "../../db/sql.ts";
-import { isAsked, namespaceName, type RiskRow } from "../risks/store/risk.ts";
+import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
+import type { SetAsideView } from "../../risks/domain/health-view.ts";
+import { cutText, storableText } from "../../../base/cut-text.ts";
+import { reasonOf } from "../../../base/error-reason.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import { isAsked, namespaceName, type RiskRow } from "../../risks/store/risk.ts";
 
 /** For each loop. The record that changed longest ago makes room. */
 const RECORDS_MAX = 1_000;

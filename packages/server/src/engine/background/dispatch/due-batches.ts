@@ -10,7 +10,7 @@ import { only, type Among, type DueItem } from "../../../db/among.ts";
 import type { Database } from "../../../db/db.ts";
 import { isDatabaseTrouble, isOutage } from "../../../db/errors.ts";
 import { isolate } from "../../../db/isolate.ts";
-import { setAsideClear, setAsideNote } from "../../store/set-aside.ts";
+import { setAsideClear, setAsideNote } from "../store/quarantine.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 
 /** A pass ends after this time even if more is due, so that it is counted and the server can stop. */

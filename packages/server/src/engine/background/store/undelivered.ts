@@ -1,14 +1,14 @@
 /** Statements about the notifications, events and broker messages that loops gave up. */
 import { hash } from "node:crypto";
 
-import { cutText, storableText } from "../../base/cut-text.ts";
-import { reasonOf } from "../../base/error-reason.ts";
-import type { Db } from "../../db/db.ts";
-import { queryViews, sql } from "../../db/sql.ts";
-import { FOUND_MAX, type RiskQuery } from "../risks/domain/risk-list.ts";
-import type { UndeliveredView } from "../domain/views/undelivered-view.ts";
-import type { AnyEventRow } from "../jobs/store/event-reader.ts";
-import { dayAgo, incidentInsert, isAsked, namespaceName, type RiskRow } from "../risks/store/risk.ts";
+import { cutText, storableText } from "../../../base/cut-text.ts";
+import { reasonOf } from "../../../base/error-reason.ts";
+import type { Db } from "../../../db/db.ts";
+import { queryViews, sql } from "../../../db/sql.ts";
+import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
+import type { UndeliveredView } from "../domain/undelivered-view.ts";
+import type { AnyEventRow } from "../../jobs/store/event-reader.ts";
+import { dayAgo, incidentInsert, isAsked, namespaceName, type RiskRow } from "../../risks/store/risk.ts";
 
 /** For each loop in each namespace. The oldest items make room. */
 const ITEMS_MAX = 10_000;

@@ -1,8 +1,8 @@
 /** Statements about the dead rows of the table of live jobs, and of the batches of their leases. */
 import type pg from "pg";
 
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
 
 export interface JobWaste {
   /** Rows that jobs left behind when they changed or ended, by PostgreSQL's own estimate. */

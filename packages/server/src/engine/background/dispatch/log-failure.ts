@@ -1,8 +1,8 @@
 import type { Logger } from "pino";
 
-import { reasonOf } from "../base/error-reason.ts";
-import { AppError } from "../base/errors.ts";
-import { isUnavailable } from "../db/errors.ts";
+import { reasonOf } from "../../../base/error-reason.ts";
+import { AppError } from "../../../base/errors.ts";
+import { isUnavailable } from "../../../db/errors.ts";
 
 /** @param loop absent: a batch or a callback failed */
 export function logFailure(logger: Logger, error: unknown, loop?: string): void {

@@ -7,7 +7,7 @@ import { until } from "../../../../test/until.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { jobInsert } from "../../store/jobs/job-insert.ts";
-import { jobWaste } from "../../store/vacuum.ts";
+import { jobWaste } from "../store/vacuum.ts";
 import { Vacuumer, type VacuumerOptions } from "./vacuumer.ts";
 
 const MANY = 25_000;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { aDatabase } from "../../../../test/database.ts";
-import { setAsideList } from "../../store/set-aside.ts";
+import { setAsideList } from "../store/quarantine.ts";
 import { runApart } from "./run-apart.ts";
 
 const succeed = async () => undefined;

@@ -1,15 +1,15 @@
 /** Operations on the notifications, events and broker messages that loops gave up. */
-import { isUuid } from "../../base/job-id.ts";
-import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
-import { IN_NAMESPACE, operation } from "../../base/operation.ts";
-import type { Page } from "../../base/page.ts";
-import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../base/pages.ts";
-import { omitted } from "../../base/payloads.ts";
-import { read } from "../../db/read.ts";
-import { withRetry } from "../../db/retry.ts";
-import type { UndeliveredView } from "../domain/views/undelivered-view.ts";
+import { isUuid } from "../../../base/job-id.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
+import { IN_NAMESPACE, operation } from "../../../base/operation.ts";
+import type { Page } from "../../../base/page.ts";
+import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../../base/pages.ts";
+import { omitted } from "../../../base/payloads.ts";
+import { read } from "../../../db/read.ts";
+import { withRetry } from "../../../db/retry.ts";
+import type { UndeliveredView } from "../domain/undelivered-view.ts";
 import { undeliveredList, undeliveredRequest } from "../store/undelivered.ts";
-import type { EngineContext } from "./context.ts";
+import type { EngineContext } from "../../operations/context.ts";
 
 export const UNDELIVERED = {
   /** Newest first. @throws AppError invalid_cursor, invalid_argument */

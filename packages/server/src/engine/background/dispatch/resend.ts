@@ -9,7 +9,7 @@ import {
   undeliveredLease,
   undeliveredRelease,
   type Resend,
-} from "../../store/undelivered.ts";
+} from "../store/undelivered.ts";
 
 /** No item starts later in a pass, so that the loop's new items do not wait for long. */
 const PASS_MS = 1_000;

@@ -19,11 +19,11 @@ import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { LoopTally } from "../../../base/loop-tally.ts";
 import { jobPromote } from "../../jobs/store/job-change.ts";
 import { DueBatches, type DueWork, type LoopParts } from "./due-batches.ts";
-import { expiry, promotion } from "./due-work.ts";
+import { expiry, promotion } from "../../dispatch/loops/due-work.ts";
 import { runApart } from "./run-apart.ts";
-import { pruneJobs } from "./prune-jobs.ts";
-import { reapGoneOnce, Reaper, type ReapOptions } from "./reaper.ts";
-import { ServerLease } from "./server-lease.ts";
+import { pruneJobs } from "../../dispatch/loops/prune-jobs.ts";
+import { reapGoneOnce, Reaper, type ReapOptions } from "../../dispatch/loops/reaper.ts";
+import { ServerLease } from "../../dispatch/loops/server-lease.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 const IDENTITY = { name: "test-server", version: "0.0.0" };

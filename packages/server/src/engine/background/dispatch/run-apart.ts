@@ -1,6 +1,6 @@
 import type { Database } from "../../../db/db.ts";
 import { isOutage, isUnavailable } from "../../../db/errors.ts";
-import { setAsideClear, setAsideNote } from "../../store/set-aside.ts";
+import { setAsideClear, setAsideNote } from "../store/quarantine.ts";
 
 /** Steps of a pass that do not depend on each other, by the names under which they are set aside. */
 export type Steps = Readonly<Record<string, () => Promise<unknown>>>;
