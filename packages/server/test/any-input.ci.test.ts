@@ -10,7 +10,7 @@ import type { FastifyInstance, InjectOptions } from "fastify";
 
 import { createHttpApp } from "../src/api/http/http.ts";
 import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
-import { readSecretKeys } from "../src/engine/domain/sealed-secret.ts";
+import { readSecretKeys } from "../src/engine/secrets/domain/sealed-secret.ts";
 import { anEngine } from "./an-engine.ts";
 import { INTERNALS, ODD_TEXTS, randomFrom } from "./any-value.ts";
 import { aDatabase } from "./database.ts";

@@ -16,7 +16,7 @@ import { reflect } from "@bufbuild/protobuf/reflect";
 import { status as Rpc, type ServiceError } from "@grpc/grpc-js";
 
 import { workerStream } from "../src/api/grpc/workers/worker-stream.ts";
-import { readSecretKeys } from "../src/engine/domain/sealed-secret.ts";
+import { readSecretKeys } from "../src/engine/secrets/domain/sealed-secret.ts";
 import { anEngine } from "./an-engine.ts";
 import { INTERNALS, ODD_TEXTS, randomFrom } from "./any-value.ts";
 import { aDatabase } from "./database.ts";

@@ -6,8 +6,8 @@ import path from "node:path";
 import type { Logger } from "pino";
 
 import { AppError } from "../base/errors.ts";
-import { readSecretKeys } from "../engine/domain/sealed-secret.ts";
-import { NO_SECRET_KEYS, type SecretKeys } from "../engine/transactions/secrets.ts";
+import { readSecretKeys } from "../engine/secrets/domain/sealed-secret.ts";
+import { NO_SECRET_KEYS, type SecretKeys } from "../engine/secrets/transactions/secrets.ts";
 import type { Config } from "./config.ts";
 import { SECRET_KEYS_RULE } from "./settings.ts";
 

@@ -26,7 +26,7 @@ import {
   VALUE_BYTES_MAX_DEFAULT,
 } from "../base/limits.ts";
 import { SCHEDULING_POLICIES } from "../engine/domain/scheduling-policy.ts";
-import { readSecretKeys } from "../engine/domain/sealed-secret.ts";
+import { readSecretKeys } from "../engine/secrets/domain/sealed-secret.ts";
 import { CHANNEL_ADDRESSES } from "../notifications/domain/channel-addresses.ts";
 import { PluginEntries } from "./plugin-entries.ts";
 import { INSTALLATION_NAME } from "../homes/domain/home.ts";

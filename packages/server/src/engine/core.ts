@@ -37,7 +37,7 @@ import type { SchedulingPolicy } from "./domain/scheduling-policy.ts";
 import { partitionEnsure } from "./jobs/store/event.ts";
 import type { JobOwners } from "./jobs/transactions/job-owner.ts";
 import { incidentNoteTasks } from "./risks/store/risk.ts";
-import { NO_SECRET_KEYS, type SecretKeys } from "./transactions/secrets.ts";
+import { NO_SECRET_KEYS, type SecretKeys } from "./secrets/transactions/secrets.ts";
 import { Manifests } from "./dispatch/manifests/manifests.ts";
 
 export interface EngineOptions {

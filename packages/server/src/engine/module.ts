@@ -28,7 +28,7 @@ import { JOB_LISTS } from "./jobs/operations/job-lists.ts";
 import { JOB_READS } from "./jobs/operations/job-reads.ts";
 import { LIMITS } from "./operations/limits.ts";
 import { QUEUES } from "./operations/queues.ts";
-import { SECRETS } from "./operations/secrets.ts";
+import { SECRETS } from "./secrets/operations/secrets.ts";
 import { TASKS } from "./operations/tasks.ts";
 import { UNDELIVERED } from "./background/operations/undelivered.ts";
 import { every, unlessIdle, provide, type Module } from "./server-module.ts";

@@ -7,7 +7,7 @@ import { openSecretKeys } from "../config/secret-keys.ts";
 import type { Database } from "../db/db.ts";
 import { isWithheld } from "../db/errors.ts";
 import { atStart } from "../engine/core.ts";
-import type { SecretKeys } from "../engine/transactions/secrets.ts";
+import type { SecretKeys } from "../engine/secrets/transactions/secrets.ts";
 import { SharedSettings } from "../settings/dispatch/shared-settings.ts";
 import { joinHomes } from "./join-homes.ts";
 import type { Startup } from "./startup.ts";

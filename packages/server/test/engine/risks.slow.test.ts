@@ -6,7 +6,7 @@ import { describe, it, type TestContext } from "node:test";
 import { task, workflow } from "@baton/sdk";
 
 import { sql } from "../../src/db/sql.ts";
-import { readSecretKeys } from "../../src/engine/domain/sealed-secret.ts";
+import { readSecretKeys } from "../../src/engine/secrets/domain/sealed-secret.ts";
 import { ClusterFigures } from "../../src/telemetry/cluster-figures.ts";
 import { anEngine, aPlayedWorker, refOf } from "../an-engine.ts";
 import { runCli } from "../cli.ts";

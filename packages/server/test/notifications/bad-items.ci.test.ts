@@ -5,7 +5,7 @@ import { describe, it, type TestContext } from "node:test";
 
 import type { Database } from "../../src/db/db.ts";
 import { sql, type Statement } from "../../src/db/sql.ts";
-import { readSecretKeys } from "../../src/engine/domain/sealed-secret.ts";
+import { readSecretKeys } from "../../src/engine/secrets/domain/sealed-secret.ts";
 import type { NotificationMessage } from "../../src/notifications/domain/notification.ts";
 import { resealChannels } from "../../src/notifications/transactions/seal-channels.ts";
 import { anEngine, type StartedEngine } from "../an-engine.ts";

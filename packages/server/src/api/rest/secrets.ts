@@ -1,7 +1,7 @@
 /** Secrets: their values come in, and never go out. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { Secret, SECRET_TASKS } from "../../engine/domain/views/secret-view.ts";
+import { Secret, SECRET_TASKS } from "../../engine/secrets/domain/secret-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf } from "../http/view-json.ts";
 import { conditionally, preconditionOf } from "./precondition.ts";

@@ -29,7 +29,7 @@ import { Limit, StepLimitUse } from "../../engine/domain/views/limit-view.ts";
 import { Namespace } from "../../engine/jobs/domain/namespace-view.ts";
 import { Queue, Summary } from "../../engine/domain/views/queue-view.ts";
 import { RiskSchema } from "../../engine/risks/domain/risk-view.ts";
-import { Secret } from "../../engine/domain/views/secret-view.ts";
+import { Secret } from "../../engine/secrets/domain/secret-view.ts";
 import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
 import { Task } from "../../engine/domain/views/task-view.ts";
 import { UndeliveredItem } from "../../engine/background/domain/undelivered-view.ts";

@@ -1,7 +1,7 @@
 import { GLOBAL, operation } from "../../base/operation.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
-import { resealSecrets } from "../../engine/transactions/secrets.ts";
+import { resealSecrets } from "../../engine/secrets/transactions/secrets.ts";
 import { resealChannels } from "../../notifications/transactions/seal-channels.ts";
 
 export const KEY_ROTATION = {

@@ -11,7 +11,7 @@ import { aDatabase } from "../../../test/database.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
 import { createHttpApp } from "../../api/http/http.ts";
 import { COMPATIBILITY_APIS } from "../../compat/apis.ts";
-import { readSecretKeys } from "../../engine/domain/sealed-secret.ts";
+import { readSecretKeys } from "../../engine/secrets/domain/sealed-secret.ts";
 
 const HUMAN = [{ name: "ask", taskReferenceName: "ask", type: "HUMAN" }];
 const WORKFLOW = { name: "order", version: 1, schemaVersion: 2, tasks: HUMAN };

@@ -6,7 +6,7 @@ import { aDatabase } from "../../../test/database.ts";
 import { aSchedule, aScheduler, type Scheduler } from "../../../test/schedules/a-scheduler.ts";
 import { until } from "../../../test/until.ts";
 import { sql } from "../../db/sql.ts";
-import { NO_SECRET_KEYS } from "../../engine/transactions/secrets.ts";
+import { NO_SECRET_KEYS } from "../../engine/secrets/transactions/secrets.ts";
 import type { NotificationMessage } from "../domain/notification.ts";
 import { applyChannels } from "../transactions/apply-channels.ts";
 import { NotificationService } from "./notification-service.ts";

@@ -5,7 +5,7 @@ import { AppError } from "../../base/errors.ts";
 import { fillSecrets, secretNames } from "../../base/secret-text.ts";
 import type { Database } from "../../db/db.ts";
 import { withPatientRetry } from "../../db/retry.ts";
-import { readSecrets, type SecretKeys } from "../../engine/transactions/secrets.ts";
+import { readSecrets, type SecretKeys } from "../../engine/secrets/transactions/secrets.ts";
 import {
   channelCredentials,
   checkChannel,

@@ -4,7 +4,7 @@ import {
   sealSecret,
   type SecretKey,
   type SecretPlace,
-} from "../../engine/domain/sealed-secret.ts";
+} from "../../engine/secrets/domain/sealed-secret.ts";
 import { checkChannel, memberOf, type Channel, type PluginChannel } from "./channel.ts";
 
 /**

@@ -4,7 +4,7 @@ import { CHANNELS_MAX, NOTIFICATION_RULES_MAX } from "../../base/limits.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import type { Database } from "../../db/db.ts";
 import type { Db } from "../../db/sql.ts";
-import type { SecretKey } from "../../engine/domain/sealed-secret.ts";
+import type { SecretKey } from "../../engine/secrets/domain/sealed-secret.ts";
 import { incidentClear, incidentNote } from "../../engine/risks/store/risk.ts";
 import { checkChannel, memberOf, type Channel, type ChannelKinds } from "../domain/channel.ts";
 import { checkNotificationRule, type NotificationRule } from "../domain/notification-rule.ts";

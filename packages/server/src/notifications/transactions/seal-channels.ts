@@ -8,7 +8,7 @@ import { AppError } from "../../base/errors.ts";
 import { mayNameSecrets } from "../../base/secret-text.ts";
 import type { Db } from "../../db/db.ts";
 import { isolate } from "../../db/isolate.ts";
-import { NONCE_BYTES, type SecretKey } from "../../engine/domain/sealed-secret.ts";
+import { NONCE_BYTES, type SecretKey } from "../../engine/secrets/domain/sealed-secret.ts";
 import { hasServerOf010 } from "../../engine/jobs/store/old-server.ts";
 import { setAsideNote } from "../../engine/background/store/quarantine.ts";
 import type { Channel } from "../domain/channel.ts";

@@ -11,7 +11,7 @@ import { settingDocs } from "../../config/settings.ts";
 import { readShared, type SharedConfig, type Stated } from "../../config/shared-settings.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { RISKS } from "../../engine/risks/domain/risks.ts";
-import type { SecretKeys } from "../../engine/transactions/secrets.ts";
+import type { SecretKeys } from "../../engine/secrets/transactions/secrets.ts";
 import {
   changesOf,
   KEYS,

@@ -15,7 +15,7 @@ import type { SecretValue } from "../../base/secret-text.ts";
 import { requireReplicated } from "../../db/replication.ts";
 import { withRetry } from "../../db/retry.ts";
 import { incidentClear, incidentNote } from "../../engine/risks/store/risk.ts";
-import { readSecrets, type SecretKeys } from "../../engine/transactions/secrets.ts";
+import { readSecrets, type SecretKeys } from "../../engine/secrets/transactions/secrets.ts";
 import { readDelivery, reasonToIgnore, type Delivery } from "../domain/delivery.ts";
 import {
   signatureFault,

@@ -10,7 +10,7 @@ import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { systemJobNeeds } from "../../engine/jobs/operations/job-policy.ts";
-import { readSecrets } from "../../engine/transactions/secrets.ts";
+import { readSecrets } from "../../engine/secrets/transactions/secrets.ts";
 import { permissionsOf } from "../dispatch/call-target.ts";
 import type { Receiver, WebhookRequest } from "../dispatch/receiver.ts";
 import { checkWebhook } from "../domain/check-webhook.ts";

@@ -10,8 +10,8 @@ import type { Entrance } from "../../../src/app/entrance.ts";
 import type { App } from "../../../src/app/start-app.ts";
 import { COMPATIBILITY_APIS } from "../../../src/compat/apis.ts";
 import type { Database } from "../../../src/db/db.ts";
-import { readSecretKeys } from "../../../src/engine/domain/sealed-secret.ts";
-import type { SecretKeys } from "../../../src/engine/transactions/secrets.ts";
+import { readSecretKeys } from "../../../src/engine/secrets/domain/sealed-secret.ts";
+import type { SecretKeys } from "../../../src/engine/secrets/transactions/secrets.ts";
 import { startGrpc } from "../../grpc.ts";
 import type { suiteCleanup } from "../../suite.ts";
 

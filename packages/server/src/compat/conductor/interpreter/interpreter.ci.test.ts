@@ -13,7 +13,7 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
 import { sql } from "../../../db/sql.ts";
-import { readSecretKeys } from "../../../engine/domain/sealed-secret.ts";
+import { readSecretKeys } from "../../../engine/secrets/domain/sealed-secret.ts";
 
 const typed = (type: string, name: string, more: object = {}) => aTask(name, { type, ...more });
 const once = (name: string, more: object = {}) => aTask(name, { retryCount: 0, ...more });

@@ -8,7 +8,7 @@ import {
 } from "../../../../test/compat/a-conductor-door.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
-import { readSecretKeys } from "../../../engine/domain/sealed-secret.ts";
+import { readSecretKeys } from "../../../engine/secrets/domain/sealed-secret.ts";
 import { jobHeard } from "../../../engine/store/jobs/job-notes.ts";
 import { PulledJobs } from "../../master/pulled-jobs.ts";
 

@@ -4,7 +4,7 @@ import { before, describe, it } from "node:test";
 
 import { aConductorDoor, type ConductorDoor } from "../../../../test/compat/a-conductor-door.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
-import { readSecretKeys } from "../../../engine/domain/sealed-secret.ts";
+import { readSecretKeys } from "../../../engine/secrets/domain/sealed-secret.ts";
 
 describe("settings of Conductor's clients", () => {
   const cleanup = suiteCleanup();

@@ -11,7 +11,7 @@ import { wantsText } from "../../jobs/domain/worker-selector.ts";
 import type { WorkerHello } from "../../domain/worker-hello.ts";
 import type { Namesake } from "../../domain/workers/namesakes.ts";
 import { namesakesOf } from "../../store/namesake.ts";
-import { secretInputs } from "../../store/secret.ts";
+import { secretInputs } from "../../secrets/store/secret.ts";
 import {
   workerAttach,
   workerDetach,

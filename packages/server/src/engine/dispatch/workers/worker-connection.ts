@@ -12,7 +12,7 @@ import { remainingLeaseMs, type LeaseTerms } from "../../domain/worker-hello.ts"
 import { jobHear, logCount, type ProgressReport } from "../../store/jobs/job-notes.ts";
 import { overdueAttemptPut } from "../../store/limits/overdue-attempt.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
-import { secretInputs } from "../../store/secret.ts";
+import { secretInputs } from "../../secrets/store/secret.ts";
 import { valuesOwn } from "../../jobs/store/value-owner.ts";
 import { workerDeadline } from "../../store/worker.ts";
 import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";

@@ -34,7 +34,7 @@ import {
 } from "../../store/worker.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { takeJob } from "../../transactions/permits.ts";
-import { NO_SECRET_KEYS, readSecrets, type SecretKeys } from "../../transactions/secrets.ts";
+import { NO_SECRET_KEYS, readSecrets, type SecretKeys } from "../../secrets/transactions/secrets.ts";
 import { releaseWorker } from "../../transactions/sweep.ts";
 import type { RegisterParts, Registration } from "../manifests/register-worker.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";

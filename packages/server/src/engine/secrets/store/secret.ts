@@ -1,10 +1,10 @@
 /** Statements about secrets. Their values come and go encrypted. */
-import { LINK_PLACEHOLDER_BEGIN } from "../../base/secret-text.ts";
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import type { AttemptRef } from "../jobs/domain/job.ts";
+import { LINK_PLACEHOLDER_BEGIN } from "../../../base/secret-text.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import type { AttemptRef } from "../../jobs/domain/job.ts";
 import type { SealedSecret, SecretPlace } from "../domain/sealed-secret.ts";
-import type { SecretView } from "../domain/views/secret-view.ts";
+import type { SecretView } from "../domain/secret-view.ts";
 
 export type StoredSecret = SecretPlace & SealedSecret;
 

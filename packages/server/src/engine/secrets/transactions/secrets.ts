@@ -1,22 +1,22 @@
 /** Reads and writes secrets with the keys that this server has now. */
 import { randomBytes } from "node:crypto";
 
-import { AppError } from "../../base/errors.ts";
+import { AppError } from "../../../base/errors.ts";
 import {
   SECRET_CHARACTERS_MAX,
   SECRET_CHARACTERS_MIN,
   SECRETS_MAX,
   TASKS_MAX,
-} from "../../base/limits.ts";
-import { checkName, checkWorkName } from "../../base/names.ts";
-import { refuse } from "../../base/pages.ts";
-import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
-import type { Scope } from "../../base/scope.ts";
-import type { SecretValue } from "../../base/secret-text.ts";
-import type { Database, Db } from "../../db/db.ts";
+} from "../../../base/limits.ts";
+import { checkName, checkWorkName } from "../../../base/names.ts";
+import { refuse } from "../../../base/pages.ts";
+import { requirePrecondition, type Precondition } from "../../../base/precondition.ts";
+import type { Scope } from "../../../base/scope.ts";
+import type { SecretValue } from "../../../base/secret-text.ts";
+import type { Database, Db } from "../../../db/db.ts";
 import { NONCE_BYTES, openSecret, sealSecret, type SecretKey } from "../domain/sealed-secret.ts";
-import type { SecretView } from "../domain/views/secret-view.ts";
-import { resourceLock } from "../jobs/store/namespace.ts";
+import type { SecretView } from "../domain/secret-view.ts";
+import { resourceLock } from "../../jobs/store/namespace.ts";
 import {
   secretGet,
   secretList,

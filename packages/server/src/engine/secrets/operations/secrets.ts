@@ -1,14 +1,14 @@
 /** Operations on secrets. Their values go in, and never out. */
 import { SHORT_SECRET_CHARACTERS_MAX } from "@baton/sdk/contract";
 
-import { AppError } from "../../base/errors.ts";
-import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
-import type { Precondition } from "../../base/precondition.ts";
-import { withRetry } from "../../db/retry.ts";
-import type { SecretView } from "../domain/views/secret-view.ts";
+import { AppError } from "../../../base/errors.ts";
+import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../../base/operation.ts";
+import type { Precondition } from "../../../base/precondition.ts";
+import { withRetry } from "../../../db/retry.ts";
+import type { SecretView } from "../domain/secret-view.ts";
 import { secretDelete, secretList } from "../store/secret.ts";
 import { writeSecret, type NewSecret } from "../transactions/secrets.ts";
-import type { EngineContext } from "./context.ts";
+import type { EngineContext } from "../../operations/context.ts";
 
 const SHORT =
   `A value of at most ${SHORT_SECRET_CHARACTERS_MAX} characters is redacted only as a whole word, and also where that word ` +
