@@ -21,14 +21,14 @@ import { changeBulkOnce, type FailedSteps } from "./dispatch/loops/bulk-changer.
 import { writeFlowsOnce } from "./dispatch/loops/flow-writer.ts";
 import { DueBatches, type DueWork } from "./background/dispatch/due-batches.ts";
 import { expiry, keyOpening, pauseEnding, promotion } from "./dispatch/loops/due-work.ts";
-import { tidyLeasesOnce } from "./dispatch/loops/lease-tidier.ts";
+import { tidyLeasesOnce } from "./lease/dispatch/lease-tidier.ts";
 import { runListener } from "./dispatch/loops/notifier.ts";
 import { reapGoneOnce, Reaper, type ReapOptions } from "./dispatch/loops/reaper.ts";
 import { Vacuumer } from "./background/dispatch/vacuumer.ts";
 import { PolledAttempts } from "./dispatch/workers/polled-attempts.ts";
 import { releaseSchemaJobsOnce } from "./dispatch/workers/schema-release.ts";
 import { every, unlessIdle, type Loop } from "./server-module.ts";
-import { jobCancelRequested } from "./store/jobs/job-lease.ts";
+import { jobCancelRequested } from "./lease/store/job-lease.ts";
 import { wakeWaitingJobs } from "./transactions/wake-keys.ts";
 import { noteRefusedServer } from "./transactions/refuse-server.ts";
 

@@ -14,7 +14,7 @@ import {
   type LaneShare,
   type LeaseRow,
   type LeasedJob,
-} from "../../src/engine/store/jobs/job-lease.ts";
+} from "../../src/engine/lease/store/job-lease.ts";
 import { laneCreate, laneFind, queueCreate, taskPut } from "../../src/engine/store/lane.ts";
 import { serverStart } from "../../src/engine/store/server.ts";
 import {

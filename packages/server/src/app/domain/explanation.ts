@@ -4,7 +4,7 @@ import { Type } from "typebox";
 import { commandText } from "../../base/shell/command-line.ts";
 import { RelatedEvent } from "../../app-events/domain/app-event.ts";
 import { instant, optional, refTo, resource, withDefault, type View } from "../../base/schema.ts";
-import { AttemptBatch } from "../../engine/domain/batches/batch-view.ts";
+import { AttemptBatch } from "../../engine/lease/domain/batch-view.ts";
 import {
   forecastDrain,
   forecastStart,

@@ -11,7 +11,7 @@ import type { JobView } from "../../engine/jobs/domain/job-view.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { OF_JOB, requireJob } from "../../engine/jobs/operations/job-policy.ts";
 import { requireQueue } from "../../engine/operations/queues.ts";
-import { batchesOfJob } from "../../engine/store/batches/batch-history.ts";
+import { batchesOfJob } from "../../engine/lease/store/batch-history.ts";
 import { queueLimited } from "../../engine/store/hold.ts";
 import { jobsAhead, queueMoments, queueWaiting } from "../../engine/store/pace.ts";
 import { pauseFind } from "../../engine/pauses/store/pause.ts";

@@ -4,7 +4,7 @@ import { doubtOf, isRefusal } from "../jobs/domain/at-most-once.ts";
 import { jitterOf, type Membership } from "../jobs/domain/batch-membership.ts";
 import type { FinalState, JobError, Outcome } from "../jobs/domain/job.ts";
 import { FATAL_TIMEOUT, retryDelayMs, type RetryPolicy } from "../jobs/domain/retry.ts";
-import { HARMLESS_LOSSES, LEASE_LOST } from "./suspects.ts";
+import { HARMLESS_LOSSES, LEASE_LOST } from "../lease/domain/poison-jobs.ts";
 
 /** What is known of the attempt that ended. */
 export interface EndedAttempt {

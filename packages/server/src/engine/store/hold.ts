@@ -8,7 +8,7 @@ import { ANYWHERE, readWants, type Labels } from "../jobs/domain/worker-selector
 import { handlerCount } from "../jobs/store/batch-membership.ts";
 import { runsWith } from "../jobs/store/lease-batch.ts";
 import { slotsTaken, type LaneName } from "./lane.ts";
-import { isSuspect } from "./jobs/suspect.ts";
+import { isSuspect } from "../lease/store/poison-job.ts";
 import { isWorkerPaused } from "../pauses/store/pause.ts";
 import { keepersOf } from "./limits/kept-place.ts";
 import { overdueHolderOf } from "./limits/overdue-attempt.ts";

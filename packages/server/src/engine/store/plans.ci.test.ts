@@ -14,7 +14,7 @@ import { sql } from "../../db/sql.ts";
 import { jobLockMany } from "../jobs/store/job-change.ts";
 import { jobInsert } from "./jobs/job-insert.ts";
 import { attemptOwned, jobFinish, jobReschedule, jobSucceed } from "./jobs/job-finish.ts";
-import { jobInputs, jobLease, jobRunning, laneReady } from "./jobs/job-lease.ts";
+import { jobInputs, jobLease, jobRunning, laneReady } from "../lease/store/job-lease.ts";
 import { jobProgress } from "./jobs/job-notes.ts";
 import { leaseBatchTidy } from "../jobs/store/lease-batch.ts";
 

@@ -10,7 +10,7 @@ import type { Permits } from "../domain/job-limit.ts";
 import { fenceOf, type AttemptRef, type Owner } from "../jobs/domain/job.ts";
 import type { EndedAttempt } from "../domain/outcome.ts";
 import type { RetryPolicy } from "../jobs/domain/retry.ts";
-import { SUSPECT_CRASHES } from "../domain/suspects.ts";
+import { SUSPECT_CRASHES } from "../lease/domain/poison-jobs.ts";
 import type { AttemptKey } from "../jobs/store/fence.ts";
 import {
   attemptOwned,
@@ -23,7 +23,7 @@ import {
   type Ownership,
   type RescheduledAttempt,
 } from "../store/jobs/job-finish.ts";
-import type { HeldJob } from "../store/jobs/job-lease.ts";
+import type { HeldJob } from "../lease/store/job-lease.ts";
 import { ownerOf } from "../jobs/store/owner.ts";
 import { turnEnd } from "../store/limits/turn.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";

@@ -11,7 +11,7 @@ import type { TaskBatch } from "../domain/views/task-view.ts";
 import { batchPermitTake } from "../store/batches/batch-permit.ts";
 import { turnLines } from "../store/batches/batched-turn.ts";
 import { itemsLock } from "../store/batches/item.ts";
-import { lockedLease, type LeaseRow } from "../store/jobs/job-lease.ts";
+import { lockedLease, type LeaseRow } from "../lease/store/job-lease.ts";
 import type { ReadyJob } from "../store/limits/waiting.ts";
 import { NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { writeDecision } from "./lease-limited.ts";

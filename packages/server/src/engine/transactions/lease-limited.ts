@@ -4,7 +4,7 @@ import type { Database, Db } from "../../db/db.ts";
 import { withConflictRetry } from "../../db/retry.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { decidePermits, type PermitDecision, type PermitKey } from "../domain/permits.ts";
-import { byPlace, lockedLease, type LaneShare, type LeaseRow } from "../store/jobs/job-lease.ts";
+import { byPlace, lockedLease, type LaneShare, type LeaseRow } from "../lease/store/job-lease.ts";
 import type { KeyChange } from "../store/limits/permit.ts";
 import { sharedLaneMove } from "../store/limits/share.ts";
 import { readyLock, readyWait, type ReadyJob } from "../store/limits/waiting.ts";

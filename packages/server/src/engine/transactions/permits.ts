@@ -13,7 +13,7 @@ import {
 } from "../domain/permits.ts";
 import { batchPermitLeave } from "../store/batches/batch-permit.ts";
 import type { NewJob } from "../store/jobs/job-insert.ts";
-import { jobTake } from "../store/jobs/job-lease.ts";
+import { jobTake } from "../lease/store/job-lease.ts";
 import { limitGet, type ClockedLimit } from "../store/limits/job-limit.ts";
 import { keptPlaceAdd, keptPlaceDelete } from "../store/limits/kept-place.ts";
 import * as store from "../store/limits/permit.ts";

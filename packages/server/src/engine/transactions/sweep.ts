@@ -9,7 +9,7 @@ import type { Transaction } from "../../db/transaction.ts";
 import { decideOutcome, GIVEN_BACK, type ReportedOutcome } from "../domain/outcome.ts";
 import type { RetryPolicy } from "../jobs/domain/retry.ts";
 import { jobExpired, jobLockExpired } from "../jobs/store/job-change.ts";
-import { jobHeldAmong } from "../store/jobs/job-lease.ts";
+import { jobHeldAmong } from "../lease/store/job-lease.ts";
 import { leaseBatchRestore, leaseBatchTake } from "../jobs/store/lease-batch.ts";
 import { ownerOf } from "../jobs/store/owner.ts";
 import {

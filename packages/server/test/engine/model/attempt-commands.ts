@@ -6,7 +6,7 @@ import { BATCH_BYTES_MAX } from "../../../src/base/limits.ts";
 import { JOB_STATES, type Outcome } from "../../../src/engine/jobs/domain/job.ts";
 import { decideOutcome } from "../../../src/engine/domain/outcome.ts";
 import { jobFinish, jobReschedule, jobSucceed } from "../../../src/engine/store/jobs/job-finish.ts";
-import { jobLease, jobRunning, laneShares } from "../../../src/engine/store/jobs/job-lease.ts";
+import { jobLease, jobRunning, laneShares } from "../../../src/engine/lease/store/job-lease.ts";
 import { attemptRecorded } from "../../../src/engine/jobs/store/job-read.ts";
 import { leaseBatchTidy } from "../../../src/engine/jobs/store/lease-batch.ts";
 import { workerDetach } from "../../../src/engine/store/worker.ts";

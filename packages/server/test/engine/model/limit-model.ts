@@ -10,7 +10,7 @@ import type { Permits } from "../../../src/engine/domain/job-limit.ts";
 import { isFree } from "../../../src/engine/domain/permits.ts";
 import type { Cap } from "../../../src/engine/domain/when-full.ts";
 import { jobPromote } from "../../../src/engine/jobs/store/job-change.ts";
-import { LANE_HEAD } from "../../../src/engine/store/jobs/job-lease.ts";
+import { LANE_HEAD } from "../../../src/engine/lease/store/job-lease.ts";
 import { laneCreate, laneFind, queueCreate } from "../../../src/engine/store/lane.ts";
 import { limitPut } from "../../../src/engine/store/limits/job-limit.ts";
 import { jobPermitsPut } from "../../../src/engine/store/limits/limit-change.ts";

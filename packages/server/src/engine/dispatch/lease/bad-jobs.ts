@@ -1,7 +1,7 @@
 /** Queued jobs that cannot be leased, such as damaged rows. Leases leave them out: they would stop their lanes. */
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Among } from "../../../db/among.ts";
-import { jobLeaseProbe, jobsFirstInLine } from "../../store/jobs/job-lease.ts";
+import { jobLeaseProbe, jobsFirstInLine } from "../../lease/store/job-lease.ts";
 import { NO_EFFECTS } from "../../jobs/transactions/effects.ts";
 import { DueBatches, type LoopParts } from "../../background/dispatch/due-batches.ts";
 

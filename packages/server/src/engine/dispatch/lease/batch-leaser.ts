@@ -2,7 +2,7 @@
 import type { Among } from "../../../db/among.ts";
 import type { TaskBatch } from "../../domain/views/task-view.ts";
 import { fullBatchesLease } from "../../store/batches/full-batches.ts";
-import { LANE_HEAD, type JobChoice, type LeaseRow } from "../../store/jobs/job-lease.ts";
+import { LANE_HEAD, type JobChoice, type LeaseRow } from "../../lease/store/job-lease.ts";
 import { leaseItems, newBatchId } from "../../transactions/lease-items.ts";
 import type { Lane } from "../lane.ts";
 import type { LoopParts } from "../../background/dispatch/due-batches.ts";

@@ -18,7 +18,7 @@ import {
 import { templateContext } from "../../domain/job-limit.ts";
 import type { TaskBatch } from "../../domain/views/task-view.ts";
 import { itemsGet, itemsReady, type ItemRow } from "../../store/batches/item.ts";
-import { LANE_HEAD, type JobChoice } from "../../store/jobs/job-lease.ts";
+import { LANE_HEAD, type JobChoice } from "../../lease/store/job-lease.ts";
 import type { LeasedItems } from "../../transactions/lease-items.ts";
 import { withinBytes } from "../../transactions/permits.ts";
 import type { Lane } from "../lane.ts";

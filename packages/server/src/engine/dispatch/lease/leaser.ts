@@ -16,7 +16,7 @@ import {
   type LaneShare,
   type LeaseRow,
   type Search,
-} from "../../store/jobs/job-lease.ts";
+} from "../../lease/store/job-lease.ts";
 import { leaseLimited } from "../../transactions/lease-limited.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";

@@ -1,14 +1,14 @@
 /**
- * Leases suspects (engine/domain/suspects.ts), which ordinary leases pass over, and reserves workers for them: a reserved worker
+ * Leases suspects (engine/lease/domain/poison-jobs.ts), which ordinary leases pass over, and reserves workers for them: a reserved worker
  * gets no ordinary jobs. A worker is connected to one server, so servers need no agreement.
  *
  * Each pass decides anew which workers are reserved, so none stays reserved for a job that has gone elsewhere.
  */
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
-import { drainMs, reservedMs, suspectsMax } from "../../domain/suspects.ts";
-import { LANE_HEAD, laneShares } from "../../store/jobs/job-lease.ts";
-import { suspectWaiting, type SuspectRow } from "../../store/jobs/suspect.ts";
+import { drainMs, reservedMs, suspectsMax } from "../../lease/domain/poison-jobs.ts";
+import { LANE_HEAD, laneShares } from "../../lease/store/job-lease.ts";
+import { suspectWaiting, type SuspectRow } from "../../lease/store/poison-job.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
 import type { WorkerGroup } from "../workers/worker-group.ts";

@@ -3,7 +3,7 @@
  * while shorter jobs wait behind it. So one of those returns too. An ordered key is not affected: its jobs wait for turns.
  */
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
-import { unfitKeys } from "../../store/jobs/time-fit.ts";
+import { unfitKeys } from "../../lease/store/time-fit.ts";
 import { waitingReturn } from "../../store/limits/waiting.ts";
 import type { Lane } from "../lane.ts";
 import type { LoopParts } from "../../background/dispatch/due-batches.ts";

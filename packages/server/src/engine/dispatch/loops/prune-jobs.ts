@@ -21,7 +21,7 @@ import { forgetUnusedKeys } from "../../transactions/wake-keys.ts";
 import { dropPartitions, historyDays, untilDone, type Prune } from "../../background/dispatch/pruner.ts";
 import { inactiveDeclarationPrune } from "../../store/manifests/inactive-declaration.ts";
 import { manifestPrune } from "../../store/manifests/manifest.ts";
-import { batchHistoryPrune } from "../../store/batches/batch-history.ts";
+import { batchHistoryPrune } from "../../lease/store/batch-history.ts";
 
 /** Also creates the coming partitions of all modules. */
 export const pruneJobs: Prune = (db, retention) => {

@@ -12,10 +12,10 @@ import {
   type ReportedOutcome,
 } from "../../domain/outcome.ts";
 import type { RetryPolicy } from "../../jobs/domain/retry.ts";
-import { BLOCKED, BLOCKED_TOGETHER } from "../../domain/suspects.ts";
-import { jobRunning } from "../../store/jobs/job-lease.ts";
+import { BLOCKED, BLOCKED_TOGETHER } from "../../lease/domain/poison-jobs.ts";
+import { jobRunning } from "../../lease/store/job-lease.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
-import { attemptExplainLoss } from "../../store/jobs/suspect.ts";
+import { attemptExplainLoss } from "../../lease/store/poison-job.ts";
 import type { StopNotice } from "../../jobs/transactions/effects.ts";
 import { endedAttempt, type AttemptEnd } from "../../transactions/end-jobs.ts";
 import { undoLeases } from "../../transactions/undo-leases.ts";

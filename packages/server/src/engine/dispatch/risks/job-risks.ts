@@ -16,7 +16,7 @@ import { splitCodeVersions } from "../../jobs/domain/code-versions.ts";
 import { missingTimeText } from "../../jobs/domain/time-fit.ts";
 import { laneFacts } from "../../store/hold.ts";
 import { deadPlaces, errorGroups, GROUPED_JOBS_MAX } from "../../store/jobs/error-group.ts";
-import { jobNeeds } from "../../store/jobs/time-fit.ts";
+import { jobNeeds } from "../../lease/store/time-fit.ts";
 import { blockedKeys } from "../../store/limits/dead-turn.ts";
 import { laneHeads, laneQueuedCounts, type LaneHead } from "../../store/waiting-lane.ts";
 import type { Lanes } from "../lanes.ts";

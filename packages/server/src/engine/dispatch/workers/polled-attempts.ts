@@ -8,7 +8,7 @@ import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
 import { GIVEN_BACK, type ReportedOutcome } from "../../domain/outcome.ts";
-import { jobHeldBy } from "../../store/jobs/job-lease.ts";
+import { jobHeldBy } from "../../lease/store/job-lease.ts";
 import { workerDetachedPolling, workerHolding, type DetachedWorker } from "../../store/worker.ts";
 import { outcomeOfStop } from "../outcomes/stops.ts";
 import type { WorkerConnection } from "./worker-connection.ts";

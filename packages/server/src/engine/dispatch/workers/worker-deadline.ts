@@ -4,7 +4,7 @@
  */
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
-import type { TimeFit } from "../../store/jobs/time-fit.ts";
+import type { TimeFit } from "../../lease/store/time-fit.ts";
 import type { Lane } from "../lane.ts";
 
 interface WorkerDeadlineOptions {

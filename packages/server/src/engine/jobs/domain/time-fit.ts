@@ -1,4 +1,4 @@
-/** Whether a job fits into the time of a worker with a deadline. `store/jobs/time-fit.ts` has the same rule for leases. */
+/** Whether a job fits into the time of a worker with a deadline. `lease/store/time-fit.ts` has the same rule for leases. */
 
 /** The step before which a worker has handed a function over, for lack of time. */
 export interface NextStep {

@@ -20,7 +20,7 @@ import { queueList } from "../../store/lane.ts";
 import { workerList } from "../../store/worker.ts";
 import { jobInsert } from "../../store/jobs/job-insert.ts";
 import { jobReschedule, jobSucceed } from "../../store/jobs/job-finish.ts";
-import { jobHeldBy, jobHeldLong } from "../../store/jobs/job-lease.ts";
+import { jobHeldBy, jobHeldLong } from "../../lease/store/job-lease.ts";
 import { jobCounts, jobList } from "./job-read.ts";
 import { leaseBatchTidy } from "./lease-batch.ts";
 

@@ -12,8 +12,8 @@ import {
   openLane,
   type LaneShare,
   type LeaseRow,
-} from "../jobs/job-lease.ts";
-import { leaseTransition } from "../jobs/lease-transition.ts";
+} from "../../lease/store/job-lease.ts";
+import { leaseTransition } from "../../lease/store/lease-transition.ts";
 import { membershipText } from "../../jobs/store/batch-membership.ts";
 
 /**

@@ -5,7 +5,7 @@ import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { Item } from "../../domain/batches/form-batches.ts";
-import { isReadyIn, nameFor, openLane, type LaneShare } from "../jobs/job-lease.ts";
+import { isReadyIn, nameFor, openLane, type LaneShare } from "../../lease/store/job-lease.ts";
 import type { ReadyJob } from "../limits/waiting.ts";
 import { batchedTurn } from "./batched-turn.ts";
 

@@ -15,7 +15,7 @@ import { ATTEMPT_LIST_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { jobFinish, jobReschedule, jobSucceed } from "./job-finish.ts";
-import type { LeasedJob } from "./job-lease.ts";
+import type { LeasedJob } from "../../lease/store/job-lease.ts";
 import { attemptList, attemptRecorded, jobGet } from "../../jobs/store/job-read.ts";
 
 describe("the end of an attempt", () => {

@@ -11,13 +11,13 @@ import type { Permits } from "../../domain/job-limit.ts";
 import type { FinalState, JobError, Outcome } from "../../jobs/domain/job.ts";
 import { isDoubt } from "../../jobs/domain/at-most-once.ts";
 import { FATAL_TIMEOUT } from "../../jobs/domain/retry.ts";
-import { ALONE_CRASHES, HARMLESS_LOSSES } from "../../domain/suspects.ts";
+import { ALONE_CRASHES, HARMLESS_LOSSES } from "../../lease/domain/poison-jobs.ts";
 import { runningBatch } from "../../jobs/store/batch-membership.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 import { hasTurn } from "../limits/turn.ts";
 import { incidentInsert } from "../../risks/store/risk.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "../../jobs/store/fence.ts";
-import { startByBeforeLease } from "./lease-transition.ts";
+import { startByBeforeLease } from "../../lease/store/lease-transition.ts";
 import { hasNoOwner, isPlain, ownerColumns, type OwnerColumns } from "../../jobs/store/owner.ts";
 import { hasCode } from "../../jobs/store/error-fingerprint.ts";
 

@@ -11,8 +11,8 @@ import { sql } from "../../../db/sql.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import { jobsForBatches } from "../batches/batch-permit.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
-import { isReadyIn, nameFor, openLane, type LaneShare } from "../jobs/job-lease.ts";
-import { fitsInto, type TimeFit } from "../jobs/time-fit.ts";
+import { isReadyIn, nameFor, openLane, type LaneShare } from "../../lease/store/job-lease.ts";
+import { fitsInto, type TimeFit } from "../../lease/store/time-fit.ts";
 import { isAnyPlaceKept, keepersOf } from "./kept-place.ts";
 import type { KeyChange } from "./permit.ts";
 

@@ -1,5 +1,5 @@
 /** Decides about the locked run of a durable function. */
-import { nextStepForget } from "../../../engine/store/jobs/time-fit.ts";
+import { nextStepForget } from "../../../engine/lease/store/time-fit.ts";
 import { storableText } from "../../../base/cut-text.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import type { Transaction } from "../../../db/transaction.ts";

@@ -22,13 +22,13 @@ import type { Membership } from "../../jobs/domain/batch-membership.ts";
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import type { JobError } from "../../jobs/domain/job.ts";
-import { BLOCKED } from "../../domain/suspects.ts";
+import { BLOCKED } from "../domain/poison-jobs.ts";
 import { membershipText, runningBatch } from "../../jobs/store/batch-membership.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "../../jobs/store/fence.ts";
 import { runsLongWith, runsWith } from "../../jobs/store/lease-batch.ts";
 import { jobColumns, leaseTransition } from "./lease-transition.ts";
 import type { OwnerColumns } from "../../jobs/store/owner.ts";
-import { isSuspect } from "./suspect.ts";
+import { isSuspect } from "./poison-job.ts";
 import { fitsInto, type TimeFit } from "./time-fit.ts";
 import { hasCode } from "../../jobs/store/error-fingerprint.ts";
 

@@ -7,7 +7,7 @@
  * wanted, and after a rest otherwise. Where such reads are slow, one from where statements ended some seconds ago decides
  * whether the lane is empty: jobs may be committed in another order than that of their places.
  */
-import { LANE_HEAD, type LanePlace } from "../../store/jobs/job-lease.ts";
+import { LANE_HEAD, type LanePlace } from "../store/job-lease.ts";
 
 /** A read from the head that takes the database longer is slow. Statements of 1,000 rows take 20 to 40 ms on a busy machine. */
 const SLOW_MS = 50;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { LANE_HEAD } from "../../store/jobs/job-lease.ts";
+import { LANE_HEAD } from "../store/job-lease.ts";
 import { LeaseStart } from "./lease-start.ts";
 
 /** How long looks from the head take, and for how long after them statements begin elsewhere. */

@@ -3,7 +3,7 @@
  * need an index on the finished jobs, which the end of every plain job would pay for.
  */
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
-import type { AttemptBatchView } from "../../domain/batches/batch-view.ts";
+import type { AttemptBatchView } from "../domain/batch-view.ts";
 import { expiryOf } from "../../jobs/store/event.ts";
 
 /** Enough to halve the largest batch down to one item. */

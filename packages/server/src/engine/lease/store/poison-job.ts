@@ -1,4 +1,4 @@
-/** Statements about jobs that were lost with their workers, see engine/domain/suspects.ts. */
+/** Statements about jobs that were lost with their workers, see engine/lease/domain/poison-jobs.ts. */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { AttemptRef, JobError } from "../../jobs/domain/job.ts";
