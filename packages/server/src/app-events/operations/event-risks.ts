@@ -4,7 +4,7 @@ import { workflowOfTarget } from "../../engine/domain/manifests/manifest.ts";
 import { gapsUndecided } from "../store/gap.ts";
 import type { RiskSource } from "../../engine/risks/dispatch/risk-reader.ts";
 import { removal } from "../../engine/domain/manifests/notes.ts";
-import { eventRepairs } from "../../engine/domain/orders/blocker.ts";
+import { eventRepairs } from "../../engine/ordering/domain/blocker.ts";
 import {
   eventsQuarantined,
   runsUnsubscribed,

@@ -1,7 +1,7 @@
 /** The turns of quarantined starts. Each is that of a dead job, under an id that only its delivery has. The trigger `pass_turn` ends it. */
 import { textArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
-import { whenDeadOf } from "../../engine/store/limits/turn.ts";
+import { whenDeadOf } from "../../engine/ordering/store/ticket.ts";
 
 /** Takes the last turn in those of these keys that a dead job blocks. */
 export async function turnHold(tx: Db, heldId: string, keys: readonly string[]): Promise<void> {

@@ -5,7 +5,7 @@ import { AppError } from "../../base/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { limitKeyLock } from "../../engine/store/limits/permit.ts";
 import { locksOf } from "../../engine/transactions/key-locks.ts";
-import { wakeFirst } from "../../engine/transactions/turns.ts";
+import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
 import { nameLock } from "../../workflows/store/missed-event.ts";
 import { runSubscriptionList } from "../../workflows/store/run-subscription.ts";
 import {

@@ -18,7 +18,7 @@ import { jobLockMany, jobPromote } from "../jobs/store/job-change.ts";
 import { outboxIsUsable } from "../jobs/store/receipt.ts";
 import * as store from "../store/limits/limit-change.ts";
 import { memberAdd } from "../store/limits/limit-member.ts";
-import { turnTake } from "../store/limits/turn.ts";
+import { turnTake } from "../ordering/store/ticket.ts";
 import type { LimitRedriven } from "../transactions/change-jobs.ts";
 import { NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { countChanged, withinBytes } from "../transactions/permits.ts";

@@ -11,7 +11,7 @@ import {
   type Permits,
   type StoredLimit,
 } from "../domain/job-limit.ts";
-import { isSharedOrder, keepingShare } from "../domain/orders/shared-order.ts";
+import { isSharedOrder, keepingShare } from "../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit } from "../domain/views/limit-view.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";

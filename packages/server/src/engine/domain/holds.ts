@@ -5,7 +5,7 @@
 import { commandText, type CommandLine } from "../../base/shell/command-line.ts";
 import { cutText } from "../../base/cut-text.ts";
 import type { JobError, JobState } from "../jobs/domain/job.ts";
-import { blockerRepairs, type Blocker } from "./orders/blocker.ts";
+import { blockerRepairs, type Blocker } from "../ordering/domain/blocker.ts";
 import { mayHaveWorked } from "../jobs/domain/at-most-once.ts";
 import { resumeCommand, type Pausable, type Pause } from "../pauses/domain/pause.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";

@@ -25,7 +25,7 @@ import {
 import { checkName, checkText, checkWorkName, type SpecProblem } from "../../base/names.ts";
 import type { Share } from "./fair-share.ts";
 import type { JobSpec } from "../jobs/domain/job-spec.ts";
-import { sharedOrderName } from "./orders/shared-order.ts";
+import { sharedOrderName } from "../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
 import type { JobLimit, JobRate } from "./views/limit-view.ts";
 import type { Cap } from "./when-full.ts";

@@ -11,7 +11,7 @@ import type { Db } from "../../db/sql.ts";
 import { applyLimitsOf } from "../dispatch/apply-limits.ts";
 import { requireOrderKept } from "../dispatch/job-limits.ts";
 import { checkJobLimit, withImpliedCount, type StoredLimit } from "../domain/job-limit.ts";
-import { isSharedOrder, keepingShare } from "../domain/orders/shared-order.ts";
+import { isSharedOrder, keepingShare } from "../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit, JobLimitView } from "../domain/views/limit-view.ts";
 import { limitList, limitPut, limitUse } from "../store/limits/job-limit.ts";

@@ -12,7 +12,7 @@ import { isSuspect } from "../lease/store/poison-job.ts";
 import { isWorkerPaused } from "../pauses/store/pause.ts";
 import { keepersOf } from "./limits/kept-place.ts";
 import { overdueHolderOf } from "./limits/overdue-attempt.ts";
-import { blockerOf } from "./limits/dead-turn.ts";
+import { blockerOf } from "../ordering/store/dead-ticket.ts";
 import { isOpen } from "./worker.ts";
 
 /** Facts about jobs of one task in one queue. */

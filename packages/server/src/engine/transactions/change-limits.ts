@@ -1,7 +1,7 @@
 import type { Database, Db } from "../../db/db.ts";
 import type { StoredLimit } from "../domain/job-limit.ts";
 import { stateKindsOf } from "../domain/manifests/limit-state.ts";
-import { isSharedOrder, looksShared, sharedOrdersOf } from "../domain/orders/shared-order.ts";
+import { isSharedOrder, looksShared, sharedOrdersOf } from "../ordering/domain/shared-order.ts";
 import {
   definitionOf,
   limitDelete,

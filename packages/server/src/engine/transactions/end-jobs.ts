@@ -25,7 +25,7 @@ import {
 } from "../store/jobs/job-finish.ts";
 import type { HeldJob } from "../lease/store/job-lease.ts";
 import { ownerOf } from "../jobs/store/owner.ts";
-import { turnEnd } from "../store/limits/turn.ts";
+import { turnEnd } from "../ordering/store/ticket.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import {
   lockOwners,
@@ -35,7 +35,7 @@ import {
   type JobOwners,
 } from "../jobs/transactions/job-owner.ts";
 import { closeKeys, givePermitsBack, keepPlaces, replaceInLine } from "./permits.ts";
-import { passTurns } from "./turns.ts";
+import { passTurns } from "../ordering/transactions/tickets.ts";
 
 /** How an attempt ends, as it was decided. */
 export type AttemptEnd = Pick<EndedJob, "isAtMostOnce" | "cause"> & {

@@ -5,7 +5,7 @@ import { isOrdered } from "../jobs/domain/new-job.ts";
 import { TURN_PREFIX } from "../domain/permits.ts";
 import { jobInsert, type InsertedJob, type NewJob } from "../store/jobs/job-insert.ts";
 import type { Receipt } from "../jobs/store/receipt.ts";
-import { turnTake } from "../store/limits/turn.ts";
+import { turnTake } from "../ordering/store/ticket.ts";
 
 /** Inserts jobs, and gives each ordered job its ticket. @param db a transaction, if any job is ordered */
 export function insertAdmitted(

@@ -9,7 +9,7 @@ import type { Permits } from "../domain/job-limit.ts";
 import { forBatches, decidePermits, type PermitKey } from "../domain/permits.ts";
 import type { TaskBatch } from "../domain/views/task-view.ts";
 import { batchPermitTake } from "../store/batches/batch-permit.ts";
-import { turnLines } from "../store/batches/batched-turn.ts";
+import { turnLines } from "../ordering/store/batched-ticket.ts";
 import { itemsLock } from "../store/batches/item.ts";
 import { lockedLease, type LeaseRow } from "../lease/store/job-lease.ts";
 import type { ReadyJob } from "../store/limits/waiting.ts";

@@ -20,7 +20,7 @@ import * as store from "../store/limits/permit.ts";
 import { waitingReturn } from "../store/limits/waiting.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { locksOf } from "./key-locks.ts";
-import { wakeFirst } from "./turns.ts";
+import { wakeFirst } from "../ordering/transactions/tickets.ts";
 import { laneHeld } from "../pauses/store/pause.ts";
 
 /** New jobs that may be inserted as leased. */

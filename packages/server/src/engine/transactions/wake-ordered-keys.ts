@@ -2,11 +2,11 @@
 import type { Database, Db } from "../../db/db.ts";
 import { TURN_PREFIX } from "../domain/permits.ts";
 import { limitKeyLock } from "../store/limits/permit.ts";
-import { turnSkip, turnUnblock } from "../store/limits/turn.ts";
+import { turnSkip, turnUnblock } from "../ordering/store/ticket.ts";
 import { waitingKeys } from "../store/limits/waiting.ts";
 import { mergeEffects, type Effects } from "../jobs/transactions/effects.ts";
 import { locksOf } from "./key-locks.ts";
-import { wakeFirst } from "./turns.ts";
+import { wakeFirst } from "../ordering/transactions/tickets.ts";
 
 /** Keys looked at by one statement. */
 const KEYS_MAX = 1_000;

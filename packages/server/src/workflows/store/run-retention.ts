@@ -3,7 +3,7 @@ import { jobIdBefore, LOWEST_ID } from "../../base/job-id.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 import { expiryOf } from "../../engine/jobs/store/event.ts";
-import { blockingRuns } from "../../engine/store/limits/dead-turn.ts";
+import { blockingRuns } from "../../engine/ordering/store/dead-ticket.ts";
 
 const awaitingRepair = sql`select run_id from baton.run_unresolved union all ${blockingRuns}`;
 

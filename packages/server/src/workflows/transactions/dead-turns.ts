@@ -11,9 +11,9 @@ import {
   deadTurnPass,
   DECLARED_STEPS,
   type Handled,
-} from "../../engine/store/limits/dead-turn.ts";
+} from "../../engine/ordering/store/dead-ticket.ts";
 import { NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { wakeFirst } from "../../engine/transactions/turns.ts";
+import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
 import type { Happening } from "../domain/decision.ts";
 import { isRepair } from "../domain/functions/decide-function.ts";
 import { waitsOf } from "../domain/functions/function-state.ts";

@@ -10,11 +10,11 @@ import {
   deadTurnLend,
   deadTurnReclaim,
   deadTurnWaits,
-} from "../../engine/store/limits/dead-turn.ts";
+} from "../../engine/ordering/store/dead-ticket.ts";
 import { limitKeyLock } from "../../engine/store/limits/permit.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { locksOf } from "../../engine/transactions/key-locks.ts";
-import { wakeFirst } from "../../engine/transactions/turns.ts";
+import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
 import { waitsToPass } from "../domain/key-deadlocks.ts";
 import { warn } from "../domain/repairs/unresolved.ts";
 import { runLock } from "../store/run.ts";

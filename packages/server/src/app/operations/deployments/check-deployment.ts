@@ -24,7 +24,7 @@ import {
   templatesIn,
 } from "../../../engine/domain/manifests/templates.ts";
 import { renamedOrders } from "../../../engine/domain/orders/renamed-order.ts";
-import { sharedOrderName } from "../../../engine/domain/orders/shared-order.ts";
+import { sharedOrderName } from "../../../engine/ordering/domain/shared-order.ts";
 import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
 import { checkHello, type WorkerHello } from "../../../engine/domain/worker-hello.ts";
 import { limitList } from "../../../engine/store/limits/job-limit.ts";

@@ -1,4 +1,4 @@
-import { blockerRenew } from "../../store/limits/dead-turn.ts";
+import { blockerRenew } from "../../ordering/store/dead-ticket.ts";
 import { incidentPrune } from "../../risks/store/risk.ts";
 import { setAsidePrune } from "../../background/store/quarantine.ts";
 import { PARTITION_DAYS_AHEAD } from "../../../base/limits.ts";
@@ -12,7 +12,7 @@ import { receiptPrune } from "../../jobs/store/receipt.ts";
 import { inactivePrune } from "../../store/limits/inactive-limit.ts";
 import { memberPrune } from "../../store/limits/limit-member.ts";
 import { sharePrune } from "../../store/limits/share.ts";
-import { turnPrune } from "../../store/limits/turn.ts";
+import { turnPrune } from "../../ordering/store/ticket.ts";
 import { workerPausePrune } from "../../pauses/store/pause.ts";
 import { serverPrune } from "../../store/server.ts";
 import { undeliveredPrune } from "../../background/store/undelivered.ts";

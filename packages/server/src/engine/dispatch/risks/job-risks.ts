@@ -1,6 +1,6 @@
 /** Jobs that are dead, or that will not start by themselves. */
 import type { Db } from "../../../db/db.ts";
-import { blockerRepairs } from "../../domain/orders/blocker.ts";
+import { blockerRepairs } from "../../ordering/domain/blocker.ts";
 import { mayHaveWorked } from "../../jobs/domain/at-most-once.ts";
 import {
   FOUND_MAX,
@@ -17,7 +17,7 @@ import { missingTimeText } from "../../jobs/domain/time-fit.ts";
 import { laneFacts } from "../../store/hold.ts";
 import { deadPlaces, errorGroups, GROUPED_JOBS_MAX } from "../../store/jobs/error-group.ts";
 import { jobNeeds } from "../../lease/store/time-fit.ts";
-import { blockedKeys } from "../../store/limits/dead-turn.ts";
+import { blockedKeys } from "../../ordering/store/dead-ticket.ts";
 import { laneHeads, laneQueuedCounts, type LaneHead } from "../../store/waiting-lane.ts";
 import type { Lanes } from "../lanes.ts";
 import type { Workers } from "../workers/workers.ts";

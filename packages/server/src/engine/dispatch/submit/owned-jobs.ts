@@ -8,7 +8,7 @@ import { jobTakeBack } from "../../jobs/store/job-change.ts";
 import { refersToValues, valuesOwn } from "../../jobs/store/value-owner.ts";
 import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import type { OwnedJob } from "../../jobs/transactions/job-owner.ts";
-import { inheritTurns } from "../../transactions/turns.ts";
+import { inheritTurns } from "../../ordering/transactions/tickets.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
 import type { Placement } from "./place.ts";

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 
 import type { JobLimit } from "../views/limit-view.ts";
 import type { StoredLimit } from "../job-limit.ts";
-import { sharedOrderName } from "./shared-order.ts";
+import { sharedOrderName } from "../../ordering/domain/shared-order.ts";
 
 export interface Renamed {
   readonly from: string;

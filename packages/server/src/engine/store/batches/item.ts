@@ -7,7 +7,7 @@ import { sql } from "../../../db/sql.ts";
 import type { Item } from "../../domain/batches/form-batches.ts";
 import { isReadyIn, nameFor, openLane, type LaneShare } from "../../lease/store/job-lease.ts";
 import type { ReadyJob } from "../limits/waiting.ts";
-import { batchedTurn } from "./batched-turn.ts";
+import { batchedTurn } from "../../ordering/store/batched-ticket.ts";
 
 export interface ItemHead {
   readonly id: string;

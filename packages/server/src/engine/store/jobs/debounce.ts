@@ -8,7 +8,7 @@ import { sql } from "../../../db/sql.ts";
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import type { Permits } from "../../domain/job-limit.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
-import { hasTurn } from "../limits/turn.ts";
+import { hasTurn } from "../../ordering/store/ticket.ts";
 import type { NewJob } from "./job-insert.ts";
 
 export interface DebounceClaim {

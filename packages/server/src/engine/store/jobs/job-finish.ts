@@ -14,7 +14,7 @@ import { FATAL_TIMEOUT } from "../../jobs/domain/retry.ts";
 import { ALONE_CRASHES, HARMLESS_LOSSES } from "../../lease/domain/poison-jobs.ts";
 import { runningBatch } from "../../jobs/store/batch-membership.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
-import { hasTurn } from "../limits/turn.ts";
+import { hasTurn } from "../../ordering/store/ticket.ts";
 import { incidentInsert } from "../../risks/store/risk.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "../../jobs/store/fence.ts";
 import { startByBeforeLease } from "../../lease/store/lease-transition.ts";

@@ -7,7 +7,7 @@ import type { StoredLimit } from "../../domain/job-limit.ts";
 import { RUNNING_QUOTA } from "../../domain/running-quota.ts";
 import type { JobLimit, JobLimitView, JobRate } from "../../domain/views/limit-view.ts";
 import { noteLimitChange } from "./limit-change.ts";
-import { firstOf } from "./turn.ts";
+import { firstOf } from "../../ordering/store/ticket.ts";
 import type { Renamed } from "../../domain/orders/renamed-order.ts";
 
 interface LimitRow {

@@ -7,7 +7,7 @@ import { runningBatch } from "../../jobs/store/batch-membership.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 import { isIndexedFor } from "../../jobs/store/namespace.ts";
 import { KEY_LOCK } from "./permit.ts";
-import { hasTurn } from "./turn.ts";
+import { hasTurn } from "../../ordering/store/ticket.ts";
 
 /** Notes that limits of a namespace changed. For a `with`. @param isChanged a condition */
 export function noteLimitChange(namespaceId: number, isChanged: Statement): Statement {

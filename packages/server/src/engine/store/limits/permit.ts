@@ -7,7 +7,7 @@ import { integerArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { isAnyPlaceKept, keepersOf } from "./kept-place.ts";
-import { firstOf } from "./turn.ts";
+import { firstOf } from "../../ordering/store/ticket.ts";
 
 export interface KeyRow {
   readonly key: string;

@@ -1,10 +1,10 @@
-/** Keeps the jobs of ordered limits in their order. How: engine/store/limits/turn.ts. */
-import { LEASE_BATCH_MAX } from "../../base/limits.ts";
-import type { Db } from "../../db/db.ts";
-import { isOrdered } from "../jobs/domain/new-job.ts";
-import type { NewJob } from "../store/jobs/job-insert.ts";
-import * as store from "../store/limits/turn.ts";
-import { NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
+/** Keeps the jobs of ordered limits in their order. How: engine/ordering/store/ticket.ts. */
+import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
+import type { Db } from "../../../db/db.ts";
+import { isOrdered } from "../../jobs/domain/new-job.ts";
+import type { NewJob } from "../../store/jobs/job-insert.ts";
+import * as store from "../store/ticket.ts";
+import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 
 /** A repaired run starts a new job for a dead step. That job must not wait behind the dead one. @param jobs inserted by this transaction */
 export async function inheritTurns(tx: Db, jobs: readonly NewJob[]): Promise<Effects> {

@@ -11,7 +11,7 @@ import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobState } from "../../jobs/domain/job.ts";
-import { turnsBatchedWith } from "../batches/batched-turn.ts";
+import { turnsBatchedWith } from "./batched-ticket.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 
 /** Subtracted from a position, it makes that negative. */

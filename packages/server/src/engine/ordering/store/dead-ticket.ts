@@ -3,12 +3,12 @@ import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import type { Blocker } from "../../domain/orders/blocker.ts";
+import type { Blocker } from "../domain/blocker.ts";
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { expiryOf } from "../../jobs/store/event.ts";
 import { errorMember } from "../../jobs/store/error-fingerprint.ts";
 import { isAsked, isAskedTask, isAskedWork, namespaceName, type RiskRow } from "../../risks/store/risk.ts";
-import { firstOf, whenDeadOf } from "./turn.ts";
+import { firstOf, whenDeadOf } from "./ticket.ts";
 
 interface RunStep {
   readonly runId: string;
