@@ -13,7 +13,7 @@ import {
 } from "../base/limits.ts";
 import { hasWaitingBulks } from "../base/memory/memory-budget.ts";
 import { failIfReset, requireUnrestored, type Core, type Dispatch } from "./core.ts";
-import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "./dispatch/apply-limits.ts";
+import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "./limits/dispatch/apply-limits.ts";
 import { readmittingTicks } from "./transactions/readmit-ticks.ts";
 import { Ageing } from "./dispatch/loops/ageing.ts";
 import { BacklogSampler } from "./dispatch/loops/backlog-sampler.ts";
@@ -29,7 +29,7 @@ import { PolledAttempts } from "./dispatch/workers/polled-attempts.ts";
 import { releaseSchemaJobsOnce } from "./dispatch/workers/schema-release.ts";
 import { every, unlessIdle, type Loop } from "./server-module.ts";
 import { jobCancelRequested } from "./lease/store/job-lease.ts";
-import { wakeWaitingJobs } from "./transactions/wake-keys.ts";
+import { wakeWaitingJobs } from "./limits/transactions/wake-keys.ts";
 import { noteRefusedServer } from "./transactions/refuse-server.ts";
 
 /** Charts are behind by so much. */

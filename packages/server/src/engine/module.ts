@@ -26,7 +26,7 @@ import type { EngineParts } from "./operations/context.ts";
 import { JOB_CHANGES } from "./operations/job-changes.ts";
 import { JOB_LISTS } from "./jobs/operations/job-lists.ts";
 import { JOB_READS } from "./jobs/operations/job-reads.ts";
-import { LIMITS } from "./operations/limits.ts";
+import { LIMITS } from "./limits/operations/limits.ts";
 import { QUEUES } from "./operations/queues.ts";
 import { SECRETS } from "./secrets/operations/secrets.ts";
 import { TASKS } from "./operations/tasks.ts";

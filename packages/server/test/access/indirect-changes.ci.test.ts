@@ -5,7 +5,7 @@ import { before, describe, it } from "node:test";
 import type { Operations } from "../../src/app/operations.ts";
 import type { Permission } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
-import { overdueAttemptPut } from "../../src/engine/store/limits/overdue-attempt.ts";
+import { overdueAttemptPut } from "../../src/engine/limits/store/overdue-attempt.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { present } from "../engine/a-job.ts";

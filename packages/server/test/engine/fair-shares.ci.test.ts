@@ -5,7 +5,7 @@ import type { Operations } from "../../src/app/operations.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import type { JobSpec } from "../../src/engine/jobs/domain/job-spec.ts";
-import { sharePrune } from "../../src/engine/store/limits/share.ts";
+import { sharePrune } from "../../src/engine/limits/store/fair-share.ts";
 import {
   anEngine,
   aPlayedWorker,

@@ -8,7 +8,7 @@ import { sql } from "../../src/db/sql.ts";
 import { pruneJobs } from "../../src/engine/dispatch/loops/prune-jobs.ts";
 import type { JobDelivery } from "../../src/engine/dispatch/workers/worker-session.ts";
 import type { JobSpec } from "../../src/engine/jobs/domain/job-spec.ts";
-import type { JobLimit } from "../../src/engine/domain/views/limit-view.ts";
+import type { JobLimit } from "../../src/engine/limits/domain/limit-view.ts";
 import { pruneRuns } from "../../src/workflows/module.ts";
 import {
   anEngine,

@@ -5,7 +5,7 @@ import { before, describe, it } from "node:test";
 import { DEFAULT_NAMESPACE } from "../../src/base/scope.ts";
 import type { Database, Db } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import { locksOf } from "../../src/engine/transactions/key-locks.ts";
+import { locksOf } from "../../src/engine/limits/transactions/key-locks.ts";
 import { scheduleLock } from "../../src/schedules/store/schedule.ts";
 import { runLimitLock } from "../../src/workflows/store/run-limit.ts";
 import { runLock } from "../../src/workflows/store/run.ts";

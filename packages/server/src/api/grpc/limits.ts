@@ -1,6 +1,6 @@
 /** baton.v1.LimitService. */
 import { LimitServiceDefinition } from "@baton/sdk/contract";
-import { LimitDefinition } from "../../engine/domain/views/limit-view.ts";
+import { LimitDefinition } from "../../engine/limits/domain/limit-view.ts";
 import type { Method, MethodContext } from "./methods.ts";
 import { fromMessage } from "../../requests/present.ts";
 import { serve } from "./serve.ts";

@@ -1,7 +1,7 @@
 /** Limits of jobs and steps. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { Limit, limitOptions, StepLimitUse } from "../../engine/domain/views/limit-view.ts";
+import { Limit, limitOptions, StepLimitUse } from "../../engine/limits/domain/limit-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { conditionally, preconditionOf } from "./precondition.ts";

@@ -25,7 +25,7 @@ import {
   LogLine,
   LogPage,
 } from "../../engine/jobs/domain/job-view.ts";
-import { Limit, StepLimitUse } from "../../engine/domain/views/limit-view.ts";
+import { Limit, StepLimitUse } from "../../engine/limits/domain/limit-view.ts";
 import { Namespace } from "../../engine/jobs/domain/namespace-view.ts";
 import { Queue, Summary } from "../../engine/domain/views/queue-view.ts";
 import { RiskSchema } from "../../engine/risks/domain/risk-view.ts";

@@ -6,7 +6,7 @@ import { STRICT, type ExpressionContext } from "../../base/expression/evaluate-e
 import { fillKey, passesFilter } from "../../base/expression/trigger.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { REASON_CHARACTERS_MAX } from "../../base/limits.ts";
-import { tagValues } from "../../engine/domain/job-limit.ts";
+import { tagValues } from "../../engine/limits/domain/job-limit.ts";
 import type { EventRule } from "../../workflows/domain/program.ts";
 import type { DeliveryView, NewAppEvent } from "./app-event.ts";
 

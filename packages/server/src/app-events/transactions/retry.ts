@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 
 import { AppError } from "../../base/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { limitKeyLock } from "../../engine/store/limits/permit.ts";
-import { locksOf } from "../../engine/transactions/key-locks.ts";
+import { limitKeyLock } from "../../engine/limits/store/permit.ts";
+import { locksOf } from "../../engine/limits/transactions/key-locks.ts";
 import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
 import { nameLock } from "../../workflows/store/missed-event.ts";
 import { runSubscriptionList } from "../../workflows/store/run-subscription.ts";

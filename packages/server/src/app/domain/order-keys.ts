@@ -16,7 +16,7 @@ import { fillStartOptions } from "../../app-events/domain/start-options.ts";
 import type { ExpressionContext } from "../../base/expression/evaluate-expression.ts";
 import { fillInput, fillKey, passesFilter } from "../../base/expression/trigger.ts";
 import { readJson } from "../../base/json/exact-json.ts";
-import type { PermitsOfJob } from "../../engine/domain/job-limit.ts";
+import type { PermitsOfJob } from "../../engine/limits/domain/job-limit.ts";
 import { runKeyOf } from "../../workflows/domain/messages/event-rules.ts";
 import type { EventRule, Program } from "../../workflows/domain/program.ts";
 import { limitOfRun } from "../../workflows/domain/run-limit.ts";

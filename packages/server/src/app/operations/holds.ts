@@ -15,10 +15,10 @@ import {
   type Pause,
   type PauseRequest,
 } from "../../engine/pauses/domain/pause.ts";
-import type { JobLimit } from "../../engine/domain/views/limit-view.ts";
-import { limitNotFound } from "../../engine/operations/limits.ts";
+import type { JobLimit } from "../../engine/limits/domain/limit-view.ts";
+import { limitNotFound } from "../../engine/limits/operations/limits.ts";
 import { requireTask } from "../../engine/operations/tasks.ts";
-import { limitList } from "../../engine/store/limits/job-limit.ts";
+import { limitList } from "../../engine/limits/store/job-limit.ts";
 import { pauseList } from "../../engine/pauses/store/pause.ts";
 import { workerIsKnown } from "../../engine/store/worker.ts";
 import { beginPause, endPause } from "../../engine/transactions/change-pauses.ts";

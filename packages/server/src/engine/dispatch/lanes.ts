@@ -17,7 +17,7 @@ import {
   makeQueue,
   type LaneRefusals,
 } from "../transactions/make-lanes.ts";
-import { JobLimits } from "./job-limits.ts";
+import { JobLimits } from "../limits/dispatch/job-limits.ts";
 import { Lane } from "./lane.ts";
 import { laneHeld } from "../pauses/store/pause.ts";
 

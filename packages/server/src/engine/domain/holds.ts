@@ -8,8 +8,8 @@ import type { JobError, JobState } from "../jobs/domain/job.ts";
 import { blockerRepairs, type Blocker } from "../ordering/domain/blocker.ts";
 import { mayHaveWorked } from "../jobs/domain/at-most-once.ts";
 import { resumeCommand, type Pausable, type Pause } from "../pauses/domain/pause.ts";
-import { RUNNING_QUOTA } from "./running-quota.ts";
-import type { JobLimit } from "./views/limit-view.ts";
+import { RUNNING_QUOTA } from "../limits/domain/running-quota.ts";
+import type { JobLimit } from "../limits/domain/limit-view.ts";
 import type { TaskBatch } from "./views/task-view.ts";
 import {
   MISSING_VERSION_REMEDY,

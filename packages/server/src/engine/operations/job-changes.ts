@@ -4,7 +4,7 @@ import { uuidOf, type RequestId } from "../../base/job-id.ts";
 import { namesText, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
-import { limitRedrivenBy } from "../dispatch/apply-limits.ts";
+import { limitRedrivenBy } from "../limits/dispatch/apply-limits.ts";
 import { checkFilter, checkReason } from "../jobs/domain/check-spec.ts";
 import type { JobSpec, SubmitResult } from "../jobs/domain/job-spec.ts";
 import type { Owner } from "../jobs/domain/job.ts";

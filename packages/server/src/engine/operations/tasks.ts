@@ -8,7 +8,7 @@ import { refuse } from "../../base/pages.ts";
 import type { Database } from "../../db/db.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
-import { defineLimits } from "../dispatch/apply-limits.ts";
+import { defineLimits } from "../limits/dispatch/apply-limits.ts";
 import { isAtMostOnce } from "../jobs/domain/at-most-once.ts";
 import { checkDefinition } from "../jobs/domain/check-spec.ts";
 import type { TaskDefinition } from "../domain/views/task-view.ts";

@@ -10,8 +10,8 @@ import { runsWith } from "../jobs/store/lease-batch.ts";
 import { slotsTaken, type LaneName } from "./lane.ts";
 import { isSuspect } from "../lease/store/poison-job.ts";
 import { isWorkerPaused } from "../pauses/store/pause.ts";
-import { keepersOf } from "./limits/kept-place.ts";
-import { overdueHolderOf } from "./limits/overdue-attempt.ts";
+import { keepersOf } from "../limits/store/reservation.ts";
+import { overdueHolderOf } from "../limits/store/overdue-attempt.ts";
 import { blockerOf } from "../ordering/store/dead-ticket.ts";
 import { isOpen } from "./worker.ts";
 

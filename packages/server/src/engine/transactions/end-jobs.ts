@@ -6,7 +6,7 @@
 import type { Database, Db } from "../../db/db.ts";
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import { readingAfter, type Transaction } from "../../db/transaction.ts";
-import type { Permits } from "../domain/job-limit.ts";
+import type { Permits } from "../limits/domain/job-limit.ts";
 import { fenceOf, type AttemptRef, type Owner } from "../jobs/domain/job.ts";
 import type { EndedAttempt } from "../domain/outcome.ts";
 import type { RetryPolicy } from "../jobs/domain/retry.ts";
@@ -34,7 +34,7 @@ import {
   type EndedJob,
   type JobOwners,
 } from "../jobs/transactions/job-owner.ts";
-import { closeKeys, givePermitsBack, keepPlaces, replaceInLine } from "./permits.ts";
+import { closeKeys, givePermitsBack, keepPlaces, replaceInLine } from "../limits/transactions/permits.ts";
 import { passTurns } from "../ordering/transactions/tickets.ts";
 
 /** How an attempt ends, as it was decided. */
@@ -44,7 +44,7 @@ export type AttemptEnd = Pick<EndedJob, "isAtMostOnce" | "cause"> & {
   readonly permits?: Permits | undefined;
   /** The keys of its limits let no other job start for so long: an API said "try again later". */
   readonly closesLimitsMs?: number | undefined;
-  /** See store/limits/kept-place.ts. */
+  /** See limits/store/reservation.ts. */
   readonly keptLimit?: string | undefined;
   /** Of its job. */
   readonly laneId: number;

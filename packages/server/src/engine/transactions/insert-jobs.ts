@@ -2,7 +2,7 @@
 import { LEASE_BATCH_MAX } from "../../base/limits.ts";
 import type { Db } from "../../db/db.ts";
 import { isOrdered } from "../jobs/domain/new-job.ts";
-import { TURN_PREFIX } from "../domain/permits.ts";
+import { TURN_PREFIX } from "../limits/domain/permits.ts";
 import { jobInsert, type InsertedJob, type NewJob } from "../store/jobs/job-insert.ts";
 import type { Receipt } from "../jobs/store/receipt.ts";
 import { turnTake } from "../ordering/store/ticket.ts";

@@ -6,7 +6,7 @@ import { workerLockConnection, type WorkerKey } from "../store/worker.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { endIdleJobs } from "./end-jobs.ts";
 import { lockOwners, type JobOwners } from "../jobs/transactions/job-owner.ts";
-import { givePermitsBack } from "./permits.ts";
+import { givePermitsBack } from "../limits/transactions/permits.ts";
 
 /**
  * Puts jobs that no handler has seen back into their places, as if they had not been leased. Those that were cancelled

@@ -2,7 +2,7 @@ import { hasOpaque } from "@baton/sdk/internal";
 
 import { AppError } from "../../base/errors.ts";
 import { containsOpaque, OPAQUE_WORDS } from "../../base/json/opaque-json.ts";
-import { OPAQUE_KEY } from "../../engine/domain/job-limit.ts";
+import { OPAQUE_KEY } from "../../engine/limits/domain/job-limit.ts";
 import type { Happening } from "./decision.ts";
 import type { Program } from "./program.ts";
 import { limitOfRun } from "./run-limit.ts";

@@ -5,7 +5,7 @@
 import { STEP_NUMBERS } from "../../base/limits.ts";
 import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
 import type { RetryPolicy } from "../../engine/jobs/domain/retry.ts";
-import type { WhenFull } from "../../engine/domain/when-full.ts";
+import type { WhenFull } from "../../engine/limits/domain/when-full.ts";
 
 /** When a step runs after the steps that it needs have ended. */
 export const STEP_CONDITIONS = ["succeeded", "ended", "failed"] as const;

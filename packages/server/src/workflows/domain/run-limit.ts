@@ -4,8 +4,8 @@ import { hashText } from "../../base/hash-text.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
 import { checkName, checkText } from "../../base/names.ts";
-import { textOf } from "../../engine/domain/job-limit.ts";
-import type { WhenFull } from "../../engine/domain/when-full.ts";
+import { textOf } from "../../engine/limits/domain/job-limit.ts";
+import type { WhenFull } from "../../engine/limits/domain/when-full.ts";
 import type { Program } from "./program.ts";
 
 export interface LimitOfRun {

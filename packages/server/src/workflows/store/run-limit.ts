@@ -2,7 +2,7 @@
 import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
-import { KEY_LOCK } from "../../engine/store/limits/permit.ts";
+import { KEY_LOCK } from "../../engine/limits/store/permit.ts";
 import type { WaitingRun } from "../domain/admit-runs.ts";
 import type { RunLimit } from "./run.ts";
 import { TICK_AWAITED } from "../../engine/jobs/domain/job.ts";

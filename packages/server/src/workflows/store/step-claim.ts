@@ -3,7 +3,7 @@ import { integerArray, textArray } from "../../db/array-parameter.ts";
 import { ms } from "../../db/clock.ts";
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
-import type { StepLimitUseView } from "../../engine/domain/views/limit-view.ts";
+import type { StepLimitUseView } from "../../engine/limits/domain/limit-view.ts";
 import type { StepLimit } from "../domain/functions/checked-record.ts";
 
 /** The class of the advisory locks: "step" in ASCII. */

@@ -11,9 +11,9 @@ import {
   deadTurnReclaim,
   deadTurnWaits,
 } from "../../engine/ordering/store/dead-ticket.ts";
-import { limitKeyLock } from "../../engine/store/limits/permit.ts";
+import { limitKeyLock } from "../../engine/limits/store/permit.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { locksOf } from "../../engine/transactions/key-locks.ts";
+import { locksOf } from "../../engine/limits/transactions/key-locks.ts";
 import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
 import { waitsToPass } from "../domain/key-deadlocks.ts";
 import { warn } from "../domain/repairs/unresolved.ts";

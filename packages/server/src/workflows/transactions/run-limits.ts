@@ -7,7 +7,7 @@
 import { AppError } from "../../base/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { lockOwners, type JobOwners } from "../../engine/jobs/transactions/job-owner.ts";
-import { locksOf } from "../../engine/transactions/key-locks.ts";
+import { locksOf } from "../../engine/limits/transactions/key-locks.ts";
 import { runsWithRoom } from "../domain/admit-runs.ts";
 import * as store from "../store/run-limit.ts";
 import type { RunRow } from "../store/run.ts";

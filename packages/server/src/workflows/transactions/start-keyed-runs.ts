@@ -7,7 +7,7 @@ import type { Database } from "../../db/db.ts";
 import { requireReplicated } from "../../db/replication.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { Debounce } from "../../engine/jobs/domain/job-spec.ts";
-import type { WhenFull } from "../../engine/domain/when-full.ts";
+import type { WhenFull } from "../../engine/limits/domain/when-full.ts";
 import {
   idempotencyClaim,
   idempotencyHeld,

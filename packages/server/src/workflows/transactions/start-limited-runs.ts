@@ -1,6 +1,6 @@
 /** Starts runs as far as their limits let them. */
 import type { Transaction } from "../../db/transaction.ts";
-import type { WhenFull } from "../../engine/domain/when-full.ts";
+import type { WhenFull } from "../../engine/limits/domain/when-full.ts";
 import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { lockOwners } from "../../engine/jobs/transactions/job-owner.ts";
 import { admitRuns, liveRunsNeeded, type NewLimitedRun } from "../domain/admit-runs.ts";

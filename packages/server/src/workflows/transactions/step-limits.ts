@@ -9,7 +9,7 @@
  */
 import type { Db } from "../../db/db.ts";
 import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { limitsToClose, type PermitKey } from "../../engine/domain/permits.ts";
+import { limitsToClose, type PermitKey } from "../../engine/limits/domain/permits.ts";
 import type { CheckedRecord } from "../domain/functions/checked-record.ts";
 import type { FunctionDraft } from "../domain/functions/function-draft.ts";
 import { isFinal } from "../domain/functions/history.ts";

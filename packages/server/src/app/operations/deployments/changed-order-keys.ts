@@ -1,10 +1,10 @@
 /** Finds jobs that later jobs could pass, because their order gets another key. */
 import { show } from "../../../base/names.ts";
-import { limitsOfTask } from "../../../engine/dispatch/job-limits.ts";
-import { LimitedJobs, type StoredLimit } from "../../../engine/domain/job-limit.ts";
-import { renamedOrders } from "../../../engine/domain/orders/renamed-order.ts";
+import { limitsOfTask } from "../../../engine/limits/dispatch/job-limits.ts";
+import { LimitedJobs, type StoredLimit } from "../../../engine/limits/domain/job-limit.ts";
+import { renamedOrders } from "../../../engine/limits/domain/renamed-order.ts";
 import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
-import { limitList } from "../../../engine/store/limits/job-limit.ts";
+import { limitList } from "../../../engine/limits/store/job-limit.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import { counted } from "../../domain/deployments/counted.ts";
 import type { Danger } from "../../domain/deployments/deployment-view.ts";

@@ -2,7 +2,7 @@
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import { refuse } from "../../../base/pages.ts";
-import { limitsOfTask, requireOrderKept } from "../../../engine/dispatch/job-limits.ts";
+import { limitsOfTask, requireOrderKept } from "../../../engine/limits/dispatch/job-limits.ts";
 import {
   checkManifest,
   type CheckedManifest,
@@ -23,11 +23,11 @@ import {
   storedTemplates,
   templatesIn,
 } from "../../../engine/domain/manifests/templates.ts";
-import { renamedOrders } from "../../../engine/domain/orders/renamed-order.ts";
+import { renamedOrders } from "../../../engine/limits/domain/renamed-order.ts";
 import { sharedOrderName } from "../../../engine/ordering/domain/shared-order.ts";
 import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
 import { checkHello, type WorkerHello } from "../../../engine/domain/worker-hello.ts";
-import { limitList } from "../../../engine/store/limits/job-limit.ts";
+import { limitList } from "../../../engine/limits/store/job-limit.ts";
 import { declaredAround } from "../../../engine/store/manifests/declared.ts";
 import { manifestRanks } from "../../../engine/store/manifests/manifest.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";

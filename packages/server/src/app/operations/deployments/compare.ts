@@ -17,10 +17,10 @@ import {
   type Manifest,
   type Rollout,
 } from "../../../engine/domain/manifests/manifest.ts";
-import type { JobLimit } from "../../../engine/domain/views/limit-view.ts";
+import type { JobLimit } from "../../../engine/limits/domain/limit-view.ts";
 import type { TaskDefinition } from "../../../engine/domain/views/task-view.ts";
 import { taskList } from "../../../engine/store/lane.ts";
-import { definitionOf, limitList } from "../../../engine/store/limits/job-limit.ts";
+import { definitionOf, limitList } from "../../../engine/limits/store/job-limit.ts";
 import {
   checkSchedule,
   type ScheduleRequest,

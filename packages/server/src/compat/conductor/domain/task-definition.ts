@@ -10,7 +10,7 @@ import {
   type RetryPolicy,
   type RetryStrategy,
 } from "../../../engine/jobs/domain/retry.ts";
-import type { JobLimit } from "../../../engine/domain/views/limit-view.ts";
+import type { JobLimit } from "../../../engine/limits/domain/limit-view.ts";
 import type { TaskDefinition } from "../../../engine/domain/views/task-view.ts";
 import type { ConductorTaskDef } from "./definition.ts";
 import { rootsIn } from "./parameters.ts";

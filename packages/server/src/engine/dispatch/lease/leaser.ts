@@ -17,7 +17,7 @@ import {
   type LeaseRow,
   type Search,
 } from "../../lease/store/job-lease.ts";
-import { leaseLimited } from "../../transactions/lease-limited.ts";
+import { leaseLimited } from "../../limits/transactions/lease-limited.ts";
 import type { Lane } from "../lane.ts";
 import type { Lanes } from "../lanes.ts";
 import type { LeaseTurn, WorkerGroup } from "../workers/worker-group.ts";

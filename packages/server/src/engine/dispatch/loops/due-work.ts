@@ -3,12 +3,12 @@ import type { Among } from "../../../db/among.ts";
 import { SWEEP_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { jobExpired, jobNextDue, type jobPromote } from "../../jobs/store/job-change.ts";
-import { limitKeyNextOpening } from "../../store/limits/permit.ts";
+import { limitKeyNextOpening } from "../../limits/store/permit.ts";
 import { pauseNextOver } from "../../pauses/store/pause.ts";
 import { endPausesOver } from "../../transactions/change-pauses.ts";
 import { NO_EFFECTS } from "../../jobs/transactions/effects.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
-import { openKeys } from "../../transactions/wake-keys.ts";
+import { openKeys } from "../../limits/transactions/wake-keys.ts";
 import { expireJobs } from "../../transactions/sweep.ts";
 import type { DueWork } from "../../background/dispatch/due-batches.ts";
 

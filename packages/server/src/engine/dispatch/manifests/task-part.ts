@@ -5,21 +5,21 @@ import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { workflowOfTarget, type SentDeclaration } from "../../domain/manifests/manifest.ts";
-import type { JobLimit } from "../../domain/views/limit-view.ts";
+import type { JobLimit } from "../../limits/domain/limit-view.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import { nameCounts, taskDeleteUnused, taskPut } from "../../store/lane.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
-import { defineLimits } from "../apply-limits.ts";
-import { limitsOfTask, type Defining } from "../job-limits.ts";
+import { defineLimits } from "../../limits/dispatch/apply-limits.ts";
+import { limitsOfTask, type Defining } from "../../limits/dispatch/job-limits.ts";
 import type { Lanes } from "../lanes.ts";
 import type { ManifestPart, Wanted, Written } from "./part.ts";
 import { show } from "../../../base/names.ts";
-import { inactiveDelete } from "../../store/limits/inactive-limit.ts";
-import { limitList, limitPausedList } from "../../store/limits/job-limit.ts";
+import { inactiveDelete } from "../../limits/store/inactive-limit.ts";
+import { limitList, limitPausedList } from "../../limits/store/job-limit.ts";
 import {
   inactiveDeclarationList,
   inactiveDeclarationPut,
-} from "../../store/manifests/inactive-declaration.ts";
+} from "../../limits/store/inactive-declaration.ts";
 
 export interface TaskParts {
   readonly db: Database;

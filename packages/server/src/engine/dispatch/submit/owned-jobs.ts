@@ -1,7 +1,7 @@
 /** Inserts the jobs that the engine starts by itself: ticks of schedules and steps of runs. Their specs were checked when their owner was made. */
 import { newJobId } from "../../../base/job-id.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import type { PermitsOfJob } from "../../domain/job-limit.ts";
+import type { PermitsOfJob } from "../../limits/domain/job-limit.ts";
 import { isWithoutDefinition, queueOf, isOrdered } from "../../jobs/domain/new-job.ts";
 import { wantsText } from "../../jobs/domain/worker-selector.ts";
 import { jobTakeBack } from "../../jobs/store/job-change.ts";

@@ -5,7 +5,7 @@ import { BULK_JOBS_MAX } from "../../../base/limits.ts";
 import type { SpecProblem } from "../../../base/names.ts";
 import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
 import { checkSpec, maxAttemptsOf } from "../../jobs/domain/check-spec.ts";
-import type { PermitsOfJob } from "../../domain/job-limit.ts";
+import type { PermitsOfJob } from "../../limits/domain/job-limit.ts";
 import type { JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
 import {
   DEFAULT_QUEUE,

@@ -13,7 +13,7 @@ import { DEFAULT_SCOPE } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
-import { limitPut } from "../../store/limits/job-limit.ts";
+import { limitPut } from "../../limits/store/job-limit.ts";
 import { EndWriter } from "../outcomes/end-writer.ts";
 import { PREFETCH_WAIT_MS_MAX, PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { JobDelivery } from "./worker-session.ts";

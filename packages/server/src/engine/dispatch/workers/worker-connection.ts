@@ -10,7 +10,7 @@ import { fenceOf, type AttemptRef, type JobError, type NewLogLine } from "../../
 import { BLOCKED_MS_MIN, isAbandonedInReleasedWords, type RiskKind } from "../../risks/domain/risks.ts";
 import { remainingLeaseMs, type LeaseTerms } from "../../domain/worker-hello.ts";
 import { jobHear, logCount, type ProgressReport } from "../../store/jobs/job-notes.ts";
-import { overdueAttemptPut } from "../../store/limits/overdue-attempt.ts";
+import { overdueAttemptPut } from "../../limits/store/overdue-attempt.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
 import { secretInputs } from "../../secrets/store/secret.ts";
 import { valuesOwn } from "../../jobs/store/value-owner.ts";

@@ -33,7 +33,7 @@ import {
   type WorkerKey,
 } from "../../store/worker.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
-import { takeJob } from "../../transactions/permits.ts";
+import { takeJob } from "../../limits/transactions/permits.ts";
 import { NO_SECRET_KEYS, readSecrets, type SecretKeys } from "../../secrets/transactions/secrets.ts";
 import { releaseWorker } from "../../transactions/sweep.ts";
 import type { RegisterParts, Registration } from "../manifests/register-worker.ts";

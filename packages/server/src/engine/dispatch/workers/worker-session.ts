@@ -7,7 +7,7 @@ import { NO_DECLARATIONS, type Declarations } from "../../domain/batches/declara
 import type { Membership } from "../../jobs/domain/batch-membership.ts";
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import { idleSilenceMsMax } from "../../domain/heartbeat.ts";
-import type { Permits } from "../../domain/job-limit.ts";
+import type { Permits } from "../../limits/domain/job-limit.ts";
 import { fenceOf, type AttemptRef, type Owner } from "../../jobs/domain/job.ts";
 import { SUSPECT_CRASHES } from "../../lease/domain/poison-jobs.ts";
 import type { Labels } from "../../jobs/domain/worker-selector.ts";

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
-import { OPAQUE_KEY, textOf } from "../job-limit.ts";
+import { OPAQUE_KEY, textOf } from "../../limits/domain/job-limit.ts";
 
 /** Of the inputs of one batch, stored values included. A batch must fit into one message. */
 export const INPUT_BYTES_MAX = 4 * 1024 * 1024;

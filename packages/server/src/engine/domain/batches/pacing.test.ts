@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 
 import { decideOutcome } from "../outcome.ts";
-import { decidePermits, forBatches, type PermitKey } from "../permits.ts";
+import { decidePermits, forBatches, type PermitKey } from "../../limits/domain/permits.ts";
 import { Outage } from "./outage.ts";
 
 const OWN = { inUse: 0, isOfOneTask: true };

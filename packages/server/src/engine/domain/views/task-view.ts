@@ -11,7 +11,7 @@ import {
 } from "../../../base/schema.ts";
 import { optionSchemas } from "../../jobs/domain/option-schemas.ts";
 import type { RetryPolicy } from "../../jobs/domain/retry.ts";
-import { LimitDefinition } from "./limit-view.ts";
+import { LimitDefinition } from "../../limits/domain/limit-view.ts";
 
 const notify = Type.Array(Type.String(), {
   description: "Channels to notify of dead jobs, or notification rules to apply.",

@@ -5,12 +5,12 @@ import { fingerprintsOf, type Fingerprints } from "../../../base/json/fingerprin
 import type { SpecProblem } from "../../../base/names.ts";
 import { isAtMostOnce } from "./at-most-once.ts";
 import { jobOptions, STATUS_TASK, SYSTEM_QUEUE, type JobOptions } from "./check-spec.ts";
-import type { Share } from "../../domain/fair-share.ts";
-import type { Permits, PermitsOfJob } from "../../domain/job-limit.ts";
+import type { Share } from "../../limits/domain/fair-share.ts";
+import type { Permits, PermitsOfJob } from "../../limits/domain/job-limit.ts";
 import type { JobSpec } from "./job-spec.ts";
 import type { Owner } from "./job.ts";
 import type { TaskDefinition } from "../../domain/views/task-view.ts";
-import type { Cap } from "../../domain/when-full.ts";
+import type { Cap } from "../../limits/domain/when-full.ts";
 
 /** Where jobs go that name no queue. */
 export const DEFAULT_QUEUE = "default";

@@ -20,7 +20,7 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Membership } from "../../jobs/domain/batch-membership.ts";
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
-import type { Permits } from "../../domain/job-limit.ts";
+import type { Permits } from "../../limits/domain/job-limit.ts";
 import type { JobError } from "../../jobs/domain/job.ts";
 import { BLOCKED } from "../domain/poison-jobs.ts";
 import { membershipText, runningBatch } from "../../jobs/store/batch-membership.ts";

@@ -5,7 +5,7 @@
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Membership } from "../../jobs/domain/batch-membership.ts";
-import type { Permits } from "../../domain/job-limit.ts";
+import type { Permits } from "../../limits/domain/job-limit.ts";
 import { insertBatchHistory } from "./batch-history.ts";
 import { leasedBatchId, leasedIn, runningBatch } from "../../jobs/store/batch-membership.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";

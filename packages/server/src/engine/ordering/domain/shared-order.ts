@@ -2,7 +2,7 @@
  * Orders that limits share by `sharedAs`. The keys of a limit begin with its id, so a shared order is a limit of its own, which covers no
  * job. A job takes its key's value there too. It outlives each of its members, so a renamed task keeps the order.
  */
-import type { JobLimit } from "../../domain/views/limit-view.ts";
+import type { JobLimit } from "../../limits/domain/limit-view.ts";
 
 /** No task can have this name. */
 const NO_TASK = "*";

@@ -6,7 +6,7 @@ import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { Item } from "../../domain/batches/form-batches.ts";
 import { isReadyIn, nameFor, openLane, type LaneShare } from "../../lease/store/job-lease.ts";
-import type { ReadyJob } from "../limits/waiting.ts";
+import type { ReadyJob } from "../../limits/store/waiting.ts";
 import { batchedTurn } from "../../ordering/store/batched-ticket.ts";
 
 export interface ItemHead {

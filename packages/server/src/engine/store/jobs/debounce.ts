@@ -6,7 +6,7 @@ import { bigintArray, integerArray, textArray, uuidArray } from "../../../db/arr
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
-import type { Permits } from "../../domain/job-limit.ts";
+import type { Permits } from "../../limits/domain/job-limit.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 import { hasTurn } from "../../ordering/store/ticket.ts";
 import type { NewJob } from "./job-insert.ts";

@@ -7,7 +7,7 @@ import { LOST_ATTEMPTS_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Membership } from "../../jobs/domain/batch-membership.ts";
-import type { Permits } from "../../domain/job-limit.ts";
+import type { Permits } from "../../limits/domain/job-limit.ts";
 import type { FinalState, JobError, Outcome } from "../../jobs/domain/job.ts";
 import { isDoubt } from "../../jobs/domain/at-most-once.ts";
 import { FATAL_TIMEOUT } from "../../jobs/domain/retry.ts";

@@ -1,6 +1,6 @@
 /** Lets jobs in whose limits do not let them wait: some are refused, some end at once, and some take the place of others. */
 import type { Transaction } from "../../../db/transaction.ts";
-import { limitIdOf } from "../../domain/job-limit.ts";
+import { limitIdOf } from "../../limits/domain/job-limit.ts";
 import { LIVE_STATES } from "../../jobs/domain/job.ts";
 import {
   decideCaps,
@@ -8,14 +8,14 @@ import {
   type CapDecision,
   type CapKey,
   type ReachedCap,
-} from "../../domain/when-full.ts";
+} from "../../limits/domain/when-full.ts";
 import { jobLockMany } from "../../jobs/store/job-change.ts";
-import { limitGet } from "../../store/limits/job-limit.ts";
-import * as store from "../../store/limits/limit-member.ts";
+import { limitGet } from "../../limits/store/job-limit.ts";
+import * as store from "../../limits/store/limit-member.ts";
 import { cancelJobsIn } from "../change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
-import { locksOf } from "../key-locks.ts";
+import { locksOf } from "../../limits/transactions/key-locks.ts";
 import type { Entrant } from "./entrant.ts";
 
 /** Reasons that jobs of one call end with. Each takes statements of its own, and a bulk may bring thousands of keys. */

@@ -10,7 +10,7 @@ import { sql } from "../../../db/sql.ts";
 import type { NewJob } from "../../store/jobs/job-insert.ts";
 import { jobSucceed } from "../../store/jobs/job-finish.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
-import { limitPut } from "../../store/limits/job-limit.ts";
+import { limitPut } from "../../limits/store/job-limit.ts";
 import { admit, admitAgain, admitPlain } from "../../../../test/engine/admit.ts";
 import type { Entrant, Verdict } from "./entrant.ts";
 

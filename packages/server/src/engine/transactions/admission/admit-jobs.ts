@@ -4,12 +4,12 @@
  */
 import type { Database } from "../../../db/db.ts";
 import { asOneStatement, type Transaction } from "../../../db/transaction.ts";
-import { reachedText } from "../../domain/when-full.ts";
+import { reachedText } from "../../limits/domain/when-full.ts";
 import type { InsertedJob, NewJob } from "../../store/jobs/job-insert.ts";
 import { receiptInsert, type Receipt } from "../../jobs/store/receipt.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
-import { decideStarts } from "../permits.ts";
-import { findPlaces, takePlaces } from "../place-shared.ts";
+import { decideStarts } from "../../limits/transactions/permits.ts";
+import { findPlaces, takePlaces } from "../../limits/transactions/fair-positions.ts";
 import { ALL_WAIT, decideCapped, settleCapped } from "./admit-capped.ts";
 import { holdDebounced, replaceDebounced } from "./debounce-jobs.ts";
 import {

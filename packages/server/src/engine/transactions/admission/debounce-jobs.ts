@@ -8,7 +8,7 @@ import { valuesOwn } from "../../jobs/store/value-owner.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { endIdleJobs } from "../end-jobs.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
-import { replaceInLine } from "../permits.ts";
+import { replaceInLine } from "../../limits/transactions/permits.ts";
 import type { Entrant } from "./entrant.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** What the stages of the admission share. */
 import type { Debounce } from "../../jobs/domain/job-spec.ts";
-import type { Submitter } from "../../domain/when-full.ts";
+import type { Submitter } from "../../limits/domain/when-full.ts";
 import type { IdempotencyClaim } from "../../store/jobs/job-enqueue.ts";
 import type { NewJob } from "../../store/jobs/job-insert.ts";
 

@@ -1,6 +1,6 @@
 /** A record from a worker, as the decider gets it. */
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
-import type { JobRate } from "../../../engine/domain/views/limit-view.ts";
+import type { JobRate } from "../../../engine/limits/domain/limit-view.ts";
 import type { NewRecord, RecordHead } from "./history.ts";
 import type { KeyOnFailure } from "../program.ts";
 import type { Outgoing } from "../messages/message.ts";

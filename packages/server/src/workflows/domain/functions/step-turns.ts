@@ -2,7 +2,7 @@
  * Decides which limited steps start, and whose turn comes when. Steps go in their order of arrival: one that a key blocks, blocks
  * that key for all later ones. One whose turn has come keeps its permits from later ones, but only a start uses up a rate.
  */
-import { after, waitMs, type PermitKey } from "../../../engine/domain/permits.ts";
+import { after, waitMs, type PermitKey } from "../../../engine/limits/domain/permits.ts";
 import type { StepLimit } from "./checked-record.ts";
 import { keyOf } from "./step-limit.ts";
 

@@ -55,7 +55,7 @@ import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_STEPS } from "./function-steps.ts";
 import { pinToWorker, writePin } from "./pin-runs.ts";
 import { subscribeRuns } from "../messages/subscribe-runs.ts";
-import { skipDeadJob } from "../../../engine/transactions/wake-ordered-keys.ts";
+import { skipDeadJob } from "../../../engine/limits/transactions/wake-ordered-keys.ts";
 
 export const FUNCTION_DECIDER: Decider = {
   ...FUNCTION_STEPS,

@@ -4,7 +4,7 @@ import { newJobId } from "../../../base/job-id.ts";
 import { show } from "../../../base/names.ts";
 import { validTraceParent } from "../../../base/trace-parent.ts";
 import type { Db } from "../../../db/sql.ts";
-import type { WhenFull } from "../../../engine/domain/when-full.ts";
+import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import { keyHashOf, type KeyAddress, type KeyedStart } from "../../domain/messages/message.ts";
 import { opaqueRefusal } from "../../domain/opaque-input.ts";
 import { limitOfRun } from "../../domain/run-limit.ts";

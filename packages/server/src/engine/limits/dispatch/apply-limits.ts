@@ -1,30 +1,30 @@
 /** Applies limits to jobs that were submitted before: when the limits change, and when the jobs return to their lines. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { AppError } from "../../base/errors.ts";
-import type { Scope } from "../../base/scope.ts";
-import type { Among } from "../../db/among.ts";
-import { isDatabaseTrouble } from "../../db/errors.ts";
-import { isolate } from "../../db/isolate.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import { setAsideNote } from "../background/store/quarantine.ts";
-import { jobIdBefore } from "../../base/job-id.ts";
-import type { Database, Db } from "../../db/db.ts";
-import { withConflictRetry, withRetry } from "../../db/retry.ts";
+import { AppError } from "../../../base/errors.ts";
+import type { Scope } from "../../../base/scope.ts";
+import type { Among } from "../../../db/among.ts";
+import { isDatabaseTrouble } from "../../../db/errors.ts";
+import { isolate } from "../../../db/isolate.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { setAsideNote } from "../../background/store/quarantine.ts";
+import { jobIdBefore } from "../../../base/job-id.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { withConflictRetry, withRetry } from "../../../db/retry.ts";
 import { withFormerKeys, type Permits, type PermitsOfJob } from "../domain/job-limit.ts";
-import { LIVE_STATES } from "../jobs/domain/job.ts";
-import type { TaskDefinition } from "../domain/views/task-view.ts";
-import { jobLockMany, jobPromote } from "../jobs/store/job-change.ts";
-import { outboxIsUsable } from "../jobs/store/receipt.ts";
-import * as store from "../store/limits/limit-change.ts";
-import { memberAdd } from "../store/limits/limit-member.ts";
-import { turnTake } from "../ordering/store/ticket.ts";
-import type { LimitRedriven } from "../transactions/change-jobs.ts";
-import { NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
+import { LIVE_STATES } from "../../jobs/domain/job.ts";
+import type { TaskDefinition } from "../../domain/views/task-view.ts";
+import { jobLockMany, jobPromote } from "../../jobs/store/job-change.ts";
+import { outboxIsUsable } from "../../jobs/store/receipt.ts";
+import * as store from "../store/limit-change.ts";
+import { memberAdd } from "../store/limit-member.ts";
+import { turnTake } from "../../ordering/store/ticket.ts";
+import type { LimitRedriven } from "../../transactions/change-jobs.ts";
+import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { countChanged, withinBytes } from "../transactions/permits.ts";
-import { findPlaces, takePlaces } from "../transactions/place-shared.ts";
+import { findPlaces, takePlaces } from "../transactions/fair-positions.ts";
 import type { Defining } from "./job-limits.ts";
-import type { Lanes } from "./lanes.ts";
+import type { Lanes } from "../../dispatch/lanes.ts";
 
 /** Jobs that one transaction looks at. */
 const JOBS_MAX = 1_000;

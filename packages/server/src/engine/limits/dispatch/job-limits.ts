@@ -1,8 +1,8 @@
 /** What this server knows of limits of jobs: a cache that submits read. */
-import { AppError } from "../../base/errors.ts";
-import { JOB_LIMIT_MAX, JOB_LIMITS_MAX } from "../../base/limits.ts";
-import { isPermittedForAll, type Caller, type Scope } from "../../base/scope.ts";
-import type { Database, Db } from "../../db/db.ts";
+import { AppError } from "../../../base/errors.ts";
+import { JOB_LIMIT_MAX, JOB_LIMITS_MAX } from "../../../base/limits.ts";
+import { isPermittedForAll, type Caller, type Scope } from "../../../base/scope.ts";
+import type { Database, Db } from "../../../db/db.ts";
 import {
   checkTaskLimits,
   LimitedJobs,
@@ -11,28 +11,28 @@ import {
   type Permits,
   type StoredLimit,
 } from "../domain/job-limit.ts";
-import { isSharedOrder, keepingShare } from "../ordering/domain/shared-order.ts";
+import { isSharedOrder, keepingShare } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
-import type { JobLimit } from "../domain/views/limit-view.ts";
-import type { TaskDefinition } from "../domain/views/task-view.ts";
+import type { JobLimit } from "../domain/limit-view.ts";
+import type { TaskDefinition } from "../../domain/views/task-view.ts";
 import {
   definitionOf,
   limitList,
   limitRename,
   limitPausedList,
   taskLimitPut,
-} from "../store/limits/job-limit.ts";
+} from "../store/job-limit.ts";
 import {
   hasServerWithoutAtMostOnce,
   hasServerWithoutOrder,
   upgradeUnfinished,
-} from "../jobs/store/old-server.ts";
-import { limitChangeHold } from "../store/limits/limit-change.ts";
-import { incidentNote } from "../risks/store/risk.ts";
+} from "../../jobs/store/old-server.ts";
+import { limitChangeHold } from "../store/limit-change.ts";
+import { incidentNote } from "../../risks/store/risk.ts";
 import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { wakeWaitingJobs } from "../transactions/wake-keys.ts";
-import { renamedLimits, renamedOrders } from "../domain/orders/renamed-order.ts";
+import { renamedLimits, renamedOrders } from "../domain/renamed-order.ts";
 
 /** Pairs of queue and task whose limits are kept at hand. */
 const LANES_KEPT_MAX = 10_000;

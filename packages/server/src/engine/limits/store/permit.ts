@@ -6,7 +6,7 @@ import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { integerArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import { isAnyPlaceKept, keepersOf } from "./kept-place.ts";
+import { isAnyPlaceKept, keepersOf } from "./reservation.ts";
 import { firstOf } from "../../ordering/store/ticket.ts";
 
 export interface KeyRow {

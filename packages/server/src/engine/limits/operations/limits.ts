@@ -1,25 +1,25 @@
 /** Operations on limits of jobs. */
-import { cutText } from "../../base/cut-text.ts";
-import { AppError } from "../../base/errors.ts";
-import { JOB_LIMIT_MAX, JOB_LIMITS_MAX, NAME_CHARACTERS_MAX } from "../../base/limits.ts";
-import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
-import { refuse } from "../../base/pages.ts";
-import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
-import { read } from "../../db/read.ts";
-import { withRetry } from "../../db/retry.ts";
-import type { Db } from "../../db/sql.ts";
+import { cutText } from "../../../base/cut-text.ts";
+import { AppError } from "../../../base/errors.ts";
+import { JOB_LIMIT_MAX, JOB_LIMITS_MAX, NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../../base/operation.ts";
+import { refuse } from "../../../base/pages.ts";
+import { requirePrecondition, type Precondition } from "../../../base/precondition.ts";
+import { read } from "../../../db/read.ts";
+import { withRetry } from "../../../db/retry.ts";
+import type { Db } from "../../../db/sql.ts";
 import { applyLimitsOf } from "../dispatch/apply-limits.ts";
 import { requireOrderKept } from "../dispatch/job-limits.ts";
 import { checkJobLimit, withImpliedCount, type StoredLimit } from "../domain/job-limit.ts";
-import { isSharedOrder, keepingShare } from "../ordering/domain/shared-order.ts";
+import { isSharedOrder, keepingShare } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
-import type { JobLimit, JobLimitView } from "../domain/views/limit-view.ts";
-import { limitList, limitPut, limitUse } from "../store/limits/job-limit.ts";
-import { resourceLock } from "../jobs/store/namespace.ts";
-import { inactiveLimitExists } from "../store/manifests/inactive-declaration.ts";
+import type { JobLimit, JobLimitView } from "../domain/limit-view.ts";
+import { limitList, limitPut, limitUse } from "../store/job-limit.ts";
+import { resourceLock } from "../../jobs/store/namespace.ts";
+import { inactiveLimitExists } from "../store/inactive-declaration.ts";
 import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
-import type { EngineContext } from "./context.ts";
-import { checkJobId, OF_JOB, requireJob } from "../jobs/operations/job-policy.ts";
+import type { EngineContext } from "../../operations/context.ts";
+import { checkJobId, OF_JOB, requireJob } from "../../jobs/operations/job-policy.ts";
 import { skipDeadJob } from "../transactions/wake-ordered-keys.ts";
 
 export const LIMITS = {

@@ -8,11 +8,11 @@ import {
   OpaqueError,
   readableValue,
   type ExpressionContext,
-} from "../../base/expression/evaluate-expression.ts";
-import { ExpressionError, type Expression } from "../../base/expression/parse-expression.ts";
-import { checkTemplate, fillText, namesIn } from "../../base/expression/template-input.ts";
-import { canonicalJson, readJson } from "../../base/json/exact-json.ts";
-import { OPAQUE_WORDS } from "../../base/json/opaque-json.ts";
+} from "../../../base/expression/evaluate-expression.ts";
+import { ExpressionError, type Expression } from "../../../base/expression/parse-expression.ts";
+import { checkTemplate, fillText, namesIn } from "../../../base/expression/template-input.ts";
+import { canonicalJson, readJson } from "../../../base/json/exact-json.ts";
+import { OPAQUE_WORDS } from "../../../base/json/opaque-json.ts";
 import {
   EXPRESSION_CHARACTERS_MAX,
   JOB_LIMIT_MAX,
@@ -21,13 +21,13 @@ import {
   RATE_MS_MAX,
   UNFINISHED_MAX,
   WEIGHT_MAX,
-} from "../../base/limits.ts";
-import { checkName, checkText, checkWorkName, type SpecProblem } from "../../base/names.ts";
+} from "../../../base/limits.ts";
+import { checkName, checkText, checkWorkName, type SpecProblem } from "../../../base/names.ts";
 import type { Share } from "./fair-share.ts";
-import type { JobSpec } from "../jobs/domain/job-spec.ts";
-import { sharedOrderName } from "../ordering/domain/shared-order.ts";
+import type { JobSpec } from "../../jobs/domain/job-spec.ts";
+import { sharedOrderName } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
-import type { JobLimit, JobRate } from "./views/limit-view.ts";
+import type { JobLimit, JobRate } from "./limit-view.ts";
 import type { Cap } from "./when-full.ts";
 
 /** A limit as the tables know it. */

@@ -1,5 +1,5 @@
 /** What a limit remembers about its keys. */
-import type { JobLimit } from "../views/limit-view.ts";
+import type { JobLimit } from "./limit-view.ts";
 
 export type StateKind = "closed" | "pause" | "rate" | "turn";
 

@@ -3,7 +3,7 @@ import { integerArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Membership } from "../../jobs/domain/batch-membership.ts";
-import { KEYED_TIMES } from "../../domain/permits.ts";
+import { KEYED_TIMES } from "../domain/permits.ts";
 
 /** One row for each batch and key, with the permits of its first item. */
 function byBatchAndKey(items: readonly Membership[]): Statement {

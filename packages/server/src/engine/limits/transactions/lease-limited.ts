@@ -1,14 +1,14 @@
 /** Leases queued jobs with limits, and puts those aside whose keys are full. */
-import { LEASE_BATCH_MAX } from "../../base/limits.ts";
-import type { Database, Db } from "../../db/db.ts";
-import { withConflictRetry } from "../../db/retry.ts";
-import type { Transaction } from "../../db/transaction.ts";
+import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { withConflictRetry } from "../../../db/retry.ts";
+import type { Transaction } from "../../../db/transaction.ts";
 import { decidePermits, type PermitDecision, type PermitKey } from "../domain/permits.ts";
-import { byPlace, lockedLease, type LaneShare, type LeaseRow } from "../lease/store/job-lease.ts";
-import type { KeyChange } from "../store/limits/permit.ts";
-import { sharedLaneMove } from "../store/limits/share.ts";
-import { readyLock, readyWait, type ReadyJob } from "../store/limits/waiting.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
+import { byPlace, lockedLease, type LaneShare, type LeaseRow } from "../../lease/store/job-lease.ts";
+import type { KeyChange } from "../store/permit.ts";
+import { sharedLaneMove } from "../store/fair-share.ts";
+import { readyLock, readyWait, type ReadyJob } from "../store/waiting.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import {
   awaitsNewLimits,
   changeKeys,

@@ -1,12 +1,12 @@
 /** Lets the jobs of ordered keys go on, apart from the end of an attempt: after a skip, a cancel, or a change of their limit. */
-import type { Database, Db } from "../../db/db.ts";
+import type { Database, Db } from "../../../db/db.ts";
 import { TURN_PREFIX } from "../domain/permits.ts";
-import { limitKeyLock } from "../store/limits/permit.ts";
-import { turnSkip, turnUnblock } from "../ordering/store/ticket.ts";
-import { waitingKeys } from "../store/limits/waiting.ts";
-import { mergeEffects, type Effects } from "../jobs/transactions/effects.ts";
+import { limitKeyLock } from "../store/permit.ts";
+import { turnSkip, turnUnblock } from "../../ordering/store/ticket.ts";
+import { waitingKeys } from "../store/waiting.ts";
+import { mergeEffects, type Effects } from "../../jobs/transactions/effects.ts";
 import { locksOf } from "./key-locks.ts";
-import { wakeFirst } from "../ordering/transactions/tickets.ts";
+import { wakeFirst } from "../../ordering/transactions/tickets.ts";
 
 /** Keys looked at by one statement. */
 const KEYS_MAX = 1_000;

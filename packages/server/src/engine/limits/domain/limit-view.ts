@@ -2,7 +2,7 @@
 import { Type } from "typebox";
 
 import { instant, optional, resource, type View } from "../../../base/schema.ts";
-import { WHEN_FULL } from "../when-full.ts";
+import { WHEN_FULL } from "./when-full.ts";
 
 const Rate = Type.Object(
   {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 
-import type { JobLimit } from "../views/limit-view.ts";
-import type { StoredLimit } from "../job-limit.ts";
+import type { JobLimit } from "./limit-view.ts";
+import type { StoredLimit } from "./job-limit.ts";
 import { sharedOrderName } from "../../ordering/domain/shared-order.ts";
 
 export interface Renamed {

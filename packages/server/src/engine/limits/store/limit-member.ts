@@ -2,7 +2,7 @@
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import type { CapMember } from "../../domain/when-full.ts";
+import type { CapMember } from "../domain/when-full.ts";
 import { hasNoOwner } from "../../jobs/store/owner.ts";
 import { KEY_LOCK } from "./permit.ts";
 

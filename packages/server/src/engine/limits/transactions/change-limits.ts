@@ -1,30 +1,30 @@
-import type { Database, Db } from "../../db/db.ts";
+import type { Database, Db } from "../../../db/db.ts";
 import type { StoredLimit } from "../domain/job-limit.ts";
-import { stateKindsOf } from "../domain/manifests/limit-state.ts";
-import { isSharedOrder, looksShared, sharedOrdersOf } from "../ordering/domain/shared-order.ts";
+import { stateKindsOf } from "../domain/limit-state.ts";
+import { isSharedOrder, looksShared, sharedOrdersOf } from "../../ordering/domain/shared-order.ts";
 import {
   definitionOf,
   limitDelete,
   limitList,
   limitPut,
   limitRename,
-} from "../store/limits/job-limit.ts";
+} from "../store/job-limit.ts";
 import {
   inactiveDelete,
   inactiveNames,
   inactiveRestore,
   inactiveSave,
-} from "../store/limits/inactive-limit.ts";
+} from "../store/inactive-limit.ts";
 import {
   limitChangeAwait,
   limitChangeLockOf,
   limitSearchLock,
-} from "../store/limits/limit-change.ts";
-import { inactiveDeclarationPut } from "../store/manifests/inactive-declaration.ts";
-import { namespaceLock, resourceLock } from "../jobs/store/namespace.ts";
-import { laneHoldsRefresh } from "../pauses/store/pause.ts";
-import { incidentNote } from "../risks/store/risk.ts";
-import { renamedShares } from "../domain/orders/renamed-order.ts";
+} from "../store/limit-change.ts";
+import { inactiveDeclarationPut } from "../store/inactive-declaration.ts";
+import { namespaceLock, resourceLock } from "../../jobs/store/namespace.ts";
+import { laneHoldsRefresh } from "../../pauses/store/pause.ts";
+import { incidentNote } from "../../risks/store/risk.ts";
+import { renamedShares } from "../domain/renamed-order.ts";
 
 /** Deletes a limit. @returns its id, if it existed */
 export type EndLimit = (name: string) => Promise<number | undefined>;

@@ -1,27 +1,27 @@
-/** Gives permits of limits to jobs that start, and takes them back when attempts end. How they work: engine/store/limits/permit.ts. */
-import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../base/limits.ts";
-import type { Database, Db } from "../../db/db.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import type { Membership } from "../jobs/domain/batch-membership.ts";
+/** Gives permits of limits to jobs that start, and takes them back when attempts end. How they work: engine/limits/store/permit.ts. */
+import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import type { Membership } from "../../jobs/domain/batch-membership.ts";
 import { limitIdOf, type Permits } from "../domain/job-limit.ts";
-import type { Outcome } from "../jobs/domain/job.ts";
+import type { Outcome } from "../../jobs/domain/job.ts";
 import {
   decidePermits,
   limitsToClose,
   type PermitDecision,
   type PermitKey,
 } from "../domain/permits.ts";
-import { batchPermitLeave } from "../store/batches/batch-permit.ts";
-import type { NewJob } from "../store/jobs/job-insert.ts";
-import { jobTake } from "../lease/store/job-lease.ts";
-import { limitGet, type ClockedLimit } from "../store/limits/job-limit.ts";
-import { keptPlaceAdd, keptPlaceDelete } from "../store/limits/kept-place.ts";
-import * as store from "../store/limits/permit.ts";
-import { waitingReturn } from "../store/limits/waiting.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
+import { batchPermitLeave } from "../store/batch-permit.ts";
+import type { NewJob } from "../../store/jobs/job-insert.ts";
+import { jobTake } from "../../lease/store/job-lease.ts";
+import { limitGet, type ClockedLimit } from "../store/job-limit.ts";
+import { keptPlaceAdd, keptPlaceDelete } from "../store/reservation.ts";
+import * as store from "../store/permit.ts";
+import { waitingReturn } from "../store/waiting.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { locksOf } from "./key-locks.ts";
-import { wakeFirst } from "../ordering/transactions/tickets.ts";
-import { laneHeld } from "../pauses/store/pause.ts";
+import { wakeFirst } from "../../ordering/transactions/tickets.ts";
+import { laneHeld } from "../../pauses/store/pause.ts";
 
 /** New jobs that may be inserted as leased. */
 export interface Starting {

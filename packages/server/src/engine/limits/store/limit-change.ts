@@ -2,7 +2,7 @@
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import type { Permits } from "../../domain/job-limit.ts";
+import type { Permits } from "../domain/job-limit.ts";
 import { runningBatch } from "../../jobs/store/batch-membership.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 import { isIndexedFor } from "../../jobs/store/namespace.ts";

@@ -6,8 +6,8 @@
  */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import type { StoredLimit } from "../../domain/job-limit.ts";
-import type { StateKind } from "../../domain/manifests/limit-state.ts";
+import type { StoredLimit } from "../domain/job-limit.ts";
+import type { StateKind } from "../domain/limit-state.ts";
 import { splitKeyName } from "../../pauses/domain/pause.ts";
 import { INACTIVE_DAYS } from "../../../base/limits.ts";
 

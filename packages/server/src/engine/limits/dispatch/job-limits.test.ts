@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { aDatabase } from "../../../test/database.ts";
-import { limitList } from "../store/limits/job-limit.ts";
-import { DEFAULT_SCOPE } from "../../base/scope.ts";
+import { aDatabase } from "../../../../test/database.ts";
+import { limitList } from "../store/job-limit.ts";
+import { DEFAULT_SCOPE } from "../../../base/scope.ts";
 import { JobLimits } from "./job-limits.ts";
 
 describe("limits that definitions of tasks bring", () => {

@@ -3,12 +3,12 @@ import { COUNT_MAX } from "../../../base/limits.ts";
 import { integerArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import type { StoredLimit } from "../../domain/job-limit.ts";
-import { RUNNING_QUOTA } from "../../domain/running-quota.ts";
-import type { JobLimit, JobLimitView, JobRate } from "../../domain/views/limit-view.ts";
+import type { StoredLimit } from "../domain/job-limit.ts";
+import { RUNNING_QUOTA } from "../domain/running-quota.ts";
+import type { JobLimit, JobLimitView, JobRate } from "../domain/limit-view.ts";
 import { noteLimitChange } from "./limit-change.ts";
 import { firstOf } from "../../ordering/store/ticket.ts";
-import type { Renamed } from "../../domain/orders/renamed-order.ts";
+import type { Renamed } from "../domain/renamed-order.ts";
 
 interface LimitRow {
   readonly id: number;

@@ -1,12 +1,12 @@
 /** Pauses, opens and forgets the keys of limits, apart from the start or end of any job. */
-import type { Among } from "../../db/among.ts";
-import { LEASE_BATCH_MAX } from "../../base/limits.ts";
-import type { Database, Db } from "../../db/db.ts";
-import { splitKeyName } from "../pauses/domain/pause.ts";
-import { limitList } from "../store/limits/job-limit.ts";
-import * as store from "../store/limits/permit.ts";
-import { waitingKeys } from "../store/limits/waiting.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
+import type { Among } from "../../../db/among.ts";
+import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { splitKeyName } from "../../pauses/domain/pause.ts";
+import { limitList } from "../store/job-limit.ts";
+import * as store from "../store/permit.ts";
+import { waitingKeys } from "../store/waiting.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { locksOf } from "./key-locks.ts";
 import { changeKeys } from "./permits.ts";
 import { wakeTurns } from "./wake-ordered-keys.ts";

@@ -8,12 +8,12 @@
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import type { Permits } from "../../domain/job-limit.ts";
-import { jobsForBatches } from "../batches/batch-permit.ts";
+import type { Permits } from "../domain/job-limit.ts";
+import { jobsForBatches } from "./batch-permit.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 import { isReadyIn, nameFor, openLane, type LaneShare } from "../../lease/store/job-lease.ts";
 import { fitsInto, type TimeFit } from "../../lease/store/time-fit.ts";
-import { isAnyPlaceKept, keepersOf } from "./kept-place.ts";
+import { isAnyPlaceKept, keepersOf } from "./reservation.ts";
 import type { KeyChange } from "./permit.ts";
 
 /** A job in line that may need permits. */
