@@ -12,7 +12,7 @@ import type { WorkerWelcome } from "../src/engine/dispatch/workers/worker-door.t
 import type { JobDelivery, StopReason } from "../src/engine/dispatch/workers/worker-session.ts";
 import type { AttemptRef } from "../src/engine/jobs/domain/job.ts";
 import type { SentManifest } from "../src/engine/domain/manifests/manifest.ts";
-import type { TaskDefinition } from "../src/engine/domain/views/task-view.ts";
+import type { TaskDefinition } from "../src/engine/queues/domain/task-view.ts";
 import { startModules } from "../src/main.ts";
 import type { ModuleOptions } from "../src/startup/module-options.ts";
 

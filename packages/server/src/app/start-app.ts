@@ -11,7 +11,7 @@ import { withRetry } from "../db/retry.ts";
 import type { Core, Dispatch } from "../engine/core.ts";
 import { logFailure } from "../engine/background/dispatch/log-failure.ts";
 import type { Announcer } from "../engine/dispatch/announcer.ts";
-import type { Lane } from "../engine/dispatch/lane.ts";
+import type { Lane } from "../engine/queues/dispatch/lane.ts";
 import type { Retention } from "../engine/background/dispatch/pruner.ts";
 import type { ServerAddresses } from "../engine/dispatch/loops/server-lease.ts";
 import type { WorkerDoor } from "../engine/dispatch/workers/worker-door.ts";

@@ -1,7 +1,7 @@
 import type { Operations } from "../app/operations.ts";
 import { AppError } from "../base/errors.ts";
 import type { JobSpec, SubmitResult } from "../engine/jobs/domain/job-spec.ts";
-import type { TaskDefinition } from "../engine/domain/views/task-view.ts";
+import type { TaskDefinition } from "../engine/queues/domain/task-view.ts";
 
 /**
  * Submits a job for clients that define no tasks: an unknown task is defined first.

@@ -16,7 +16,7 @@ import { withRetry } from "../db/retry.ts";
 import { Announcer } from "./dispatch/announcer.ts";
 import { HoldReader } from "./dispatch/hold-reader.ts";
 import type { JobSpans } from "./dispatch/job-spans.ts";
-import { Lanes } from "./dispatch/lanes.ts";
+import { Lanes } from "./queues/dispatch/lanes.ts";
 import { Leaser } from "./dispatch/lease/leaser.ts";
 import { Notifier } from "./dispatch/loops/notifier.ts";
 import { ServerLease } from "./dispatch/loops/server-lease.ts";

@@ -15,7 +15,7 @@ import { hasWaitingBulks } from "../base/memory/memory-budget.ts";
 import { failIfReset, requireUnrestored, type Core, type Dispatch } from "./core.ts";
 import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "./limits/dispatch/apply-limits.ts";
 import { readmittingTicks } from "./transactions/readmit-ticks.ts";
-import { Ageing } from "./dispatch/loops/ageing.ts";
+import { Ageing } from "./queues/dispatch/ageing.ts";
 import { BacklogSampler } from "./dispatch/loops/backlog-sampler.ts";
 import { changeBulkOnce, type FailedSteps } from "./dispatch/loops/bulk-changer.ts";
 import { writeFlowsOnce } from "./dispatch/loops/flow-writer.ts";

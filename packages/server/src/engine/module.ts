@@ -27,13 +27,13 @@ import { JOB_CHANGES } from "./operations/job-changes.ts";
 import { JOB_LISTS } from "./jobs/operations/job-lists.ts";
 import { JOB_READS } from "./jobs/operations/job-reads.ts";
 import { LIMITS } from "./limits/operations/limits.ts";
-import { QUEUES } from "./operations/queues.ts";
+import { QUEUES } from "./queues/operations/queues.ts";
 import { SECRETS } from "./secrets/operations/secrets.ts";
-import { TASKS } from "./operations/tasks.ts";
+import { TASKS } from "./queues/operations/tasks.ts";
 import { UNDELIVERED } from "./background/operations/undelivered.ts";
 import { every, unlessIdle, provide, type Module } from "./server-module.ts";
 import { eventLatest } from "./jobs/store/event.ts";
-import { queueList } from "./store/lane.ts";
+import { queueList } from "./queues/store/lane.ts";
 import { drainServer } from "./transactions/change-cluster.ts";
 import { taskPart } from "./dispatch/manifests/task-part.ts";
 

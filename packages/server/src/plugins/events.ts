@@ -3,7 +3,7 @@ import type { BatonEvent, EndedTick } from "@baton/sdk";
 
 import type { Database } from "../db/db.ts";
 import type { AnyEventRow } from "../engine/jobs/store/event-reader.ts";
-import { laneGet } from "../engine/store/lane.ts";
+import { laneGet } from "../engine/queues/store/lane.ts";
 import { namespaceNames } from "../engine/jobs/store/namespace.ts";
 import { tickOfJobs, tickSkipped, type EndRow } from "../schedules/store/tick.ts";
 

@@ -13,7 +13,7 @@ import {
   QUEUES_COUNTED_MAX,
 } from "../base/limits.ts";
 import type { Database } from "../db/db.ts";
-import { LineClock } from "../engine/dispatch/loops/line-clock.ts";
+import { LineClock } from "../engine/queues/dispatch/queue-clock.ts";
 import type { RiskReader } from "../engine/risks/dispatch/risk-reader.ts";
 import type { Found } from "../engine/risks/domain/risk-list.ts";
 import {

@@ -1,5 +1,5 @@
 import { newJobId } from "../../src/base/job-id.ts";
-import type { Lane } from "../../src/engine/dispatch/lane.ts";
+import type { Lane } from "../../src/engine/queues/dispatch/lane.ts";
 import type { CheckedJob } from "../../src/engine/dispatch/submit/submit-check.ts";
 
 /** A job that was checked and waits to be written. */

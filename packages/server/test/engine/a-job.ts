@@ -15,7 +15,7 @@ import {
   type LeaseRow,
   type LeasedJob,
 } from "../../src/engine/lease/store/job-lease.ts";
-import { laneCreate, laneFind, queueCreate, taskPut } from "../../src/engine/store/lane.ts";
+import { laneCreate, laneFind, queueCreate, taskPut } from "../../src/engine/queues/store/lane.ts";
 import { serverStart } from "../../src/engine/store/server.ts";
 import {
   workerAttach,

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 
 import { newJobId } from "../../src/base/job-id.ts";
-import { Lane } from "../../src/engine/dispatch/lane.ts";
+import { Lane } from "../../src/engine/queues/dispatch/lane.ts";
 import {
   WorkerSession,
   type JobDelivery,

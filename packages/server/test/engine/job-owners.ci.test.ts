@@ -4,7 +4,7 @@ import { before, describe, it } from "node:test";
 
 import { LOST_ATTEMPTS_MAX, STOP_SLACK_MS } from "../../src/base/limits.ts";
 import { sql } from "../../src/db/sql.ts";
-import type { Lane } from "../../src/engine/dispatch/lane.ts";
+import type { Lane } from "../../src/engine/queues/dispatch/lane.ts";
 import type { AttemptOutcome } from "../../src/engine/dispatch/outcomes/outcomes.ts";
 import type { FinalState, Owner } from "../../src/engine/jobs/domain/job.ts";
 import type { NewJobExtra } from "../../src/engine/jobs/domain/new-job.ts";

@@ -5,7 +5,7 @@ import { JOB_LIMITS_MAX } from "../../src/base/limits.ts";
 import { openDatabase } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { applyLimitsOf } from "../../src/engine/limits/dispatch/apply-limits.ts";
-import { Lanes } from "../../src/engine/dispatch/lanes.ts";
+import { Lanes } from "../../src/engine/queues/dispatch/lanes.ts";
 import { limitPut } from "../../src/engine/limits/store/job-limit.ts";
 import { anEngine } from "../an-engine.ts";
 import { aDatabase, aDatabaseConnection } from "../database.ts";

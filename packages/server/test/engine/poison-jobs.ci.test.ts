@@ -9,7 +9,7 @@ import type { Operations } from "../../src/app/operations.ts";
 import { LOST_ATTEMPTS_MAX } from "../../src/base/limits.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import type { JobDelivery } from "../../src/engine/dispatch/workers/worker-session.ts";
-import type { TaskDefinition } from "../../src/engine/domain/views/task-view.ts";
+import type { TaskDefinition } from "../../src/engine/queues/domain/task-view.ts";
 import { anEngine, aPlayedWorker, refOf, type PlayedWorker } from "../an-engine.ts";
 import type { StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";

@@ -10,7 +10,7 @@ import {
 } from "@baton/sdk/contract";
 import { startGrpc } from "../../../test/grpc.ts";
 import { AppError } from "../../base/errors.ts";
-import type { QueueView } from "../../engine/domain/views/queue-view.ts";
+import type { QueueView } from "../../engine/queues/domain/queue-view.ts";
 
 const AT = new Date("2026-11-22T10:00:00.000Z");
 

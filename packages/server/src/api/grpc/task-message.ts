@@ -4,7 +4,7 @@ import type {
   TaskDefinition as TaskDefinitionMessage,
 } from "@baton/sdk/contract";
 import { parseJsonText } from "../../base/json/json-text.ts";
-import { TaskOptions, type TaskDefinition } from "../../engine/domain/views/task-view.ts";
+import { TaskOptions, type TaskDefinition } from "../../engine/queues/domain/task-view.ts";
 import type { Wants } from "../../engine/jobs/domain/worker-selector.ts";
 import { fromMessage, requireJson } from "../../requests/present.ts";
 import type { Fields } from "./serve.ts";

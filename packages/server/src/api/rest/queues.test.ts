@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
 import { AppError } from "../../base/errors.ts";
-import type { QueueView } from "../../engine/domain/views/queue-view.ts";
+import type { QueueView } from "../../engine/queues/domain/queue-view.ts";
 
 function aQueue(overrides: Partial<QueueView> = {}): QueueView {
   return {

@@ -1,5 +1,5 @@
 import { forDisplay } from "../../app/display.ts";
-import { Queue } from "../../engine/domain/views/queue-view.ts";
+import { Queue } from "../../engine/queues/domain/queue-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf } from "../http/view-json.ts";
 import { reason } from "./jobs/job-change.ts";

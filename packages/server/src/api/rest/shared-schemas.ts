@@ -27,11 +27,11 @@ import {
 } from "../../engine/jobs/domain/job-view.ts";
 import { Limit, StepLimitUse } from "../../engine/limits/domain/limit-view.ts";
 import { Namespace } from "../../engine/jobs/domain/namespace-view.ts";
-import { Queue, Summary } from "../../engine/domain/views/queue-view.ts";
+import { Queue, Summary } from "../../engine/queues/domain/queue-view.ts";
 import { RiskSchema } from "../../engine/risks/domain/risk-view.ts";
 import { Secret } from "../../engine/secrets/domain/secret-view.ts";
 import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
-import { Task } from "../../engine/domain/views/task-view.ts";
+import { Task } from "../../engine/queues/domain/task-view.ts";
 import { UndeliveredItem } from "../../engine/background/domain/undelivered-view.ts";
 import { Worker } from "../../engine/domain/views/worker-view.ts";
 import { TickEntry } from "../../schedules/domain/schedule-view.ts";

@@ -1,5 +1,5 @@
 /** Watching a namespace as a whole, for dashboards. */
-import { Summary, type SummaryView } from "../../engine/domain/views/queue-view.ts";
+import { Summary, type SummaryView } from "../../engine/queues/domain/queue-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import type { RouteOptions } from "../http/routes.ts";
 import { sendEvents, type ServerSentEvent } from "../http/sse.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
 import { AppError } from "../../base/errors.ts";
-import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
+import type { TaskDefinition } from "../../engine/queues/domain/task-view.ts";
 
 const TASK_JSON = {
   name: "resize",

@@ -1,7 +1,7 @@
 import { Type } from "@fastify/type-provider-typebox";
 import { exactJson } from "../../base/json/exact-json.ts";
 import { refTo } from "../../base/schema.ts";
-import { Task, TaskOptions } from "../../engine/domain/views/task-view.ts";
+import { Task, TaskOptions } from "../../engine/queues/domain/task-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { memberOf } from "../http/json-body.ts";
 import { viewOf, withoutNulls } from "../http/view-json.ts";

@@ -2,7 +2,7 @@
 import { START_OPTIONS } from "@baton/sdk/internal";
 
 import { show } from "../../base/names.ts";
-import type { Lanes } from "../../engine/dispatch/lanes.ts";
+import type { Lanes } from "../../engine/queues/dispatch/lanes.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import { fillStartOptions } from "../domain/start-options.ts";
 import type { Subscription } from "../domain/subscription.ts";

@@ -8,7 +8,7 @@ import { fillInput, passesFilter } from "../../base/expression/trigger.ts";
 import { heldBytesOf } from "../../base/json/json-outline.ts";
 import { PROCESS_BUDGET, TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
 import { lateFailure } from "../../db/retry.ts";
-import type { Lanes } from "../../engine/dispatch/lanes.ts";
+import type { Lanes } from "../../engine/queues/dispatch/lanes.ts";
 import type { CheckedJob, SubmitCheck } from "../../engine/dispatch/submit/submit-check.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import { subscribedRun, type SubscribedRunParts } from "../../workflows/dispatch/keyed-run.ts";

@@ -8,7 +8,7 @@ import { hashText } from "../../base/hash-text.ts";
 import { isUuid } from "../../base/job-id.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
-import type { Lanes } from "../../engine/dispatch/lanes.ts";
+import type { Lanes } from "../../engine/queues/dispatch/lanes.ts";
 import type { AroundSubmit } from "../../engine/jobs/domain/job-spec.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import { keyHashOf } from "../../workflows/domain/messages/message.ts";

@@ -10,12 +10,12 @@ import { read } from "../../db/read.ts";
 import type { JobView } from "../../engine/jobs/domain/job-view.ts";
 import type { EngineContext } from "../../engine/operations/context.ts";
 import { OF_JOB, requireJob } from "../../engine/jobs/operations/job-policy.ts";
-import { requireQueue } from "../../engine/operations/queues.ts";
+import { requireQueue } from "../../engine/queues/operations/queues.ts";
 import { batchesOfJob } from "../../engine/lease/store/batch-history.ts";
 import { queueLimited } from "../../engine/store/hold.ts";
 import { jobsAhead, queueMoments, queueWaiting } from "../../engine/store/pace.ts";
 import { pauseFind } from "../../engine/pauses/store/pause.ts";
-import { laneKey } from "../../engine/transactions/make-lanes.ts";
+import { laneKey } from "../../engine/queues/transactions/make-lanes.ts";
 import type { WorkflowContext } from "../../workflows/operations/context.ts";
 import { runGet } from "../../workflows/operations/run-reads.ts";
 import {

@@ -17,7 +17,7 @@ import {
 } from "../../engine/pauses/domain/pause.ts";
 import type { JobLimit } from "../../engine/limits/domain/limit-view.ts";
 import { limitNotFound } from "../../engine/limits/operations/limits.ts";
-import { requireTask } from "../../engine/operations/tasks.ts";
+import { requireTask } from "../../engine/queues/operations/tasks.ts";
 import { limitList } from "../../engine/limits/store/job-limit.ts";
 import { pauseList } from "../../engine/pauses/store/pause.ts";
 import { workerIsKnown } from "../../engine/store/worker.ts";

@@ -20,7 +20,7 @@ import {
   laneExists,
   laneWithJobs,
   type QueueLane,
-} from "../../engine/store/jobs/job-move.ts";
+} from "../../engine/queues/store/job-move.ts";
 import { PULL_QUEUE, PULL_SILENT_MS_MAX, PULLED_TASK } from "../domain/pull-queue.ts";
 
 /** Of each task. Few are taken, because a worker of the task may come; all go back. */

@@ -16,7 +16,7 @@ import type {
 } from "../../engine/dispatch/workers/worker-session.ts";
 import { fenceOf, type AttemptRef } from "../../engine/jobs/domain/job.ts";
 import { GIVEN_BACK, type ReportedOutcome } from "../../engine/domain/outcome.ts";
-import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
+import type { TaskDefinition } from "../../engine/queues/domain/task-view.ts";
 import type { WorkerHello } from "../../engine/domain/worker-hello.ts";
 import { unnamedWorker } from "./domain/reported.ts";
 

@@ -8,7 +8,7 @@ import { startGrpc } from "../../../test/grpc.ts";
 import { until } from "../../../test/until.ts";
 import type { CompatibilityConfig } from "../../config/config.ts";
 import { sql } from "../../db/sql.ts";
-import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
+import type { TaskDefinition } from "../../engine/queues/domain/task-view.ts";
 import { OrchestratorService as service } from "../gen/orchestrator/orchestrator.ts";
 
 async function aSite(t: TestContext, compatibility: CompatibilityConfig = {}) {

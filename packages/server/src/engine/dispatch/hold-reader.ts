@@ -11,10 +11,10 @@ import type { TimeNeed } from "../jobs/domain/time-fit.ts";
 import { laneFacts, limitFacts, workerOffers, type LaneFactsRow } from "../store/hold.ts";
 import { suspectCrashes } from "../lease/store/poison-job.ts";
 import { jobNeeds } from "../lease/store/time-fit.ts";
-import type { LaneName } from "../store/lane.ts";
-import { laneKey } from "../transactions/make-lanes.ts";
-import type { Lane } from "./lane.ts";
-import type { Lanes } from "./lanes.ts";
+import type { LaneName } from "../queues/store/lane.ts";
+import { laneKey } from "../queues/transactions/make-lanes.ts";
+import type { Lane } from "../queues/dispatch/lane.ts";
+import type { Lanes } from "../queues/dispatch/lanes.ts";
 import type { Workers } from "./workers/workers.ts";
 import type { Hold } from "../jobs/domain/wait-reason-view.ts";
 

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { SUMMARY_COST_FACTOR, SUMMARY_MS } from "../../base/limits.ts";
-import type { SummaryView } from "../domain/views/queue-view.ts";
+import type { SummaryView } from "../queues/domain/queue-view.ts";
 
 interface Reading {
   readonly summary: Promise<SummaryView>;

@@ -12,7 +12,7 @@ import type { JobFilter } from "../jobs/domain/job-filter.ts";
 import type { JobEventView, JobView } from "../jobs/domain/job-view.ts";
 import { jobSucceed } from "../store/jobs/job-finish.ts";
 import { jobProgress } from "../store/jobs/job-notes.ts";
-import { Lanes } from "./lanes.ts";
+import { Lanes } from "../queues/dispatch/lanes.ts";
 import { Watchers } from "./watchers.ts";
 
 /** Longer than any test: a watcher that is told in time was told by a hint. */

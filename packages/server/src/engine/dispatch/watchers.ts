@@ -20,7 +20,7 @@ import {
 import { jobGet, jobGlance, jobMatching, type JobGlance } from "../jobs/store/job-read.ts";
 import { Hint, HintListeners } from "../background/dispatch/hint-listeners.ts";
 import { holdsText, isWaiting, type HoldReader } from "./hold-reader.ts";
-import type { Lanes } from "./lanes.ts";
+import type { Lanes } from "../queues/dispatch/lanes.ts";
 
 /** Least time between two views of one thing. */
 const WATCH_PAUSE_MS = 100;

@@ -10,7 +10,7 @@ import { mayHaveWorked } from "../jobs/domain/at-most-once.ts";
 import { resumeCommand, type Pausable, type Pause } from "../pauses/domain/pause.ts";
 import { RUNNING_QUOTA } from "../limits/domain/running-quota.ts";
 import type { JobLimit } from "../limits/domain/limit-view.ts";
-import type { TaskBatch } from "./views/task-view.ts";
+import type { TaskBatch } from "../queues/domain/task-view.ts";
 import {
   MISSING_VERSION_REMEDY,
   missingVersionText,

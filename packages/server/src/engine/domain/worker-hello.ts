@@ -15,7 +15,7 @@ import { checkDefinition } from "../jobs/domain/check-spec.ts";
 import { checkCodeVersion } from "../jobs/domain/code-versions.ts";
 import { SOURCE_CHARACTERS_MAX } from "./workers/namesakes.ts";
 import type { AttemptRef } from "../jobs/domain/job.ts";
-import type { TaskDefinition } from "./views/task-view.ts";
+import type { TaskDefinition } from "../queues/domain/task-view.ts";
 import type { SentManifest } from "./manifests/manifest.ts";
 
 /** An attempt that a worker has when it connects. */

@@ -7,7 +7,7 @@ import type { Untidy } from "../jobs/domain/untidy.ts";
 import type { Database } from "../../db/db.ts";
 import type { HoldReader } from "../dispatch/hold-reader.ts";
 import type { JobSpans } from "../dispatch/job-spans.ts";
-import type { Lanes } from "../dispatch/lanes.ts";
+import type { Lanes } from "../queues/dispatch/lanes.ts";
 import type { SharedReads } from "../background/dispatch/shared-reads.ts";
 import type { Quotas } from "../dispatch/submit/quotas.ts";
 import type { Submissions } from "../dispatch/submit/submit.ts";

@@ -7,7 +7,7 @@ import type { Pause } from "../pauses/domain/pause.ts";
 import { ANYWHERE, readWants, type Labels } from "../jobs/domain/worker-selector.ts";
 import { handlerCount } from "../jobs/store/batch-membership.ts";
 import { runsWith } from "../jobs/store/lease-batch.ts";
-import { slotsTaken, type LaneName } from "./lane.ts";
+import { slotsTaken, type LaneName } from "../queues/store/lane.ts";
 import { isSuspect } from "../lease/store/poison-job.ts";
 import { isWorkerPaused } from "../pauses/store/pause.ts";
 import { keepersOf } from "../limits/store/reservation.ts";

@@ -10,7 +10,7 @@ import { HIDDEN_LABELS } from "../jobs/domain/worker-selector.ts";
 import type { WorkerHello } from "../domain/worker-hello.ts";
 import { handlerCount } from "../jobs/store/batch-membership.ts";
 import { runsWith } from "../jobs/store/lease-batch.ts";
-import { slotsTaken } from "./lane.ts";
+import { slotsTaken } from "../queues/store/lane.ts";
 import { isWorkerPaused } from "../pauses/store/pause.ts";
 
 type HelloField = "instance" | "connection" | "name" | "host" | "pid" | "sdk" | "slots" | "labels";

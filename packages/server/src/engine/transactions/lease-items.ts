@@ -7,7 +7,7 @@ import type { Transaction } from "../../db/transaction.ts";
 import type { FormedBatch } from "../domain/batches/form-batches.ts";
 import type { Permits } from "../limits/domain/job-limit.ts";
 import { forBatches, decidePermits, type PermitKey } from "../limits/domain/permits.ts";
-import type { TaskBatch } from "../domain/views/task-view.ts";
+import type { TaskBatch } from "../queues/domain/task-view.ts";
 import { batchPermitTake } from "../limits/store/batch-permit.ts";
 import { turnLines } from "../ordering/store/batched-ticket.ts";
 import { itemsLock } from "../store/batches/item.ts";

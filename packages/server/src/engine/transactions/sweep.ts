@@ -2,7 +2,7 @@
 import { ALL, type Among } from "../../db/among.ts";
 import { isolate } from "../../db/isolate.ts";
 import { isAtMostOnce } from "../jobs/domain/at-most-once.ts";
-import { lanesAtMostOnce } from "../store/lane.ts";
+import { lanesAtMostOnce } from "../queues/store/lane.ts";
 import { setAsideNote } from "../background/store/quarantine.ts";
 import type { Database } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";

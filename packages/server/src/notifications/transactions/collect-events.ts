@@ -20,7 +20,7 @@ import {
   type EventPage,
   type ReaderRow,
 } from "../../engine/jobs/store/event-reader.ts";
-import { laneGet, type LaneRow } from "../../engine/store/lane.ts";
+import { laneGet, type LaneRow } from "../../engine/queues/store/lane.ts";
 import { unreadEvent } from "../../engine/background/store/undelivered.ts";
 import {
   NOTIFY_EVENTS,

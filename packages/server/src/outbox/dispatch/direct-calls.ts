@@ -5,7 +5,7 @@ import { picksByArrival, type OrderFacts } from "../../app/domain/order-keys.ts"
 import type { OperationName, Operations } from "../../app/operations.ts";
 import type { RequestId } from "../../base/job-id.ts";
 import type { Scope } from "../../base/scope.ts";
-import type { Lanes } from "../../engine/dispatch/lanes.ts";
+import type { Lanes } from "../../engine/queues/dispatch/lanes.ts";
 import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import type { Call, Wrapped } from "../../engine/server-module.ts";

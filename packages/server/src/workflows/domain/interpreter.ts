@@ -4,7 +4,7 @@
  */
 import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
 import type { JobError, JobState } from "../../engine/jobs/domain/job.ts";
-import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
+import type { TaskDefinition } from "../../engine/queues/domain/task-view.ts";
 import type { Ended, Happening, RunEnd, StartedRun } from "./decision.ts";
 import type { Journal, ReadPayloads } from "./journal.ts";
 import type { Program } from "./program.ts";

@@ -4,7 +4,7 @@ import type { Untidy } from "../../engine/jobs/domain/untidy.ts";
 import type { Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { RunInput } from "../../engine/jobs/domain/job-target.ts";
-import type { TaskDefinition } from "../../engine/domain/views/task-view.ts";
+import type { TaskDefinition } from "../../engine/queues/domain/task-view.ts";
 import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { JobOwners, OwnedJob } from "../../engine/jobs/transactions/job-owner.ts";
 import type { Decided, RunEnd } from "../domain/decision.ts";

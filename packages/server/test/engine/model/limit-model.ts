@@ -11,7 +11,7 @@ import { isFree } from "../../../src/engine/limits/domain/permits.ts";
 import type { Cap } from "../../../src/engine/limits/domain/when-full.ts";
 import { jobPromote } from "../../../src/engine/jobs/store/job-change.ts";
 import { LANE_HEAD } from "../../../src/engine/lease/store/job-lease.ts";
-import { laneCreate, laneFind, queueCreate } from "../../../src/engine/store/lane.ts";
+import { laneCreate, laneFind, queueCreate } from "../../../src/engine/queues/store/lane.ts";
 import { limitPut } from "../../../src/engine/limits/store/job-limit.ts";
 import { jobPermitsPut } from "../../../src/engine/limits/store/limit-change.ts";
 import { cancelJob } from "../../../src/engine/transactions/change-jobs.ts";

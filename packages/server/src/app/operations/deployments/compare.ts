@@ -18,8 +18,8 @@ import {
   type Rollout,
 } from "../../../engine/domain/manifests/manifest.ts";
 import type { JobLimit } from "../../../engine/limits/domain/limit-view.ts";
-import type { TaskDefinition } from "../../../engine/domain/views/task-view.ts";
-import { taskList } from "../../../engine/store/lane.ts";
+import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
+import { taskList } from "../../../engine/queues/store/lane.ts";
 import { definitionOf, limitList } from "../../../engine/limits/store/job-limit.ts";
 import {
   checkSchedule,

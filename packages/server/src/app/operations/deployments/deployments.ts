@@ -18,7 +18,7 @@ import { isForeign } from "../../../engine/domain/manifests/notes.ts";
 import { standingOf } from "../../../engine/domain/manifests/standing.ts";
 import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
 import type { EngineContext } from "../../../engine/operations/context.ts";
-import { taskList } from "../../../engine/store/lane.ts";
+import { taskList } from "../../../engine/queues/store/lane.ts";
 import { manifestList } from "../../../engine/store/manifests/manifest.ts";
 import {
   overrideList,

@@ -6,7 +6,7 @@ import { targetText, workflowOfTarget } from "../../../engine/domain/manifests/m
 import { fitOf, templatesIn } from "../../../engine/domain/manifests/templates.ts";
 import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
 import { inputSchemasOf, schemaIn } from "../../../engine/domain/workers/input-schemas.ts";
-import { taskList } from "../../../engine/store/lane.ts";
+import { taskList } from "../../../engine/queues/store/lane.ts";
 import type { WorkflowContext } from "../../../workflows/operations/context.ts";
 import { workflowFind } from "../../../workflows/store/workflow.ts";
 import { counted } from "../../domain/deployments/counted.ts";

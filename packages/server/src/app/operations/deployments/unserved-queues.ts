@@ -5,7 +5,7 @@ import { targetText } from "../../../engine/domain/manifests/manifest.ts";
 import { DEFAULT_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
 import { memberOf } from "../../../engine/domain/workers/input-schemas.ts";
-import { taskList } from "../../../engine/store/lane.ts";
+import { taskList } from "../../../engine/queues/store/lane.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import { counted } from "../../domain/deployments/counted.ts";
 import type { Danger } from "../../domain/deployments/deployment-view.ts";

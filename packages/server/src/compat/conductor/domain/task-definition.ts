@@ -11,7 +11,7 @@ import {
   type RetryStrategy,
 } from "../../../engine/jobs/domain/retry.ts";
 import type { JobLimit } from "../../../engine/limits/domain/limit-view.ts";
-import type { TaskDefinition } from "../../../engine/domain/views/task-view.ts";
+import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
 import type { ConductorTaskDef } from "./definition.ts";
 import { rootsIn } from "./parameters.ts";
 import { memberOf } from "./references.ts";

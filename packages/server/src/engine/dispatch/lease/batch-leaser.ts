@@ -1,10 +1,10 @@
 /** Leases the jobs of batch tasks, one batch for each reserved slot. A lane whose batches only wait to fill counts as empty. */
 import type { Among } from "../../../db/among.ts";
-import type { TaskBatch } from "../../domain/views/task-view.ts";
+import type { TaskBatch } from "../../queues/domain/task-view.ts";
 import { fullBatchesLease } from "../../store/batches/full-batches.ts";
 import { LANE_HEAD, type JobChoice, type LeaseRow } from "../../lease/store/job-lease.ts";
 import { leaseItems, newBatchId } from "../../transactions/lease-items.ts";
-import type { Lane } from "../lane.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { LoopParts } from "../../background/dispatch/due-batches.ts";
 import { release, type ReservedSlot } from "../workers/reserved-slot.ts";
 import { toDelivery, type JobDelivery } from "../workers/worker-session.ts";

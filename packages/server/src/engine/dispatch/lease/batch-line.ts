@@ -16,12 +16,12 @@ import {
   type Item,
 } from "../../domain/batches/form-batches.ts";
 import { templateContext } from "../../limits/domain/job-limit.ts";
-import type { TaskBatch } from "../../domain/views/task-view.ts";
+import type { TaskBatch } from "../../queues/domain/task-view.ts";
 import { itemsGet, itemsReady, type ItemRow } from "../../store/batches/item.ts";
 import { LANE_HEAD, type JobChoice } from "../../lease/store/job-lease.ts";
 import type { LeasedItems } from "../../transactions/lease-items.ts";
 import { withinBytes } from "../../limits/transactions/permits.ts";
-import type { Lane } from "../lane.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
 
 /** A lease ends with the batch that reaches it. If one filled all slots, the database and the workers would only work in turns. */
 export const LEASE_ITEMS_MAX = 300;

@@ -17,7 +17,7 @@ import { until } from "../../../../test/until.ts";
 import { LEASE_LANES_MAX } from "../../../base/limits.ts";
 import { sql } from "../../../db/sql.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
-import type { Lane } from "../lane.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
 
 const LEASE = "job_lease";
 /** Looks from the head that take so long rest for ten times that. */

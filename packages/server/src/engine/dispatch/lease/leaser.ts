@@ -6,7 +6,7 @@ import type { LoopParts } from "../../background/dispatch/due-batches.ts";
 import { BadJobs } from "./bad-jobs.ts";
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX, LEASE_LANES_MAX } from "../../../base/limits.ts";
-import type { TaskBatch } from "../../domain/views/task-view.ts";
+import type { TaskBatch } from "../../queues/domain/task-view.ts";
 import {
   jobLease,
   LANE_HEAD,
@@ -18,8 +18,8 @@ import {
   type Search,
 } from "../../lease/store/job-lease.ts";
 import { leaseLimited } from "../../limits/transactions/lease-limited.ts";
-import type { Lane } from "../lane.ts";
-import type { Lanes } from "../lanes.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { LeaseTurn, WorkerGroup } from "../workers/worker-group.ts";
 import { toDelivery } from "../workers/worker-session.ts";
 import { reservedAhead, reservedSlot, type ReservedSlot } from "../workers/reserved-slot.ts";

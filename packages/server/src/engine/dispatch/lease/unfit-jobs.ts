@@ -5,7 +5,7 @@
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import { unfitKeys } from "../../lease/store/time-fit.ts";
 import { waitingReturn } from "../../limits/store/waiting.ts";
-import type { Lane } from "../lane.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { LoopParts } from "../../background/dispatch/due-batches.ts";
 import type { WorkerDeadline } from "../workers/worker-deadline.ts";
 

@@ -16,7 +16,7 @@ import {
 } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import type { NewJobExtra } from "../../jobs/domain/new-job.ts";
-import type { TaskDefinition } from "../../domain/views/task-view.ts";
+import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import { jobHear } from "../../store/jobs/job-notes.ts";
 import { attemptList, jobGet } from "../../jobs/store/job-read.ts";
 import { Stops } from "./stops.ts";

@@ -12,7 +12,7 @@ import { pauseList } from "../../pauses/store/pause.ts";
 import { incidentList, runsOfJobs } from "../../risks/store/risk.ts";
 import { setAsideCounts } from "../../background/store/quarantine.ts";
 import { undeliveredRecent } from "../../background/store/undelivered.ts";
-import type { Lanes } from "../lanes.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { LoopReports } from "../loops/loop-reports.ts";
 import type { Workers } from "../workers/workers.ts";
 import { incidentSource } from "../../risks/dispatch/incident-source.ts";

@@ -19,7 +19,7 @@ import { deadPlaces, errorGroups, GROUPED_JOBS_MAX } from "../../store/jobs/erro
 import { jobNeeds } from "../../lease/store/time-fit.ts";
 import { blockedKeys } from "../../ordering/store/dead-ticket.ts";
 import { laneHeads, laneQueuedCounts, type LaneHead } from "../../store/waiting-lane.ts";
-import type { Lanes } from "../lanes.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { Workers } from "../workers/workers.ts";
 import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
 

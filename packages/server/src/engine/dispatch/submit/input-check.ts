@@ -13,7 +13,7 @@ import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../../../base/limits.ts
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
 import type { RunInput } from "../../jobs/domain/job-target.ts";
-import type { TaskDefinition } from "../../domain/views/task-view.ts";
+import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import { checkInThread } from "./input-check-threads.ts";
 import type { SchemaInput, Verdict } from "./input-schema.ts";
 import { InputSchemas } from "./input-schemas.ts";

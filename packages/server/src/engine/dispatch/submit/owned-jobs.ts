@@ -9,8 +9,8 @@ import { refersToValues, valuesOwn } from "../../jobs/store/value-owner.ts";
 import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import type { OwnedJob } from "../../jobs/transactions/job-owner.ts";
 import { inheritTurns } from "../../ordering/transactions/tickets.ts";
-import type { Lane } from "../lane.ts";
-import type { Lanes } from "../lanes.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { Placement } from "./place.ts";
 import { admitted, type CheckedJob } from "./submit-check.ts";
 

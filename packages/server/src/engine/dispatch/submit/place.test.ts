@@ -18,7 +18,7 @@ import { sql } from "../../../db/sql.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { Owner } from "../../jobs/domain/job.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
-import type { Lane } from "../lane.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { CheckedJob } from "./submit-check.ts";
 
 describe("jobs that are inserted in a transaction of another part", () => {

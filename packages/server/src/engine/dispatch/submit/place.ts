@@ -10,7 +10,7 @@ import {
 } from "../../transactions/admission/admit-jobs.ts";
 import { jobsOf, stateOf, type Entrant } from "../../transactions/admission/entrant.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
-import type { Lane } from "../lane.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { JobDelivery } from "../workers/worker-session.ts";
 import type { ReservedSlot } from "../workers/reserved-slot.ts";
 import type { Workers } from "../workers/workers.ts";

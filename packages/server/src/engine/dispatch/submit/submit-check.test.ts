@@ -13,8 +13,8 @@ import { QUEUES_MAX } from "../../../base/limits.ts";
 import { sql } from "../../../db/sql.ts";
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import type { NewJobExtra } from "../../jobs/domain/new-job.ts";
-import { taskPut } from "../../store/lane.ts";
-import { Lanes } from "../lanes.ts";
+import { taskPut } from "../../queues/store/lane.ts";
+import { Lanes } from "../../queues/dispatch/lanes.ts";
 import { SubmitCheck } from "./submit-check.ts";
 
 /** Most statements of ours have no name. */

@@ -17,7 +17,7 @@ import { DEFAULT_SCOPE } from "../../../base/scope.ts";
 import { sql } from "../../../db/sql.ts";
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
-import type { Lane } from "../lane.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
 
 const INSERT = "job_insert";
 /** JSON that PostgreSQL takes for no text. */

@@ -9,7 +9,7 @@ import { fenceOf } from "../../jobs/domain/job.ts";
 import { jobInsert } from "../../store/jobs/job-insert.ts";
 import { serverStart } from "../../store/server.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
-import { Lanes } from "../lanes.ts";
+import { Lanes } from "../../queues/dispatch/lanes.ts";
 import { Outcomes } from "../outcomes/outcomes.ts";
 import { EndingAttempts } from "./ending-attempts.ts";
 import { WorkerSession, type JobDelivery } from "./worker-session.ts";

@@ -8,7 +8,7 @@ import type { Mapping, Template } from "../../domain/manifests/templates.ts";
 import { jobInputSet } from "../../store/manifests/mapped-input.ts";
 import { valuesOwn } from "../../jobs/store/value-owner.ts";
 import { limitAgain } from "../../limits/dispatch/apply-limits.ts";
-import type { Lanes } from "../lanes.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { Manifests } from "../manifests/manifests.ts";
 import type { JobDelivery } from "./worker-session.ts";
 

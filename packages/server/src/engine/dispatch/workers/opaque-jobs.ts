@@ -5,7 +5,7 @@ import { OPAQUE_WORDS } from "../../../base/json/opaque-json.ts";
 import type { Database } from "../../../db/db.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
 import { VALUES_LABEL } from "../../jobs/domain/worker-selector.ts";
-import type { Lanes } from "../lanes.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";
 import type { JobDelivery, WorkerSession } from "./worker-session.ts";
 import { requireLabels } from "./require-labels.ts";

@@ -1,6 +1,6 @@
 /** The jobs that are leased for a worker ahead of its free slots, and how many there should be. See prefetcher.ts. */
 import { BATCH_BYTES_MAX } from "../../../base/limits.ts";
-import type { Lane } from "../lane.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
 
 /** A job returns to its queue after this time, so that another worker starts it within 100 ms. */
 export const PREFETCH_WAIT_MS_MAX = 60;

@@ -2,9 +2,9 @@ import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
 import { wantsText, type Labels } from "../../jobs/domain/worker-selector.ts";
-import { jobLaneSet } from "../../store/jobs/job-move.ts";
-import type { Lane } from "../lane.ts";
-import type { Lanes } from "../lanes.ts";
+import { jobLaneSet } from "../../queues/store/job-move.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 
 /** Lets a leased job wait for other workers next: in its own lane, the same idle one could get it each time. Never rejects. @returns whether it was moved */
 export async function requireLabels(

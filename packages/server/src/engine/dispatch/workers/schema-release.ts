@@ -6,11 +6,11 @@ import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { SCHEMAS_LABEL, wantsText, type Labels } from "../../jobs/domain/worker-selector.ts";
 import { VALIDATOR_MISMATCH } from "../../domain/workers/input-schemas.ts";
-import { readyInputs, readyMove, readyMoveSome } from "../../store/jobs/job-move.ts";
+import { readyInputs, readyMove, readyMoveSome } from "../../queues/store/job-move.ts";
 import { lanesWithoutSchemas, runningSchemas } from "../../store/running-schema.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
-import type { Lane } from "../lane.ts";
-import type { Lanes } from "../lanes.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import {
   checkedInputOf,
   labelsBesideVersion,

@@ -5,7 +5,7 @@
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
 import type { TimeFit } from "../../lease/store/time-fit.ts";
-import type { Lane } from "../lane.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
 
 interface WorkerDeadlineOptions {
   readonly now: () => number;

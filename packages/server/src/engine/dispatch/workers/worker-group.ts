@@ -2,7 +2,7 @@
 import { NO_DECLARATIONS, type Declarations } from "../../domain/batches/declaration.ts";
 import { URGENT_PRIORITY_MIN, type SchedulingPolicy } from "../../domain/scheduling-policy.ts";
 import { hasLabels, type Labels } from "../../jobs/domain/worker-selector.ts";
-import type { BacklogCounter, Lane } from "../lane.ts";
+import type { BacklogCounter, Lane } from "../../queues/dispatch/lane.ts";
 import { canPrefetch } from "./prefetch-buffer.ts";
 import type { WorkerDeadline } from "./worker-deadline.ts";
 import type { SlotCounter, WorkerSession } from "./worker-session.ts";

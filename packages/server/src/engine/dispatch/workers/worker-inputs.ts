@@ -13,7 +13,7 @@ import { templateContext } from "../../limits/domain/job-limit.ts";
 import type { JobError } from "../../jobs/domain/job.ts";
 import { MISMATCH_CODE, RISKS } from "../../risks/domain/risks.ts";
 import { VALIDATOR_MISMATCH } from "../../domain/workers/input-schemas.ts";
-import { runningInput, type JobInput } from "../../store/jobs/job-move.ts";
+import { runningInput, type JobInput } from "../../queues/store/job-move.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
 import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";
 import { mapAgain, orderedKeysOf, type MapParts } from "./map-again.ts";

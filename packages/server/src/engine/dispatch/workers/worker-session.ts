@@ -14,7 +14,7 @@ import type { Labels } from "../../jobs/domain/worker-selector.ts";
 import type { HeldJob, LeasedJob } from "../../lease/store/job-lease.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
 import type { WorkerKey } from "../../store/worker.ts";
-import type { Lane } from "../lane.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
 import { EndingAttempts } from "./ending-attempts.ts";
 import type { PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { WorkerDeadline } from "./worker-deadline.ts";

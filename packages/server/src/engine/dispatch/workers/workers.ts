@@ -20,8 +20,8 @@ import { jobHeldBy, jobHeldLong, jobInputs } from "../../lease/store/job-lease.t
 import { workerPaused } from "../../pauses/store/pause.ts";
 import { workerHolding } from "../../store/worker.ts";
 import type { JobSpans } from "../job-spans.ts";
-import type { Lane } from "../lane.ts";
-import type { Lanes } from "../lanes.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import { batchCalls } from "../../background/dispatch/batch-calls.ts";
 import { release, reservedAhead, reservedSlot, type ReservedSlot } from "./reserved-slot.ts";
 import { WorkerGroup } from "./worker-group.ts";

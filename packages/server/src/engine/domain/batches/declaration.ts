@@ -4,7 +4,7 @@ import { ITEMS_MAX, ITEM_WAIT_MS_MAX } from "@baton/sdk/internal";
 import type { SpecProblem } from "../../../base/names.ts";
 import { checkInteger } from "../../jobs/domain/check-options.ts";
 import { checkLimitTemplate } from "../../limits/domain/job-limit.ts";
-import type { TaskBatch, TaskDefinition } from "../views/task-view.ts";
+import type { TaskBatch, TaskDefinition } from "../../queues/domain/task-view.ts";
 
 /** Items that one worker runs at a time. It names each of them in one message when it reconnects. */
 export const WORKER_ITEMS_MAX = 100_000;

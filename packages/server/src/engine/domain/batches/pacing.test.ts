@@ -4,7 +4,7 @@ import { it } from "node:test";
 
 import { decideOutcome } from "../outcome.ts";
 import { decidePermits, forBatches, type PermitKey } from "../../limits/domain/permits.ts";
-import { Outage } from "./outage.ts";
+import { Outage } from "../../queues/domain/batch-outage.ts";
 
 const OWN = { inUse: 0, isOfOneTask: true };
 

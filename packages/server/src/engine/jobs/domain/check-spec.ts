@@ -22,7 +22,7 @@ import { validTraceParent } from "../../../base/trace-parent.ts";
 import { checkInteger, checkOption, checkOptions, checkTag } from "./check-options.ts";
 import type { JobSpec } from "./job-spec.ts";
 import type { JobFilter } from "./job-filter.ts";
-import type { TaskDefinition } from "../../domain/views/task-view.ts";
+import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 
 /** What a job asks for beyond its task's definition; kept with its row, absent when it asks for nothing. */
 export interface JobOptions extends Pick<

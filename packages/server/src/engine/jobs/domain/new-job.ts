@@ -9,7 +9,7 @@ import type { Share } from "../../limits/domain/fair-share.ts";
 import type { Permits, PermitsOfJob } from "../../limits/domain/job-limit.ts";
 import type { JobSpec } from "./job-spec.ts";
 import type { Owner } from "./job.ts";
-import type { TaskDefinition } from "../../domain/views/task-view.ts";
+import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import type { Cap } from "../../limits/domain/when-full.ts";
 
 /** Where jobs go that name no queue. */

@@ -16,7 +16,7 @@ import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { NO_OWNERS } from "../transactions/job-owner.ts";
 import { reapGoneWorker, releaseWorker } from "../../transactions/sweep.ts";
-import { queueList } from "../../store/lane.ts";
+import { queueList } from "../../queues/store/lane.ts";
 import { workerList } from "../../store/worker.ts";
 import { jobInsert } from "../../store/jobs/job-insert.ts";
 import { jobReschedule, jobSucceed } from "../../store/jobs/job-finish.ts";

@@ -8,7 +8,7 @@ import { pagesOf, plansOf } from "../../../../test/plans.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import { makeLanes } from "../../transactions/make-lanes.ts";
+import { makeLanes } from "../../queues/transactions/make-lanes.ts";
 import { makeNamespace } from "../transactions/make-namespace.ts";
 import { errorGroups } from "../../store/jobs/error-group.ts";
 import { jobFind } from "./job-change.ts";
@@ -16,7 +16,7 @@ import { jobCount } from "./job-count.ts";
 import { jobInsert } from "../../store/jobs/job-insert.ts";
 import { jobFinish } from "../../store/jobs/job-finish.ts";
 import { finishedJobBelow, jobCounts, jobList } from "./job-read.ts";
-import { queueList } from "../../store/lane.ts";
+import { queueList } from "../../queues/store/lane.ts";
 
 /** Of each kind, in "default": queued, scheduled, and dead. */
 const NEIGHBOURS = 4_000;

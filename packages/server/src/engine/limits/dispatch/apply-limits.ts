@@ -13,7 +13,7 @@ import type { Database, Db } from "../../../db/db.ts";
 import { withConflictRetry, withRetry } from "../../../db/retry.ts";
 import { withFormerKeys, type Permits, type PermitsOfJob } from "../domain/job-limit.ts";
 import { LIVE_STATES } from "../../jobs/domain/job.ts";
-import type { TaskDefinition } from "../../domain/views/task-view.ts";
+import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import { jobLockMany, jobPromote } from "../../jobs/store/job-change.ts";
 import { outboxIsUsable } from "../../jobs/store/receipt.ts";
 import * as store from "../store/limit-change.ts";
@@ -24,7 +24,7 @@ import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { countChanged, withinBytes } from "../transactions/permits.ts";
 import { findPlaces, takePlaces } from "../transactions/fair-positions.ts";
 import type { Defining } from "./job-limits.ts";
-import type { Lanes } from "../../dispatch/lanes.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 
 /** Jobs that one transaction looks at. */
 const JOBS_MAX = 1_000;

@@ -14,7 +14,7 @@ import {
 import { isSharedOrder, keepingShare } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit } from "../domain/limit-view.ts";
-import type { TaskDefinition } from "../../domain/views/task-view.ts";
+import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import {
   definitionOf,
   limitList,

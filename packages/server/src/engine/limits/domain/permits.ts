@@ -1,7 +1,7 @@
 /** Decides which jobs may start when their limits are nearly reached. */
 import type { Permits } from "./job-limit.ts";
 import type { JobLimit, JobRate } from "./limit-view.ts";
-import type { TaskBatch } from "../../domain/views/task-view.ts";
+import type { TaskBatch } from "../../queues/domain/task-view.ts";
 
 /** A key as its row says while it is locked. */
 export interface PermitKey {

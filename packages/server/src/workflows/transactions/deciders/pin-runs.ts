@@ -5,7 +5,7 @@ import {
   withCodeVersions,
 } from "../../../engine/jobs/domain/code-versions.ts";
 import { wantsText } from "../../../engine/jobs/domain/worker-selector.ts";
-import { jobLaneSet } from "../../../engine/store/jobs/job-move.ts";
+import { jobLaneSet } from "../../../engine/queues/store/job-move.ts";
 import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
 import { FUNCTION_STEP } from "../../domain/functions/function-state.ts";
 import { warn } from "../../domain/repairs/unresolved.ts";

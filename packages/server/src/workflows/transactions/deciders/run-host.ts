@@ -4,8 +4,8 @@ import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { TaskDefinition } from "../../../engine/domain/views/task-view.ts";
-import { taskList } from "../../../engine/store/lane.ts";
+import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
+import { taskList } from "../../../engine/queues/store/lane.ts";
 import type { OwnedJob } from "../../../engine/jobs/transactions/job-owner.ts";
 import type { Ended, StepChange } from "../../domain/decision.ts";
 import type {

@@ -1,11 +1,11 @@
 /** Brings queues and lanes into the tables, as long as there is room. */
-import { AppError } from "../../base/errors.ts";
-import { LANES_MAX, QUEUES_MAX } from "../../base/limits.ts";
-import type { Database, Db } from "../../db/db.ts";
-import { ANYWHERE } from "../jobs/domain/worker-selector.ts";
+import { AppError } from "../../../base/errors.ts";
+import { LANES_MAX, QUEUES_MAX } from "../../../base/limits.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { ANYWHERE } from "../../jobs/domain/worker-selector.ts";
 import * as store from "../store/lane.ts";
 import type { LaneName, LaneRow } from "../store/lane.ts";
-import { namespaceLock } from "../jobs/store/namespace.ts";
+import { namespaceLock } from "../../jobs/store/namespace.ts";
 
 /** Why lanes of one call have no room, by {@link laneKey}; empty when all have. */
 export type LaneRefusals = ReadonlyMap<string, AppError>;

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { aDatabase } from "../../../test/database.ts";
+import { aDatabase } from "../../../../test/database.ts";
 import {
   aTroubledDatabase,
   brokenConnection,
   type TroubledDatabase,
-} from "../../../test/engine/a-dispatch.ts";
-import { aLane, present } from "../../../test/engine/a-job.ts";
-import { pauseQueue } from "../../../test/engine/pause-queue.ts";
-import { suiteCleanup } from "../../../test/suite.ts";
-import { BULK_JOBS_MAX, LANES_MAX, QUEUES_MAX } from "../../base/limits.ts";
-import type { Database } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+} from "../../../../test/engine/a-dispatch.ts";
+import { aLane, present } from "../../../../test/engine/a-job.ts";
+import { pauseQueue } from "../../../../test/engine/pause-queue.ts";
+import { suiteCleanup } from "../../../../test/suite.ts";
+import { BULK_JOBS_MAX, LANES_MAX, QUEUES_MAX } from "../../../base/limits.ts";
+import type { Database } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
 import { laneCreate, nameCounts, queueCreate, queueFind, taskPut } from "../store/lane.ts";
 import type { Lane } from "./lane.ts";
 import { Lanes } from "./lanes.ts";

@@ -1,19 +1,19 @@
 /** Operations on the definitions of tasks. */
-import { cutText } from "../../base/cut-text.ts";
-import { AppError } from "../../base/errors.ts";
-import { TASKS_MAX } from "../../base/limits.ts";
-import { checkWorkName } from "../../base/names.ts";
-import { itself, itsName, operation } from "../../base/operation.ts";
-import { refuse } from "../../base/pages.ts";
-import type { Database } from "../../db/db.ts";
-import { read } from "../../db/read.ts";
-import { withRetry } from "../../db/retry.ts";
-import { defineLimits } from "../limits/dispatch/apply-limits.ts";
-import { isAtMostOnce } from "../jobs/domain/at-most-once.ts";
-import { checkDefinition } from "../jobs/domain/check-spec.ts";
-import type { TaskDefinition } from "../domain/views/task-view.ts";
+import { cutText } from "../../../base/cut-text.ts";
+import { AppError } from "../../../base/errors.ts";
+import { TASKS_MAX } from "../../../base/limits.ts";
+import { checkWorkName } from "../../../base/names.ts";
+import { itself, itsName, operation } from "../../../base/operation.ts";
+import { refuse } from "../../../base/pages.ts";
+import type { Database } from "../../../db/db.ts";
+import { read } from "../../../db/read.ts";
+import { withRetry } from "../../../db/retry.ts";
+import { defineLimits } from "../../limits/dispatch/apply-limits.ts";
+import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
+import { checkDefinition } from "../../jobs/domain/check-spec.ts";
+import type { TaskDefinition } from "../domain/task-view.ts";
 import * as laneStore from "../store/lane.ts";
-import type { EngineContext } from "./context.ts";
+import type { EngineContext } from "../../operations/context.ts";
 
 export const TASKS = {
   taskList: operation({

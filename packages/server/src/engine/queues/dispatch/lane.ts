@@ -1,8 +1,8 @@
-import { Outage } from "../domain/batches/outage.ts";
-import { FUNCTION_TASK_PREFIX } from "../jobs/domain/job.ts";
-import { readWants, type Wants } from "../jobs/domain/worker-selector.ts";
+import { Outage } from "../domain/batch-outage.ts";
+import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
+import { readWants, type Wants } from "../../jobs/domain/worker-selector.ts";
 import type { LaneRow } from "../store/lane.ts";
-import { LeaseStart } from "../lease/dispatch/lease-start.ts";
+import { LeaseStart } from "../../lease/dispatch/lease-start.ts";
 
 /** Counts lanes that have a backlog. */
 export interface BacklogCounter {

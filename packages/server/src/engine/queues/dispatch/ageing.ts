@@ -3,7 +3,7 @@
  * in their line. Where all jobs have one priority, it costs the leader one look at the index of ready jobs.
  */
 import type { Database } from "../../../db/db.ts";
-import { jobLift, levelsMixed, levelsMixedWaiting } from "../../store/jobs/ageing.ts";
+import { jobLift, levelsMixed, levelsMixedWaiting } from "../store/ageing.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 
 /** A job that has waited this long counts as held up. */

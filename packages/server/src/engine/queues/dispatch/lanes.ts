@@ -1,15 +1,15 @@
 /** What this server knows of lanes, queues, tasks and limits. The database decides; this is a cache that the hot path reads. */
-import { Batcher } from "../../base/batcher.ts";
-import { AppError } from "../../base/errors.ts";
-import { BULK_JOBS_MAX, INTAKE_PENDING_MAX, LANES_MAX, TASKS_MAX } from "../../base/limits.ts";
-import { checkName } from "../../base/names.ts";
-import { refuse } from "../../base/pages.ts";
-import type { Database } from "../../db/db.ts";
-import { withRetry } from "../../db/retry.ts";
-import type { TaskDefinition } from "../domain/views/task-view.ts";
-import { ANYWHERE } from "../jobs/domain/worker-selector.ts";
+import { Batcher } from "../../../base/batcher.ts";
+import { AppError } from "../../../base/errors.ts";
+import { BULK_JOBS_MAX, INTAKE_PENDING_MAX, LANES_MAX, TASKS_MAX } from "../../../base/limits.ts";
+import { checkName } from "../../../base/names.ts";
+import { refuse } from "../../../base/pages.ts";
+import type { Database } from "../../../db/db.ts";
+import { withRetry } from "../../../db/retry.ts";
+import type { TaskDefinition } from "../domain/task-view.ts";
+import { ANYWHERE } from "../../jobs/domain/worker-selector.ts";
 import * as store from "../store/lane.ts";
-import { hasServerWithoutAtMostOnce, upgradeUnfinished } from "../jobs/store/old-server.ts";
+import { hasServerWithoutAtMostOnce, upgradeUnfinished } from "../../jobs/store/old-server.ts";
 import {
   laneKey,
   laneRefusals,
@@ -17,9 +17,9 @@ import {
   makeQueue,
   type LaneRefusals,
 } from "../transactions/make-lanes.ts";
-import { JobLimits } from "../limits/dispatch/job-limits.ts";
+import { JobLimits } from "../../limits/dispatch/job-limits.ts";
 import { Lane } from "./lane.ts";
-import { laneHeld } from "../pauses/store/pause.ts";
+import { laneHeld } from "../../pauses/store/pause.ts";
 
 /** A call that waits for new lanes. */
 interface MakeCall {

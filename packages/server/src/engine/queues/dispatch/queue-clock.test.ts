@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { LineClock } from "./line-clock.ts";
+import { LineClock } from "./queue-clock.ts";
 
 describe("LineClock", () => {
   it("dates a place in line by the latest sample before it", () => {

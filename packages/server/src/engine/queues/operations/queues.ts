@@ -1,20 +1,20 @@
 /** Operations that show and resume queues. */
-import { cutText } from "../../base/cut-text.ts";
-import { AppError } from "../../base/errors.ts";
-import { COUNT_MAX } from "../../base/limits.ts";
-import { checkName } from "../../base/names.ts";
-import { DEFINES, IN_NAMESPACE, itself, operation, stream } from "../../base/operation.ts";
-import { refuse } from "../../base/pages.ts";
-import { read } from "../../db/read.ts";
-import { withRetry } from "../../db/retry.ts";
-import { checkReason } from "../jobs/domain/check-spec.ts";
-import { historyStepMs } from "../domain/history-step.ts";
-import type { JobHistory } from "../jobs/domain/job-statistics.ts";
-import type { QueueView } from "../domain/views/queue-view.ts";
-import { jobMinuteList, type MinutesOf } from "../store/jobs/job-minute.ts";
+import { cutText } from "../../../base/cut-text.ts";
+import { AppError } from "../../../base/errors.ts";
+import { COUNT_MAX } from "../../../base/limits.ts";
+import { checkName } from "../../../base/names.ts";
+import { DEFINES, IN_NAMESPACE, itself, operation, stream } from "../../../base/operation.ts";
+import { refuse } from "../../../base/pages.ts";
+import { read } from "../../../db/read.ts";
+import { withRetry } from "../../../db/retry.ts";
+import { checkReason } from "../../jobs/domain/check-spec.ts";
+import { historyStepMs } from "../../domain/history-step.ts";
+import type { JobHistory } from "../../jobs/domain/job-statistics.ts";
+import type { QueueView } from "../domain/queue-view.ts";
+import { jobMinuteList, type MinutesOf } from "../../store/jobs/job-minute.ts";
 import { queueList } from "../store/lane.ts";
-import { beginPause, endPause } from "../transactions/change-pauses.ts";
-import type { EngineContext } from "./context.ts";
+import { beginPause, endPause } from "../../transactions/change-pauses.ts";
+import type { EngineContext } from "../../operations/context.ts";
 
 const READS = {
   ...IN_NAMESPACE,

@@ -1,13 +1,13 @@
 /** Statements about queues, tasks and lanes. */
-import type { Db } from "../../db/db.ts";
-import { sql, type Statement } from "../../db/sql.ts";
-import { isAtMostOnce } from "../jobs/domain/at-most-once.ts";
-import type { QueueView } from "../domain/views/queue-view.ts";
-import type { TaskDefinition } from "../domain/views/task-view.ts";
-import { ANYWHERE } from "../jobs/domain/worker-selector.ts";
-import { running } from "../jobs/store/lease-batch.ts";
-import { inNamespace } from "../jobs/store/namespace.ts";
-import { isLaneHeld } from "../pauses/store/pause.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
+import type { QueueView } from "../domain/queue-view.ts";
+import type { TaskDefinition } from "../domain/task-view.ts";
+import { ANYWHERE } from "../../jobs/domain/worker-selector.ts";
+import { running } from "../../jobs/store/lease-batch.ts";
+import { inNamespace } from "../../jobs/store/namespace.ts";
+import { isLaneHeld } from "../../pauses/store/pause.ts";
 
 /** Slots that each job of a lane takes. */
 export const slotsTaken = sql`(case when lane.wants = '' then 1 else coalesce((lane.wants::json ->> 'slots')::int, 1) end)`;
