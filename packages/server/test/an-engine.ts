@@ -9,7 +9,7 @@ import { LOCAL_ADMINISTRATOR, type Caller } from "../src/base/scope.ts";
 import type { Database } from "../src/db/db.ts";
 import type { WorkerConnection } from "../src/engine/dispatch/workers/worker-connection.ts";
 import type { WorkerWelcome } from "../src/engine/dispatch/workers/worker-door.ts";
-import type { JobDelivery, StopReason } from "../src/engine/dispatch/workers/worker-session.ts";
+import type { JobDelivery, StopReason } from "../src/engine/workers/dispatch/worker-session.ts";
 import type { AttemptRef } from "../src/engine/jobs/domain/job.ts";
 import type { SentManifest } from "../src/engine/domain/manifests/manifest.ts";
 import type { TaskDefinition } from "../src/engine/queues/domain/task-view.ts";

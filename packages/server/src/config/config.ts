@@ -8,7 +8,7 @@ import { CALLS_PER_SECOND_DEFAULT, IDENTITIES_PER_ADDRESS } from "../base/limits
 import { nearestName } from "../base/nearest-name.ts";
 import type { CallLimits } from "../base/token-bucket.ts";
 import { passwordByCommand, type CurrentPassword } from "../db/login/password.ts";
-import type { SchedulingPolicy } from "../engine/domain/scheduling-policy.ts";
+import type { SchedulingPolicy } from "../engine/workers/domain/scheduling-policy.ts";
 import { DEFAULT_SERVER_NAME } from "./default-server-name.ts";
 import type { PluginEntry } from "./plugin-entries.ts";
 import { settingDocs, Settings, type Profile, type Values } from "./settings.ts";

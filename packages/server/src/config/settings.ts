@@ -25,7 +25,7 @@ import {
   TIMEOUT_MS_MAX,
   VALUE_BYTES_MAX_DEFAULT,
 } from "../base/limits.ts";
-import { SCHEDULING_POLICIES } from "../engine/domain/scheduling-policy.ts";
+import { SCHEDULING_POLICIES } from "../engine/workers/domain/scheduling-policy.ts";
 import { readSecretKeys } from "../engine/secrets/domain/sealed-secret.ts";
 import { CHANNEL_ADDRESSES } from "../notifications/domain/channel-addresses.ts";
 import { PluginEntries } from "./plugin-entries.ts";

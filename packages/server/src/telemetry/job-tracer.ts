@@ -11,8 +11,8 @@ import {
 
 import { readTraceParent, traceParentText } from "../base/trace-parent.ts";
 import { VERSION } from "../base/version.ts";
-import type { JobSpans } from "../engine/dispatch/job-spans.ts";
-import type { HeldAttempt, JobDelivery } from "../engine/dispatch/workers/worker-session.ts";
+import type { JobSpans } from "../engine/workers/dispatch/job-spans.ts";
+import type { HeldAttempt, JobDelivery } from "../engine/workers/dispatch/worker-session.ts";
 import type { JobSpec } from "../engine/jobs/domain/job-spec.ts";
 
 export interface CallSpan {

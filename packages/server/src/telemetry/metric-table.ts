@@ -13,7 +13,7 @@ import { endedCount, type JobTally } from "../engine/dispatch/job-tally.ts";
 import type { Leaser } from "../engine/dispatch/lease/leaser.ts";
 import type { Outcomes } from "../engine/dispatch/outcomes/outcomes.ts";
 import type { Submissions } from "../engine/dispatch/submit/submit.ts";
-import type { Workers } from "../engine/dispatch/workers/workers.ts";
+import type { Workers } from "../engine/workers/dispatch/workers.ts";
 import { FINAL_STATES, type FinalState } from "../engine/jobs/domain/job.ts";
 import type { ClusterReading, QueueReading } from "./cluster-figures.ts";
 import type { DatabaseMeasure } from "./database-measure.ts";

@@ -2,7 +2,7 @@
 import type * as Sdk from "@opentelemetry/sdk-trace";
 
 import { VERSION } from "../base/version.ts";
-import type { JobSpans } from "../engine/dispatch/job-spans.ts";
+import type { JobSpans } from "../engine/workers/dispatch/job-spans.ts";
 import type { CallSpan } from "./job-tracer.ts";
 import { readOtelSettings, type Environment, type OtelSettings } from "./otel-settings.ts";
 

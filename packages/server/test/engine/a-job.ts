@@ -22,7 +22,7 @@ import {
   type NewWorker,
   type WorkerKey,
   type WorkerVersion,
-} from "../../src/engine/store/worker.ts";
+} from "../../src/engine/workers/store/worker.ts";
 
 /** A lane of the default namespace, with its queue and task. */
 export async function aLane(db: Db, queue = "default", task = "noop"): Promise<number> {

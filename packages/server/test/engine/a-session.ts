@@ -7,7 +7,7 @@ import {
   WorkerSession,
   type JobDelivery,
   type WorkerSessionOptions,
-} from "../../src/engine/dispatch/workers/worker-session.ts";
+} from "../../src/engine/workers/dispatch/worker-session.ts";
 import { wantsText } from "../../src/engine/jobs/domain/worker-selector.ts";
 import type { Stop } from "../an-engine.ts";
 

@@ -7,7 +7,7 @@ import { task, workflow } from "@baton/sdk";
 import fc from "fast-check";
 
 import { SlotLending } from "../../../sdk/src/worker/slot-lending.ts";
-import { PrefetchBuffer } from "../../src/engine/dispatch/workers/prefetch-buffer.ts";
+import { PrefetchBuffer } from "../../src/engine/workers/dispatch/prefetch-buffer.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 import { SEED } from "../seed.ts";
 import { until } from "../until.ts";

@@ -10,7 +10,7 @@ import type { FinalState, Owner } from "../../src/engine/jobs/domain/job.ts";
 import type { NewJobExtra } from "../../src/engine/jobs/domain/new-job.ts";
 import { jobSucceed } from "../../src/engine/store/jobs/job-finish.ts";
 import { jobGet } from "../../src/engine/jobs/store/job-read.ts";
-import { workerDetach } from "../../src/engine/store/worker.ts";
+import { workerDetach } from "../../src/engine/workers/store/worker.ts";
 import { cancelJob, cancelJobs } from "../../src/engine/transactions/change-jobs.ts";
 import { endAttempts } from "../../src/engine/transactions/end-jobs.ts";
 import type { JobOwners } from "../../src/engine/jobs/transactions/job-owner.ts";

@@ -8,7 +8,7 @@ import fc from "fast-check";
 import type { Operations } from "../../src/app/operations.ts";
 import { LOST_ATTEMPTS_MAX } from "../../src/base/limits.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
-import type { JobDelivery } from "../../src/engine/dispatch/workers/worker-session.ts";
+import type { JobDelivery } from "../../src/engine/workers/dispatch/worker-session.ts";
 import type { TaskDefinition } from "../../src/engine/queues/domain/task-view.ts";
 import { anEngine, aPlayedWorker, refOf, type PlayedWorker } from "../an-engine.ts";
 import type { StartedEngine } from "../an-engine.ts";

@@ -5,7 +5,7 @@ import { before, describe, it } from "node:test";
 import { DEFAULT_NAMESPACE } from "../../src/base/scope.ts";
 import type { Database, Db } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import type { JobDelivery } from "../../src/engine/dispatch/workers/worker-session.ts";
+import type { JobDelivery } from "../../src/engine/workers/dispatch/worker-session.ts";
 import type { RunView } from "../../src/workflows/domain/run-view.ts";
 import { runFinish, runLock } from "../../src/workflows/store/run.ts";
 import { pauseRun } from "../../src/workflows/transactions/change-runs.ts";

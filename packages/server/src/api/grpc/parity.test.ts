@@ -34,7 +34,7 @@ import { Secret } from "../../engine/secrets/domain/secret-view.ts";
 import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
 import { Task } from "../../engine/queues/domain/task-view.ts";
 import { UndeliveredItem } from "../../engine/background/domain/undelivered-view.ts";
-import { Worker } from "../../engine/domain/views/worker-view.ts";
+import { Worker } from "../../engine/workers/domain/worker-view.ts";
 import { DESCRIPTORS } from "../../gen/descriptors.ts";
 import { ScheduleStatus, TickEntry } from "../../schedules/domain/schedule-view.ts";
 import { StreamInfo } from "../../streams/domain/stream.ts";

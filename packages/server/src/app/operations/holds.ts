@@ -20,7 +20,7 @@ import { limitNotFound } from "../../engine/limits/operations/limits.ts";
 import { requireTask } from "../../engine/queues/operations/tasks.ts";
 import { limitList } from "../../engine/limits/store/job-limit.ts";
 import { pauseList } from "../../engine/pauses/store/pause.ts";
-import { workerIsKnown } from "../../engine/store/worker.ts";
+import { workerIsKnown } from "../../engine/workers/store/worker.ts";
 import { beginPause, endPause } from "../../engine/transactions/change-pauses.ts";
 import { SCHEDULE_CHANGES } from "../../schedules/operations/schedule-changes.ts";
 import type { ScheduleContext } from "../../schedules/operations/schedule-views.ts";

@@ -9,7 +9,7 @@
 import { operation } from "../../base/operation.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { limitRedrivenBy } from "../../engine/limits/dispatch/apply-limits.ts";
-import type { Workers } from "../../engine/dispatch/workers/workers.ts";
+import type { Workers } from "../../engine/workers/dispatch/workers.ts";
 import { DEFAULT_QUEUE, queueOf } from "../../engine/jobs/domain/new-job.ts";
 import { wantsText } from "../../engine/jobs/domain/worker-selector.ts";
 import type { EngineContext, EngineParts } from "../../engine/operations/context.ts";

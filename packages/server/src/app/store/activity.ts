@@ -5,7 +5,7 @@ import { isCatchingUp } from "../../app-events/store/gap.ts";
 import { LOOK_AHEAD_MS, type Activity } from "../../base/time/idleness.ts";
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
-import { detachedWorker } from "../../engine/store/worker.ts";
+import { detachedWorker } from "../../engine/workers/store/worker.ts";
 import { isStateDue } from "../../engine/store/manifests/state.ts";
 
 export async function activityRead(db: Db): Promise<Activity> {

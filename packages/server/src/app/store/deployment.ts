@@ -7,7 +7,7 @@ import type { Mapping } from "../../engine/domain/manifests/templates.ts";
 import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../../engine/jobs/domain/code-versions.ts";
 import type { FunctionVersionView, ManifestView } from "../domain/deployments/deployment-view.ts";
 import { isActiveSchedule } from "../../engine/pauses/store/pause.ts";
-import { isOpen } from "../../engine/store/worker.ts";
+import { isOpen } from "../../engine/workers/store/worker.ts";
 
 const WORKERS_MAX = 20;
 const VERSIONS_MAX = 1_000;

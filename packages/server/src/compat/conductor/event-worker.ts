@@ -12,7 +12,7 @@ import { heldBytesOf } from "../../base/json/json-outline.ts";
 import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
 import { PROCESS_BUDGET } from "../../base/memory/memory-budget.ts";
 import type { Caller } from "../../base/scope.ts";
-import type { JobDelivery } from "../../engine/dispatch/workers/worker-session.ts";
+import type { JobDelivery } from "../../engine/workers/dispatch/worker-session.ts";
 import { STATUS_TASK } from "../../engine/jobs/domain/check-spec.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../engine/jobs/domain/new-job.ts";
 import type { ReportedOutcome } from "../../engine/domain/outcome.ts";

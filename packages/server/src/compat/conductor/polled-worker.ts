@@ -13,11 +13,11 @@ import type {
   JobDelivery,
   StopReason,
   WorkerSink,
-} from "../../engine/dispatch/workers/worker-session.ts";
+} from "../../engine/workers/dispatch/worker-session.ts";
 import { fenceOf, type AttemptRef } from "../../engine/jobs/domain/job.ts";
 import { GIVEN_BACK, type ReportedOutcome } from "../../engine/domain/outcome.ts";
 import type { TaskDefinition } from "../../engine/queues/domain/task-view.ts";
-import type { WorkerHello } from "../../engine/domain/worker-hello.ts";
+import type { WorkerHello } from "../../engine/workers/domain/worker-hello.ts";
 import { unnamedWorker } from "./domain/reported.ts";
 
 /** Without polls and tasks it is closed after this time. */

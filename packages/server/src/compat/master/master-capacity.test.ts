@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { WorkerState } from "../../engine/domain/views/worker-view.ts";
+import type { WorkerState } from "../../engine/workers/domain/worker-view.ts";
 import { createCapacity } from "./master-capacity.ts";
 
 /** A capacity over a fleet and a clock that the test moves. */

@@ -1,7 +1,7 @@
 /** Workers in the words of proto.MasterService. */
 import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
-import type { WorkerState, WorkerView } from "../../engine/domain/views/worker-view.ts";
+import type { WorkerState, WorkerView } from "../../engine/workers/domain/worker-view.ts";
 import type { WorkerInfo } from "../gen/conductor/master.ts";
 
 /** In place of the SDK of a worker that has registered with this service. Its name is the id that it gave. */

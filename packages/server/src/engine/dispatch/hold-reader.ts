@@ -15,7 +15,7 @@ import type { LaneName } from "../queues/store/lane.ts";
 import { laneKey } from "../queues/transactions/make-lanes.ts";
 import type { Lane } from "../queues/dispatch/lane.ts";
 import type { Lanes } from "../queues/dispatch/lanes.ts";
-import type { Workers } from "./workers/workers.ts";
+import type { Workers } from "../workers/dispatch/workers.ts";
 import type { Hold } from "../jobs/domain/wait-reason-view.ts";
 
 export interface HoldReaderOptions {

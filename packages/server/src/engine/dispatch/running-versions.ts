@@ -1,7 +1,7 @@
 /** During a rollout, a submit is also accepted if its input fits another running version of its task. */
 import type { Db } from "../../db/db.ts";
 import { OLDER_INPUTS_LABEL } from "../jobs/domain/worker-selector.ts";
-import { runningSchemas } from "../store/running-schema.ts";
+import { runningSchemas } from "../workers/store/running-schema.ts";
 import type { RunningSchemas } from "./submit/input-check.ts";
 
 /** Reads the input schemas of the running versions of a task. Without the database, it finds none. */

@@ -14,12 +14,12 @@ import {
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { WorkerWelcome } from "../dispatch/workers/worker-door.ts";
-import type { WorkerSink } from "../dispatch/workers/worker-session.ts";
+import type { WorkerSink } from "../workers/dispatch/worker-session.ts";
 import type { NewRefusal, ServerView } from "../domain/views/server-view.ts";
-import type { RenewalRequest, WorkerHello } from "../domain/worker-hello.ts";
+import type { RenewalRequest, WorkerHello } from "../workers/domain/worker-hello.ts";
 import { refusalList, refusalNote } from "../store/refusal.ts";
 import { serverList, writeCheck } from "../store/server.ts";
-import { workerList, workerTasks } from "../store/worker.ts";
+import { workerList, workerTasks } from "../workers/store/worker.ts";
 import { changeLeader, drainServer } from "../transactions/change-cluster.ts";
 import type { EngineContext } from "./context.ts";
 

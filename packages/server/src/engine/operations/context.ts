@@ -6,7 +6,7 @@ import type { RiskReader } from "../risks/dispatch/risk-reader.ts";
 import type { Untidy } from "../jobs/domain/untidy.ts";
 import type { Database } from "../../db/db.ts";
 import type { HoldReader } from "../dispatch/hold-reader.ts";
-import type { JobSpans } from "../dispatch/job-spans.ts";
+import type { JobSpans } from "../workers/dispatch/job-spans.ts";
 import type { Lanes } from "../queues/dispatch/lanes.ts";
 import type { SharedReads } from "../background/dispatch/shared-reads.ts";
 import type { Quotas } from "../dispatch/submit/quotas.ts";

@@ -13,7 +13,7 @@ import { isWorkerPaused } from "../pauses/store/pause.ts";
 import { keepersOf } from "../limits/store/reservation.ts";
 import { overdueHolderOf } from "../limits/store/overdue-attempt.ts";
 import { blockerOf } from "../ordering/store/dead-ticket.ts";
-import { isOpen } from "./worker.ts";
+import { isOpen } from "../workers/store/worker.ts";
 
 /** Facts about jobs of one task in one queue. */
 export interface LaneFactsRow extends LaneName {

@@ -6,7 +6,7 @@ import { sql } from "../../db/sql.ts";
 import type { ServerView } from "../domain/views/server-view.ts";
 import { leadershipPassed } from "./leadership.ts";
 import { incidentInsert } from "../risks/store/risk.ts";
-import { detached, lockedWorkers } from "./worker.ts";
+import { detached, lockedWorkers } from "../workers/store/worker.ts";
 
 /** Where a server listens, and how it is. */
 export interface ServerFacts {

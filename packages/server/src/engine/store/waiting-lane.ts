@@ -6,7 +6,7 @@ import { BEHIND_MS_MIN } from "../risks/domain/risks.ts";
 import type { Labels } from "../jobs/domain/worker-selector.ts";
 import { CODE_LABEL_PREFIX } from "../jobs/domain/code-versions.ts";
 import { isAsked, isAskedTask, namespaceName } from "../risks/store/risk.ts";
-import { isOpen } from "./worker.ts";
+import { isOpen } from "../workers/store/worker.ts";
 
 const isQueued = sql`job.lane_id = lane.id and job.is_in_line and job.state = 'queued'`;
 

@@ -2,7 +2,7 @@
 import { integerArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
-import { isOfOther } from "./worker.ts";
+import { isOfOther } from "../workers/store/worker.ts";
 
 export interface WorkerRenewal {
   readonly namespaceId: number;

@@ -16,7 +16,7 @@ import { ATTEMPT_LIST_MAX, LOST_ATTEMPTS_MAX } from "../../base/limits.ts";
 import type { Database } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 import { attemptList, jobGet } from "../jobs/store/job-read.ts";
-import { workerDetach } from "../store/worker.ts";
+import { workerDetach } from "../workers/store/worker.ts";
 import { cancelJob } from "./change-jobs.ts";
 import { NO_OWNERS } from "../jobs/transactions/job-owner.ts";
 import { expireJobs, reapGoneWorker, reapWorker, releaseWorker } from "./sweep.ts";

@@ -20,7 +20,7 @@ import {
   workerWasLost,
   type WorkerKey,
   type WorkerVersion,
-} from "../store/worker.ts";
+} from "../workers/store/worker.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { endAttemptsIn, endedAttempt, endIdleJobs, type AttemptEnd } from "./end-jobs.ts";
 import { lockOwners, type JobOwners } from "../jobs/transactions/job-owner.ts";

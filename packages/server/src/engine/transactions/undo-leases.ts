@@ -2,7 +2,7 @@ import type { Database } from "../../db/db.ts";
 import type { Owner } from "../jobs/domain/job.ts";
 import type { AttemptKey } from "../jobs/store/fence.ts";
 import { jobUnlease } from "../lease/store/lease-transition.ts";
-import { workerLockConnection, type WorkerKey } from "../store/worker.ts";
+import { workerLockConnection, type WorkerKey } from "../workers/store/worker.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
 import { endIdleJobs } from "./end-jobs.ts";
 import { lockOwners, type JobOwners } from "../jobs/transactions/job-owner.ts";

@@ -12,7 +12,7 @@ import {
   missingVersionText,
 } from "../../engine/jobs/domain/code-versions.ts";
 import { OF_WORKER, withoutOutput } from "../../engine/jobs/operations/job-policy.ts";
-import { codeVersionQueues } from "../../engine/store/code-version.ts";
+import { codeVersionQueues } from "../../engine/workers/store/code-version.ts";
 import { SMALL_HISTORY_RECORDS_MAX } from "../dispatch/large-histories.ts";
 import { StepPlaces, type PlacedRun } from "../dispatch/step-places.ts";
 import { keylessWarning } from "../domain/messages/event-rules.ts";

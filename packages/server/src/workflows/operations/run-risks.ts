@@ -3,7 +3,7 @@ import { LOCAL_ADMINISTRATOR } from "../../base/scope.ts";
 import { incidentSource } from "../../engine/risks/dispatch/incident-source.ts";
 import type { RiskSource } from "../../engine/risks/dispatch/risk-reader.ts";
 import { SUBJECTS_MAX, type Found } from "../../engine/risks/domain/risk-list.ts";
-import { codeVersionsMissing } from "../../engine/store/code-version.ts";
+import { codeVersionsMissing } from "../../engine/workers/store/code-version.ts";
 import { namespaceNames } from "../../engine/jobs/store/namespace.ts";
 import type { UnresolvedStep } from "../domain/repairs/unresolved.ts";
 import { runsDeadlocked, runsFailed, runsPausedByServer } from "../store/run-risk.ts";

@@ -2,7 +2,7 @@
 import { AppError } from "../../base/errors.ts";
 import { LIVE_STATES } from "../../engine/jobs/domain/job.ts";
 import { missingVersionText } from "../../engine/jobs/domain/code-versions.ts";
-import { codeVersionQueues } from "../../engine/store/code-version.ts";
+import { codeVersionQueues } from "../../engine/workers/store/code-version.ts";
 import { jobLockMany } from "../../engine/jobs/store/job-change.ts";
 import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import { advanceRuns } from "./advance-runs.ts";

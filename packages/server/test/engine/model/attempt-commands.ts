@@ -9,7 +9,7 @@ import { jobFinish, jobReschedule, jobSucceed } from "../../../src/engine/store/
 import { jobLease, jobRunning, laneShares } from "../../../src/engine/lease/store/job-lease.ts";
 import { attemptRecorded } from "../../../src/engine/jobs/store/job-read.ts";
 import { leaseBatchTidy } from "../../../src/engine/jobs/store/lease-batch.ts";
-import { workerDetach } from "../../../src/engine/store/worker.ts";
+import { workerDetach } from "../../../src/engine/workers/store/worker.ts";
 import { NO_OWNERS } from "../../../src/engine/jobs/transactions/job-owner.ts";
 import {
   reapGoneWorker,

@@ -5,7 +5,7 @@ import type { Database } from "../../../src/db/db.ts";
 import { sql } from "../../../src/db/sql.ts";
 import type { EndWriter } from "../../../src/engine/dispatch/outcomes/end-writer.ts";
 import type { JobState, Outcome } from "../../../src/engine/jobs/domain/job.ts";
-import type { NewWorker } from "../../../src/engine/store/worker.ts";
+import type { NewWorker } from "../../../src/engine/workers/store/worker.ts";
 import type { StoppedClock } from "../../a-clock.ts";
 import { canTransition } from "../can-transition.ts";
 import type { JobModel } from "./job-model.ts";

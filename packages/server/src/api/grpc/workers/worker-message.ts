@@ -27,7 +27,7 @@ import {
   type Outcome,
 } from "../../../engine/jobs/domain/job.ts";
 import { LOG_LEVELS } from "../../../engine/jobs/domain/job-view.ts";
-import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
+import type { WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
 import type { SentProgress } from "../../../engine/dispatch/workers/worker-connection.ts";
 import { taskDefinitionFromMessage } from "../task-message.ts";
 

@@ -16,7 +16,7 @@ import type {
   StopReason,
   StoppedAttempt,
   WorkerSink,
-} from "../../../engine/dispatch/workers/worker-session.ts";
+} from "../../../engine/workers/dispatch/worker-session.ts";
 import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
 import type { AttemptRef } from "../../../engine/jobs/domain/job.ts";
 import { inputToBytes } from "../../../requests/input-bytes.ts";

@@ -3,7 +3,7 @@ import { show } from "../../../base/names.ts";
 import { limitsOfTask } from "../../../engine/limits/dispatch/job-limits.ts";
 import { LimitedJobs, type StoredLimit } from "../../../engine/limits/domain/job-limit.ts";
 import { renamedOrders } from "../../../engine/limits/domain/renamed-order.ts";
-import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
+import type { WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
 import { limitList } from "../../../engine/limits/store/job-limit.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import { counted } from "../../domain/deployments/counted.ts";

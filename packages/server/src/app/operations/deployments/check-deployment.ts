@@ -26,7 +26,7 @@ import {
 import { renamedOrders } from "../../../engine/limits/domain/renamed-order.ts";
 import { sharedOrderName } from "../../../engine/ordering/domain/shared-order.ts";
 import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
-import { checkHello, type WorkerHello } from "../../../engine/domain/worker-hello.ts";
+import { checkHello, type WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
 import { limitList } from "../../../engine/limits/store/job-limit.ts";
 import { declaredAround } from "../../../engine/store/manifests/declared.ts";
 import { manifestRanks } from "../../../engine/store/manifests/manifest.ts";

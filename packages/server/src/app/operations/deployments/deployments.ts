@@ -16,7 +16,7 @@ import {
 } from "../../../engine/domain/manifests/manifest.ts";
 import { isForeign } from "../../../engine/domain/manifests/notes.ts";
 import { standingOf } from "../../../engine/domain/manifests/standing.ts";
-import type { WorkerHello } from "../../../engine/domain/worker-hello.ts";
+import type { WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
 import type { EngineContext } from "../../../engine/operations/context.ts";
 import { taskList } from "../../../engine/queues/store/lane.ts";
 import { manifestList } from "../../../engine/store/manifests/manifest.ts";

@@ -13,7 +13,7 @@ import { sql } from "../../../db/sql.ts";
 import { eventFloor } from "../../jobs/store/event.ts";
 import { jobSucceed } from "../../store/jobs/job-finish.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
-import { workerDetach } from "../../store/worker.ts";
+import { workerDetach } from "../../workers/store/worker.ts";
 import { changeLeader, drainServer } from "../../transactions/change-cluster.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { LoopTally } from "../../../base/loop-tally.ts";

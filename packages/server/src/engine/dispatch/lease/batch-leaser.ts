@@ -6,9 +6,9 @@ import { LANE_HEAD, type JobChoice, type LeaseRow } from "../../lease/store/job-
 import { leaseItems, newBatchId } from "../../transactions/lease-items.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { LoopParts } from "../../background/dispatch/due-batches.ts";
-import { release, type ReservedSlot } from "../workers/reserved-slot.ts";
-import { toDelivery, type JobDelivery } from "../workers/worker-session.ts";
-import type { Workers } from "../workers/workers.ts";
+import { release, type ReservedSlot } from "../../workers/dispatch/reserved-slot.ts";
+import { toDelivery, type JobDelivery } from "../../workers/dispatch/worker-session.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
 import { BatchLine, LEASE_ITEMS_MAX } from "./batch-line.ts";
 
 interface BatchLeaserOptions extends LoopParts {

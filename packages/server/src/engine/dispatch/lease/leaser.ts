@@ -20,10 +20,10 @@ import {
 import { leaseLimited } from "../../limits/transactions/lease-limited.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { LeaseTurn, WorkerGroup } from "../workers/worker-group.ts";
-import { toDelivery } from "../workers/worker-session.ts";
-import { reservedAhead, reservedSlot, type ReservedSlot } from "../workers/reserved-slot.ts";
-import type { Workers } from "../workers/workers.ts";
+import type { LeaseTurn, WorkerGroup } from "../../workers/dispatch/worker-group.ts";
+import { toDelivery } from "../../workers/dispatch/worker-session.ts";
+import { reservedAhead, reservedSlot, type ReservedSlot } from "../../workers/dispatch/reserved-slot.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
 import { BatchLeaser } from "./batch-leaser.ts";
 import { SuspectLeaser } from "./suspect-leaser.ts";
 import { UnfitJobs } from "./unfit-jobs.ts";

@@ -7,7 +7,7 @@ import { aNewJob } from "../../../../test/engine/a-job.ts";
 import { until } from "../../../../test/until.ts";
 import { sql } from "../../../db/sql.ts";
 import { jobInsert } from "../../store/jobs/job-insert.ts";
-import type { WorkerSession } from "../workers/worker-session.ts";
+import type { WorkerSession } from "../../workers/dispatch/worker-session.ts";
 
 async function aFleet(t: TestContext) {
   const stops: (() => unknown)[] = [];

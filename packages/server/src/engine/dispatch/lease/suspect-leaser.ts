@@ -11,10 +11,10 @@ import { LANE_HEAD, laneShares } from "../../lease/store/job-lease.ts";
 import { suspectWaiting, type SuspectRow } from "../../lease/store/poison-job.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { WorkerGroup } from "../workers/worker-group.ts";
-import type { WorkerSession } from "../workers/worker-session.ts";
-import { reservedSlot, type ReservedSlot } from "../workers/reserved-slot.ts";
-import type { Workers } from "../workers/workers.ts";
+import type { WorkerGroup } from "../../workers/dispatch/worker-group.ts";
+import type { WorkerSession } from "../../workers/dispatch/worker-session.ts";
+import { reservedSlot, type ReservedSlot } from "../../workers/dispatch/reserved-slot.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
 
 export interface SuspectLeaserOptions {
   readonly db: Database;

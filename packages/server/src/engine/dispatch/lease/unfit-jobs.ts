@@ -7,7 +7,7 @@ import { unfitKeys } from "../../lease/store/time-fit.ts";
 import { waitingReturn } from "../../limits/store/waiting.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { LoopParts } from "../../background/dispatch/due-batches.ts";
-import type { WorkerDeadline } from "../workers/worker-deadline.ts";
+import type { WorkerDeadline } from "../../workers/dispatch/worker-deadline.ts";
 
 export class UnfitJobs {
   readonly #parts: LoopParts;

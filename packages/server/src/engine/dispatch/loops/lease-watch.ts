@@ -2,7 +2,7 @@
  * Measures how long leases have not been renewed.
  *
  * The database's clock can be set forward by hours from one statement to the next: by it, every lease would be over at once.
- * So the duration is measured by this process's own clock (domain/workers/steady-clock.ts), between two looks that found the same version of a row.
+ * So the duration is measured by this process's own clock (workers/domain/steady-clock.ts), between two looks that found the same version of a row.
  * A server that acts on it names that version in the statement, which changes nothing when the lease was renewed meanwhile, even
  * if this process was halted in between.
  *

@@ -16,7 +16,7 @@ import { turnPrune } from "../../ordering/store/ticket.ts";
 import { workerPausePrune } from "../../pauses/store/pause.ts";
 import { serverPrune } from "../../store/server.ts";
 import { undeliveredPrune } from "../../background/store/undelivered.ts";
-import { workerPrune } from "../../store/worker.ts";
+import { workerPrune } from "../../workers/store/worker.ts";
 import { forgetUnusedKeys } from "../../limits/transactions/wake-keys.ts";
 import { dropPartitions, historyDays, untilDone, type Prune } from "../../background/dispatch/pruner.ts";
 import { inactiveDeclarationPrune } from "../../limits/store/inactive-declaration.ts";

@@ -5,7 +5,7 @@ import { runApart } from "../../background/dispatch/run-apart.ts";
 import type { Database } from "../../../db/db.ts";
 import { leaseFind } from "../../store/overdue.ts";
 import { serverBury } from "../../store/server.ts";
-import { workerGoneHolding } from "../../store/worker.ts";
+import { workerGoneHolding } from "../../workers/store/worker.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { reapGoneWorker, reapWorker } from "../../transactions/sweep.ts";

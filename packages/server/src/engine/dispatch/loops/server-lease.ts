@@ -2,8 +2,8 @@
 import { SERVER_LEASE_MS_DEFAULT, SERVER_RENEWALS_PER_LEASE } from "../../../base/limits.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { isUnavailable } from "../../../db/errors.ts";
-import type { LeaseTerms } from "../../domain/worker-hello.ts";
-import { SteadyClock } from "../../domain/workers/steady-clock.ts";
+import type { LeaseTerms } from "../../workers/domain/worker-hello.ts";
+import { SteadyClock } from "../../workers/domain/steady-clock.ts";
 import type { Lineage } from "../../store/lineage.ts";
 import {
   leaseSettingsGet,

@@ -13,7 +13,7 @@ import {
 } from "../../domain/manifests/manifest.ts";
 import { noteText, type Note } from "../../domain/manifests/notes.ts";
 import { DEFAULT_QUEUE } from "../../jobs/domain/new-job.ts";
-import type { WorkerHello } from "../../domain/worker-hello.ts";
+import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
 import {
   manifestIsKnown,
   manifestList,

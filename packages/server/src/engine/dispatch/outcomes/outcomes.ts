@@ -19,11 +19,11 @@ import { attemptExplainLoss } from "../../lease/store/poison-job.ts";
 import type { StopNotice } from "../../jobs/transactions/effects.ts";
 import { endedAttempt, type AttemptEnd } from "../../transactions/end-jobs.ts";
 import { undoLeases } from "../../transactions/undo-leases.ts";
-import type { JobSpans } from "../job-spans.ts";
+import type { JobSpans } from "../../workers/dispatch/job-spans.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { HeldAttempt, WorkerSession } from "../workers/worker-session.ts";
-import type { Workers } from "../workers/workers.ts";
+import type { HeldAttempt, WorkerSession } from "../../workers/dispatch/worker-session.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
 import { EndWriter, type EndWriterOptions } from "./end-writer.ts";
 
 /** An outcome as it came from a worker, or from the server in its place. */

@@ -15,9 +15,9 @@ import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import { jobHeard } from "../../store/jobs/job-notes.ts";
 import type { StopNotice } from "../../jobs/transactions/effects.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { HeldAttempt, StopReason, WorkerSession } from "../workers/worker-session.ts";
-import { CATCH_UP_MS } from "../workers/stream-reading.ts";
-import type { Workers } from "../workers/workers.ts";
+import type { HeldAttempt, StopReason, WorkerSession } from "../../workers/dispatch/worker-session.ts";
+import { CATCH_UP_MS } from "../../workers/dispatch/stream-reading.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
 import type { Outcomes } from "./outcomes.ts";
 
 export interface StopsOptions {

@@ -20,7 +20,7 @@ import { jobNeeds } from "../../lease/store/time-fit.ts";
 import { blockedKeys } from "../../ordering/store/dead-ticket.ts";
 import { laneHeads, laneQueuedCounts, type LaneHead } from "../../store/waiting-lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { Workers } from "../workers/workers.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
 import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
 
 export const DEAD_JOBS: readonly RiskSource[] = [

@@ -11,9 +11,9 @@ import {
 import { jobsOf, stateOf, type Entrant } from "../../transactions/admission/entrant.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
-import type { JobDelivery } from "../workers/worker-session.ts";
-import type { ReservedSlot } from "../workers/reserved-slot.ts";
-import type { Workers } from "../workers/workers.ts";
+import type { JobDelivery } from "../../workers/dispatch/worker-session.ts";
+import type { ReservedSlot } from "../../workers/dispatch/reserved-slot.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
 import { isDelayed, type CheckedJob } from "./submit-check.ts";
 
 /** Between two reports of one lane. Each is a commit. */

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { aCheckedJob } from "../../../../test/engine/a-checked-job.ts";
 import { aDelivery, aLoneLane, aSession } from "../../../../test/engine/a-session.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
-import { WorkerGroup } from "../workers/worker-group.ts";
+import { WorkerGroup } from "../../workers/dispatch/worker-group.ts";
 import type { SubmitCall } from "./submit-check.ts";
 import { SubmitPace } from "./submit-pace.ts";
 

@@ -5,9 +5,9 @@
  *
  * Bulks wait only where workers are so fast that PostgreSQL is the bottleneck, and not where many jobs are queued.
  */
-import { canPrefetch } from "../workers/prefetch-buffer.ts";
-import type { WorkerGroup } from "../workers/worker-group.ts";
-import type { Workers } from "../workers/workers.ts";
+import { canPrefetch } from "../../workers/dispatch/prefetch-buffer.ts";
+import type { WorkerGroup } from "../../workers/dispatch/worker-group.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
 import { isDelayed, type CheckedJob, type SubmitCall } from "./submit-check.ts";
 
 /** Bulks of fewer jobs never wait. */

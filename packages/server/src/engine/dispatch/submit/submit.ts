@@ -23,7 +23,7 @@ import { requireValues } from "../../jobs/dispatch/require-values.ts";
 import type { Receipt } from "../../jobs/store/receipt.ts";
 import { inOwnCommit } from "../../transactions/admission/admit-jobs.ts";
 import { isRefusal, type Verdict } from "../../transactions/admission/entrant.ts";
-import type { Workers } from "../workers/workers.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
 import { answerOf, entrantOf, keysOf } from "./answers.ts";
 import type { Placement } from "./place.ts";
 import { requireOrder } from "./require-order.ts";

@@ -8,7 +8,7 @@ import type { Database } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { withinMs, withRetry } from "../../../db/retry.ts";
 import { BLOCKED_MS_MIN } from "../../risks/domain/risks.ts";
-import { checkRenewal, type RenewalRequest } from "../../domain/worker-hello.ts";
+import { checkRenewal, type RenewalRequest } from "../../workers/domain/worker-hello.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
 import { workerRenew, type RenewedWorker, type WorkerRenewal } from "../../store/worker-renewal.ts";
 import type { ServerLease } from "../loops/server-lease.ts";

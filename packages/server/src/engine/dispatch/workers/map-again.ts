@@ -10,7 +10,7 @@ import { valuesOwn } from "../../jobs/store/value-owner.ts";
 import { limitAgain } from "../../limits/dispatch/apply-limits.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { Manifests } from "../manifests/manifests.ts";
-import type { JobDelivery } from "./worker-session.ts";
+import type { JobDelivery } from "../../workers/dispatch/worker-session.ts";
 
 export interface MapParts {
   readonly db: Database;

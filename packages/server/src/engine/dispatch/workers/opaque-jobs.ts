@@ -7,8 +7,8 @@ import type { AttemptRef } from "../../jobs/domain/job.ts";
 import { VALUES_LABEL } from "../../jobs/domain/worker-selector.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { Outcomes } from "../outcomes/outcomes.ts";
-import type { JobDelivery, WorkerSession } from "./worker-session.ts";
-import { requireLabels } from "./require-labels.ts";
+import type { JobDelivery, WorkerSession } from "../../workers/dispatch/worker-session.ts";
+import { requireLabels } from "../../workers/dispatch/require-labels.ts";
 
 interface Parts {
   readonly db: Database;

@@ -9,11 +9,11 @@ import type { Database } from "../../../db/db.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
 import { GIVEN_BACK, type ReportedOutcome } from "../../domain/outcome.ts";
 import { jobHeldBy } from "../../lease/store/job-lease.ts";
-import { workerDetachedPolling, workerHolding, type DetachedWorker } from "../../store/worker.ts";
+import { workerDetachedPolling, workerHolding, type DetachedWorker } from "../../workers/store/worker.ts";
 import { outcomeOfStop } from "../outcomes/stops.ts";
 import type { WorkerConnection } from "./worker-connection.ts";
 import type { WorkerDoor } from "./worker-door.ts";
-import type { WorkerSink } from "./worker-session.ts";
+import type { WorkerSink } from "../../workers/dispatch/worker-session.ts";
 
 /** Workers that one pass takes over. */
 const WORKERS_PER_PASS = 1_000;

@@ -15,8 +15,8 @@ import { sql } from "../../../db/sql.ts";
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import { limitPut } from "../../limits/store/job-limit.ts";
 import { EndWriter } from "../outcomes/end-writer.ts";
-import { PREFETCH_WAIT_MS_MAX, PrefetchBuffer } from "./prefetch-buffer.ts";
-import type { JobDelivery } from "./worker-session.ts";
+import { PREFETCH_WAIT_MS_MAX, PrefetchBuffer } from "../../workers/dispatch/prefetch-buffer.ts";
+import type { JobDelivery } from "../../workers/dispatch/worker-session.ts";
 
 describe("the size of a prefetch buffer", () => {
   const windowAfter = (handlerMs: number, idleMs = 0) => {

@@ -8,9 +8,9 @@
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { undoLeases } from "../../transactions/undo-leases.ts";
 import type { EndWriterOptions } from "../outcomes/end-writer.ts";
-import { PREFETCH_WAIT_MS_MAX, type PrefetchBuffer } from "./prefetch-buffer.ts";
-import type { JobDelivery, WorkerSession } from "./worker-session.ts";
-import type { Workers } from "./workers.ts";
+import { PREFETCH_WAIT_MS_MAX, type PrefetchBuffer } from "../../workers/dispatch/prefetch-buffer.ts";
+import type { JobDelivery, WorkerSession } from "../../workers/dispatch/worker-session.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
 
 export interface PrefetcherOptions extends EndWriterOptions {
   readonly workers: Workers;

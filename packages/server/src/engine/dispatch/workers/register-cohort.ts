@@ -8,9 +8,9 @@ import { senderOf } from "../../domain/manifests/manifest.ts";
 import { DEFAULT_QUEUE } from "../../jobs/domain/new-job.ts";
 import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
 import { wantsText } from "../../jobs/domain/worker-selector.ts";
-import type { WorkerHello } from "../../domain/worker-hello.ts";
-import type { Namesake } from "../../domain/workers/namesakes.ts";
-import { namesakesOf } from "../../store/namesake.ts";
+import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
+import type { Namesake } from "../../workers/domain/namesakes.ts";
+import { namesakesOf } from "../../workers/store/namesake.ts";
 import { secretInputs } from "../../secrets/store/secret.ts";
 import {
   workerAttach,
@@ -18,14 +18,14 @@ import {
   workerIsOfOther,
   type NewWorker,
   type WorkerKey,
-} from "../../store/worker.ts";
+} from "../../workers/store/worker.ts";
 import {
   registerWorker,
   type RegisterParts,
   type Registration,
 } from "../manifests/register-worker.ts";
 import type { QueuedHello } from "./hello-queue.ts";
-import type { WorkerSink } from "./worker-session.ts";
+import type { WorkerSink } from "../../workers/dispatch/worker-session.ts";
 
 /** Lanes made when a worker arrives. */
 const EAGER_LANES_MAX = 256;

@@ -5,9 +5,9 @@
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { SCHEMAS_LABEL, wantsText, type Labels } from "../../jobs/domain/worker-selector.ts";
-import { VALIDATOR_MISMATCH } from "../../domain/workers/input-schemas.ts";
+import { VALIDATOR_MISMATCH } from "../../workers/domain/input-schemas.ts";
 import { readyInputs, readyMove, readyMoveSome } from "../../queues/store/job-move.ts";
-import { lanesWithoutSchemas, runningSchemas } from "../../store/running-schema.ts";
+import { lanesWithoutSchemas, runningSchemas } from "../../workers/store/running-schema.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";

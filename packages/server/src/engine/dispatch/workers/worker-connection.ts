@@ -8,18 +8,18 @@ import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef, type JobError, type NewLogLine } from "../../jobs/domain/job.ts";
 import { BLOCKED_MS_MIN, isAbandonedInReleasedWords, type RiskKind } from "../../risks/domain/risks.ts";
-import { remainingLeaseMs, type LeaseTerms } from "../../domain/worker-hello.ts";
+import { remainingLeaseMs, type LeaseTerms } from "../../workers/domain/worker-hello.ts";
 import { jobHear, logCount, type ProgressReport } from "../../store/jobs/job-notes.ts";
 import { overdueAttemptPut } from "../../limits/store/overdue-attempt.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
 import { secretInputs } from "../../secrets/store/secret.ts";
 import { valuesOwn } from "../../jobs/store/value-owner.ts";
-import { workerDeadline } from "../../store/worker.ts";
+import { workerDeadline } from "../../workers/store/worker.ts";
 import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";
 import type { Reports } from "../outcomes/reports.ts";
 import { requireValues } from "../../jobs/dispatch/require-values.ts";
 import type { WorkerSecrets } from "./worker-secrets.ts";
-import type { HeldAttempt, WorkerSession } from "./worker-session.ts";
+import type { HeldAttempt, WorkerSession } from "../../workers/dispatch/worker-session.ts";
 
 /** Between two writes about the same risk. */
 const RISK_INTERVAL_MS = 60_000;

@@ -21,7 +21,7 @@ import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
 import { serverStart, serverStop } from "../../store/server.ts";
-import { workerList } from "../../store/worker.ts";
+import { workerList } from "../../workers/store/worker.ts";
 import type { WorkerConnection } from "./worker-connection.ts";
 import type { WorkerDoor } from "./worker-door.ts";
 

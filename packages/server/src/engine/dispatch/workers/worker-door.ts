@@ -9,12 +9,12 @@ import {
 import type { Caller, Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withPatientRetry, withRetry } from "../../../db/retry.ts";
-import { declarationsOf } from "../../domain/batches/declaration.ts";
-import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heartbeat.ts";
+import { declarationsOf } from "../../workers/domain/batch-declaration.ts";
+import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../workers/domain/heartbeat.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
 import { SYSTEM_QUEUE } from "../../jobs/domain/new-job.ts";
 import { surplusWorkers } from "../../domain/workers/surplus-workers.ts";
-import type { Namesake } from "../../domain/workers/namesakes.ts";
+import type { Namesake } from "../../workers/domain/namesakes.ts";
 import { withCodeVersions } from "../../jobs/domain/code-versions.ts";
 import { VALUES_LABEL } from "../../jobs/domain/worker-selector.ts";
 import {
@@ -22,7 +22,7 @@ import {
   remainingLeaseMs,
   type LeaseTerms,
   type WorkerHello,
-} from "../../domain/worker-hello.ts";
+} from "../../workers/domain/worker-hello.ts";
 import { serverLoads } from "../../store/server.ts";
 import {
   workerAbsent,
@@ -31,7 +31,7 @@ import {
   workerEndPolling,
   workerReplaced,
   type WorkerKey,
-} from "../../store/worker.ts";
+} from "../../workers/store/worker.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { takeJob } from "../../limits/transactions/permits.ts";
 import { NO_SECRET_KEYS, readSecrets, type SecretKeys } from "../../secrets/transactions/secrets.ts";
@@ -42,7 +42,7 @@ import type { Reports } from "../outcomes/reports.ts";
 import { batchCalls } from "../../background/dispatch/batch-calls.ts";
 import { HelloQueue } from "./hello-queue.ts";
 import { admits, referToNewerWorker } from "./opaque-jobs.ts";
-import { PrefetchBuffer } from "./prefetch-buffer.ts";
+import { PrefetchBuffer } from "../../workers/dispatch/prefetch-buffer.ts";
 import type { Prefetcher } from "./prefetcher.ts";
 import {
   applicantOf,
@@ -52,10 +52,10 @@ import {
   type Registered,
 } from "./register-cohort.ts";
 import { WorkerConnection } from "./worker-connection.ts";
-import { WorkerDeadline } from "./worker-deadline.ts";
+import { WorkerDeadline } from "../../workers/dispatch/worker-deadline.ts";
 import { WorkerSecrets } from "./worker-secrets.ts";
-import { WorkerSession, type WorkerSink } from "./worker-session.ts";
-import type { Workers } from "./workers.ts";
+import { WorkerSession, type WorkerSink } from "../../workers/dispatch/worker-session.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
 import { awaitManifest } from "./await-manifest.ts";
 import { WorkerInputs } from "./worker-inputs.ts";
 import { WorkerSchemas } from "./worker-schemas.ts";

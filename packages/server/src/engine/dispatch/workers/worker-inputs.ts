@@ -12,15 +12,15 @@ import { keyOf } from "../../domain/batches/form-batches.ts";
 import { templateContext } from "../../limits/domain/job-limit.ts";
 import type { JobError } from "../../jobs/domain/job.ts";
 import { MISMATCH_CODE, RISKS } from "../../risks/domain/risks.ts";
-import { VALIDATOR_MISMATCH } from "../../domain/workers/input-schemas.ts";
+import { VALIDATOR_MISMATCH } from "../../workers/domain/input-schemas.ts";
 import { runningInput, type JobInput } from "../../queues/store/job-move.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
 import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";
 import { mapAgain, orderedKeysOf, type MapParts } from "./map-again.ts";
-import type { JobDelivery, WorkerSession, WorkerSink } from "./worker-session.ts";
+import type { JobDelivery, WorkerSession, WorkerSink } from "../../workers/dispatch/worker-session.ts";
 import type { WorkerSchemas } from "./worker-schemas.ts";
 import type { WorkerTemplates } from "./worker-templates.ts";
-import { requireLabels } from "./require-labels.ts";
+import { requireLabels } from "../../workers/dispatch/require-labels.ts";
 import { TEMPLATES_LABEL } from "../../jobs/domain/worker-selector.ts";
 
 /** Versions that one job stays away from. */

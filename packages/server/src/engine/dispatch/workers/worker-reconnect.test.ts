@@ -18,7 +18,7 @@ import {
 import { suiteCleanup } from "../../../../test/suite.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import { workerList } from "../../store/worker.ts";
+import { workerList } from "../../workers/store/worker.ts";
 
 const ATTACH = "worker_attach";
 const HOUR_MS = 3_600_000;

@@ -8,14 +8,14 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import type { Database } from "../../../db/db.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
 import { hasLabels, SCHEMAS_LABEL, type Labels } from "../../jobs/domain/worker-selector.ts";
-import type { WorkerHello } from "../../domain/worker-hello.ts";
-import { inputSchemasOf, memberOf, schemaLabels } from "../../domain/workers/input-schemas.ts";
+import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
+import { inputSchemasOf, memberOf, schemaLabels } from "../../workers/domain/input-schemas.ts";
 import type { JobInput } from "../../queues/store/job-move.ts";
-import { runningSchemas, type RunningSchema } from "../../store/running-schema.ts";
+import { runningSchemas, type RunningSchema } from "../../workers/store/running-schema.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import { InputCheck } from "../submit/input-check.ts";
 import type { SchemaInput } from "../submit/input-schema.ts";
-import type { JobDelivery } from "./worker-session.ts";
+import type { JobDelivery } from "../../workers/dispatch/worker-session.ts";
 
 /** A worker can refuse thousands of jobs in a row, which share one read. */
 const REREAD_MS = 250;

@@ -16,7 +16,7 @@ import {
 import type { AttemptRef, JobError, NewLogLine } from "../../jobs/domain/job.ts";
 import type { FilledLinks, OwnerLinks } from "../../jobs/transactions/job-owner.ts";
 import type { AttemptOutcome } from "../outcomes/outcomes.ts";
-import type { JobDelivery, StopReason, WorkerSink } from "./worker-session.ts";
+import type { JobDelivery, StopReason, WorkerSink } from "../../workers/dispatch/worker-session.ts";
 
 export interface WorkerSecretsOptions {
   readonly sink: WorkerSink;

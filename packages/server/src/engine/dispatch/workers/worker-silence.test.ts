@@ -9,8 +9,8 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 
 import { aDelivery, aLoneLane, aSession } from "../../../../test/engine/a-session.ts";
-import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../domain/heartbeat.ts";
-import type { HeldAttempt, WorkerSession } from "./worker-session.ts";
+import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../workers/domain/heartbeat.ts";
+import type { HeldAttempt, WorkerSession } from "../../workers/dispatch/worker-session.ts";
 
 const LEASE_MS = 2_000;
 const STEP_MS = 100;

@@ -13,7 +13,7 @@ import {
   templateHash,
   storedTemplates,
 } from "../../domain/manifests/templates.ts";
-import type { WorkerHello } from "../../domain/worker-hello.ts";
+import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
 import { declaredAround, type Declared } from "../../store/manifests/declared.ts";
 import { TEMPLATES_LABEL, type Labels } from "../../jobs/domain/worker-selector.ts";
 

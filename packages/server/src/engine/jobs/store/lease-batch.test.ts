@@ -17,7 +17,7 @@ import { sql } from "../../../db/sql.ts";
 import { NO_OWNERS } from "../transactions/job-owner.ts";
 import { reapGoneWorker, releaseWorker } from "../../transactions/sweep.ts";
 import { queueList } from "../../queues/store/lane.ts";
-import { workerList } from "../../store/worker.ts";
+import { workerList } from "../../workers/store/worker.ts";
 import { jobInsert } from "../../store/jobs/job-insert.ts";
 import { jobReschedule, jobSucceed } from "../../store/jobs/job-finish.ts";
 import { jobHeldBy, jobHeldLong } from "../../lease/store/job-lease.ts";

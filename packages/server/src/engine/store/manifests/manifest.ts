@@ -8,7 +8,7 @@ import type { Manifest, Outline } from "../../domain/manifests/manifest.ts";
 import type { StoredManifest } from "../../domain/manifests/standing.ts";
 import { isWorkerPaused } from "../../pauses/store/pause.ts";
 import { hasVersion } from "./choice.ts";
-import { isOpen } from "../worker.ts";
+import { isOpen } from "../../workers/store/worker.ts";
 import { GRACE_MS_DEFAULT } from "../../../base/limits.ts";
 
 /** Longer than a worker waits for its welcome. */

@@ -1,8 +1,8 @@
 /** Statements about the code versions of workers, and the runs that are pinned to them. */
-import { sql, type Db, type Statement } from "../../db/sql.ts";
-import { GROUPS_MAX, type RiskQuery } from "../risks/domain/risk-list.ts";
-import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../jobs/domain/code-versions.ts";
-import { isAsked, isAskedWork, namespaceName, type RiskRow } from "../risks/store/risk.ts";
+import { sql, type Db, type Statement } from "../../../db/sql.ts";
+import { GROUPS_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
+import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../../jobs/domain/code-versions.ts";
+import { isAsked, isAskedWork, namespaceName, type RiskRow } from "../../risks/store/risk.ts";
 import { isOpen } from "./worker.ts";
 
 /** The connected workers that have the `version` of the `workflow` in the relation `pin`. */

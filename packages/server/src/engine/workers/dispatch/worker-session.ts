@@ -3,24 +3,24 @@
  * what the worker says comes in by its `WorkerConnection`.
  */
 import type { GivenSecret } from "../../../base/secret-text.ts";
-import { NO_DECLARATIONS, type Declarations } from "../../domain/batches/declaration.ts";
+import { NO_DECLARATIONS, type Declarations } from "../domain/batch-declaration.ts";
 import type { Membership } from "../../jobs/domain/batch-membership.ts";
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
-import { idleSilenceMsMax } from "../../domain/heartbeat.ts";
+import { idleSilenceMsMax } from "../domain/heartbeat.ts";
 import type { Permits } from "../../limits/domain/job-limit.ts";
 import { fenceOf, type AttemptRef, type Owner } from "../../jobs/domain/job.ts";
 import { SUSPECT_CRASHES } from "../../lease/domain/poison-jobs.ts";
 import type { Labels } from "../../jobs/domain/worker-selector.ts";
 import type { HeldJob, LeasedJob } from "../../lease/store/job-lease.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
-import type { WorkerKey } from "../../store/worker.ts";
+import type { WorkerKey } from "../store/worker.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import { EndingAttempts } from "./ending-attempts.ts";
 import type { PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { WorkerDeadline } from "./worker-deadline.ts";
 import { StartQueue } from "./start-queue.ts";
 import { StreamReading } from "./stream-reading.ts";
-import type { WorkerFigures } from "./worker-tally.ts";
+import type { WorkerFigures } from "./worker-metrics.ts";
 
 export const STOP_REASONS = [
   "cancelled",

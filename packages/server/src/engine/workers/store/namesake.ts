@@ -1,10 +1,10 @@
 /** Tasks whose connected workers define them in different places. A job of such a task runs either code. */
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import { GROUPS_MAX, type RiskQuery } from "../risks/domain/risk-list.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import { GROUPS_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import type { WorkerHello } from "../domain/worker-hello.ts";
-import { NAMESAKES_MAX, type Namesake } from "../domain/workers/namesakes.ts";
-import { isAsked, type RiskRow } from "../risks/store/risk.ts";
+import { NAMESAKES_MAX, type Namesake } from "../domain/namesakes.ts";
+import { isAsked, type RiskRow } from "../../risks/store/risk.ts";
 import { isOpen } from "./worker.ts";
 
 /** Those of a worker's tasks that other workers define elsewhere. */

@@ -1,5 +1,5 @@
 /** How a worker introduces itself, and what of that is refused. */
-import { isUuid } from "../../base/job-id.ts";
+import { isUuid } from "../../../base/job-id.ts";
 import {
   LEASE_MS_MAX,
   LEASE_MS_MIN,
@@ -8,15 +8,15 @@ import {
   WORKER_QUEUES_MAX,
   WORKER_SLOTS_MAX,
   WORKER_TASKS_MAX,
-} from "../../base/limits.ts";
-import { show, checkName, checkWorkName, isPlain, type SpecProblem } from "../../base/names.ts";
-import { checkBatch, WORKER_ITEMS_MAX } from "./batches/declaration.ts";
-import { checkDefinition } from "../jobs/domain/check-spec.ts";
-import { checkCodeVersion } from "../jobs/domain/code-versions.ts";
-import { SOURCE_CHARACTERS_MAX } from "./workers/namesakes.ts";
-import type { AttemptRef } from "../jobs/domain/job.ts";
-import type { TaskDefinition } from "../queues/domain/task-view.ts";
-import type { SentManifest } from "./manifests/manifest.ts";
+} from "../../../base/limits.ts";
+import { show, checkName, checkWorkName, isPlain, type SpecProblem } from "../../../base/names.ts";
+import { checkBatch, WORKER_ITEMS_MAX } from "./batch-declaration.ts";
+import { checkDefinition } from "../../jobs/domain/check-spec.ts";
+import { checkCodeVersion } from "../../jobs/domain/code-versions.ts";
+import { SOURCE_CHARACTERS_MAX } from "./namesakes.ts";
+import type { AttemptRef } from "../../jobs/domain/job.ts";
+import type { TaskDefinition } from "../../queues/domain/task-view.ts";
+import type { SentManifest } from "../../domain/manifests/manifest.ts";
 
 /** An attempt that a worker has when it connects. */
 export interface PresentedAttempt extends AttemptRef {
@@ -40,7 +40,7 @@ export interface WorkerHello {
   readonly prefetch: number;
   /** See dispatch/workers/prefetcher.ts. */
   readonly isPrefetchAutomatic?: boolean | undefined;
-  /** See dispatch/workers/worker-deadline.ts. */
+  /** See workers/dispatch/worker-deadline.ts. */
   readonly hasDeadline?: boolean | undefined;
   /** It can read stored and encoded values. */
   readonly knowsValues?: boolean | undefined;

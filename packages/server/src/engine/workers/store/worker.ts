@@ -1,17 +1,17 @@
 /** Statements about workers. The lease protocol stands in job-lease.ts. */
-import type { Caller } from "../../base/scope.ts";
-import { ALL, isAmong, type Among } from "../../db/among.ts";
-import { bigintArray, integerArray } from "../../db/array-parameter.ts";
-import type { Db } from "../../db/db.ts";
-import { sql, type Statement } from "../../db/sql.ts";
-import type { WorkerHealth, WorkerState, WorkerView } from "../domain/views/worker-view.ts";
-import { splitCodeVersions } from "../jobs/domain/code-versions.ts";
-import { HIDDEN_LABELS } from "../jobs/domain/worker-selector.ts";
+import type { Caller } from "../../../base/scope.ts";
+import { ALL, isAmong, type Among } from "../../../db/among.ts";
+import { bigintArray, integerArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import type { WorkerHealth, WorkerState, WorkerView } from "../domain/worker-view.ts";
+import { splitCodeVersions } from "../../jobs/domain/code-versions.ts";
+import { HIDDEN_LABELS } from "../../jobs/domain/worker-selector.ts";
 import type { WorkerHello } from "../domain/worker-hello.ts";
-import { handlerCount } from "../jobs/store/batch-membership.ts";
-import { runsWith } from "../jobs/store/lease-batch.ts";
-import { slotsTaken } from "../queues/store/lane.ts";
-import { isWorkerPaused } from "../pauses/store/pause.ts";
+import { handlerCount } from "../../jobs/store/batch-membership.ts";
+import { runsWith } from "../../jobs/store/lease-batch.ts";
+import { slotsTaken } from "../../queues/store/lane.ts";
+import { isWorkerPaused } from "../../pauses/store/pause.ts";
 
 type HelloField = "instance" | "connection" | "name" | "host" | "pid" | "sdk" | "slots" | "labels";
 

@@ -1,6 +1,6 @@
 /** Connected workers that can run the same lanes: the unit for which jobs are leased. */
-import { NO_DECLARATIONS, type Declarations } from "../../domain/batches/declaration.ts";
-import { URGENT_PRIORITY_MIN, type SchedulingPolicy } from "../../domain/scheduling-policy.ts";
+import { NO_DECLARATIONS, type Declarations } from "../domain/batch-declaration.ts";
+import { URGENT_PRIORITY_MIN, type SchedulingPolicy } from "../domain/scheduling-policy.ts";
 import { hasLabels, type Labels } from "../../jobs/domain/worker-selector.ts";
 import type { BacklogCounter, Lane } from "../../queues/dispatch/lane.ts";
 import { canPrefetch } from "./prefetch-buffer.ts";

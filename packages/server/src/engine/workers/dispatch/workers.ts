@@ -12,14 +12,14 @@ import { partsOf } from "../../../base/parts.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef } from "../../jobs/domain/job.ts";
-import type { SchedulingPolicy } from "../../domain/scheduling-policy.ts";
+import type { SchedulingPolicy } from "../domain/scheduling-policy.ts";
 import { SUSPECT_CRASHES } from "../../lease/domain/poison-jobs.ts";
 import { hasLabels } from "../../jobs/domain/worker-selector.ts";
-import type { PresentedAttempt } from "../../domain/worker-hello.ts";
+import type { PresentedAttempt } from "../domain/worker-hello.ts";
 import { jobHeldBy, jobHeldLong, jobInputs } from "../../lease/store/job-lease.ts";
 import { workerPaused } from "../../pauses/store/pause.ts";
-import { workerHolding } from "../../store/worker.ts";
-import type { JobSpans } from "../job-spans.ts";
+import { workerHolding } from "../store/worker.ts";
+import type { JobSpans } from "./job-spans.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import { batchCalls } from "../../background/dispatch/batch-calls.ts";
@@ -32,7 +32,7 @@ import {
   type JobDelivery,
   type WorkerSession,
 } from "./worker-session.ts";
-import { WorkerTally } from "./worker-tally.ts";
+import { WorkerTally } from "./worker-metrics.ts";
 
 export interface WorkersOptions {
   readonly db: Database;

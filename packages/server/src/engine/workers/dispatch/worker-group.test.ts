@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { aDelivery, aLoneLane, aSession } from "../../../../test/engine/a-session.ts";
-import type { SchedulingPolicy } from "../../domain/scheduling-policy.ts";
+import type { SchedulingPolicy } from "../domain/scheduling-policy.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import { WorkerGroup } from "./worker-group.ts";
 import type { WorkerSession } from "./worker-session.ts";

@@ -1,13 +1,13 @@
 /** Statements about the input schemas of running workers, and the jobs that wait for one of them. */
 import { RESTART_GRACE_MS_MAX } from "@baton/sdk/internal";
 
-import { readJson } from "../../base/json/exact-json.ts";
-import { sql, type Db } from "../../db/sql.ts";
-import { FUNCTION_TASK_PREFIX } from "../jobs/domain/job.ts";
-import { SCHEMAS_LABEL, type Labels } from "../jobs/domain/worker-selector.ts";
-import { schemaIn } from "../domain/workers/input-schemas.ts";
-import { isWorkerPaused } from "../pauses/store/pause.ts";
-import { GRACE_MS_DEFAULT } from "../../base/limits.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
+import { sql, type Db } from "../../../db/sql.ts";
+import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
+import { SCHEMAS_LABEL, type Labels } from "../../jobs/domain/worker-selector.ts";
+import { schemaIn } from "../domain/input-schemas.ts";
+import { isWorkerPaused } from "../../pauses/store/pause.ts";
+import { GRACE_MS_DEFAULT } from "../../../base/limits.ts";
 
 /** A version of a task, with its workers. */
 export interface RunningSchema {

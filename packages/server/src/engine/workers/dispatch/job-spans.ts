@@ -1,7 +1,7 @@
 /** Reports the stages of a job to a tracer. See tracing.ts. */
-import type { JobSpec } from "../jobs/domain/job-spec.ts";
-import type { Outcome } from "../jobs/domain/job.ts";
-import type { HeldAttempt, JobDelivery } from "./workers/worker-session.ts";
+import type { JobSpec } from "../../jobs/domain/job-spec.ts";
+import type { Outcome } from "../../jobs/domain/job.ts";
+import type { HeldAttempt, JobDelivery } from "./worker-session.ts";
 
 export interface JobSpans {
   /** Submits jobs inside of a span. They continue its trace on any worker. */

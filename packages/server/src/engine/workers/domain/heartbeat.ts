@@ -6,7 +6,7 @@ import {
   HEARTBEATS_PER_LEASE,
   IDLE_HEARTBEAT_MS_MAX,
   LEASES_PER_IDLE_HEARTBEAT,
-} from "../../base/limits.ts";
+} from "../../../base/limits.ts";
 
 /** Milliseconds between two heartbeats of a worker that holds jobs. */
 export function heartbeatIntervalMs(leaseMs: number): number {
