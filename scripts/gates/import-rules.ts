@@ -213,8 +213,8 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     files: ["**"],
-    except: ["engine/transactions/end-jobs.ts"],
-    never: ["engine/store/jobs/job-finish.ts"],
+    except: ["engine/outcomes/transactions/end-jobs.ts"],
+    never: ["engine/outcomes/store/job-finish.ts"],
     allowsTypes: true,
     why: "owners must react when their jobs end",
   },

@@ -5,7 +5,7 @@ import { aDatabase } from "../../test/database.ts";
 import { aLane, aRunningJob, aWorker } from "../../test/engine/a-job.ts";
 import { partitionEnsure } from "../engine/jobs/store/event.ts";
 import { jobRedrive } from "../engine/jobs/store/job-change.ts";
-import { jobFinish, jobSucceed } from "../engine/store/jobs/job-finish.ts";
+import { jobFinish, jobSucceed } from "../engine/outcomes/store/job-finish.ts";
 import { leaseBatchTidy } from "../engine/jobs/store/lease-batch.ts";
 import { sql, Statement } from "./sql.ts";
 

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 
 import { DEFAULT_SCOPE } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
-import { Reports } from "../../src/engine/dispatch/outcomes/reports.ts";
+import { Reports } from "../../src/engine/outcomes/dispatch/reports.ts";
 import type { WorkerConnection } from "../../src/engine/dispatch/workers/worker-connection.ts";
 import { WorkerDoor } from "../../src/engine/dispatch/workers/worker-door.ts";
 import type { WorkerHello } from "../../src/engine/workers/domain/worker-hello.ts";

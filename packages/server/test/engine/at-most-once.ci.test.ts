@@ -8,11 +8,11 @@ import fc from "fast-check";
 import type { Operations } from "../../src/app/operations.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import type { ReportedOutcome } from "../../src/engine/domain/outcome.ts";
+import type { ReportedOutcome } from "../../src/engine/outcomes/domain/outcome.ts";
 import type { TaskDefinition } from "../../src/engine/queues/domain/task-view.ts";
 import type { WorkerVersion } from "../../src/engine/workers/store/worker.ts";
 import { NO_OWNERS } from "../../src/engine/jobs/transactions/job-owner.ts";
-import { reapGoneWorker, reapWorker } from "../../src/engine/transactions/sweep.ts";
+import { reapGoneWorker, reapWorker } from "../../src/engine/outcomes/transactions/sweep.ts";
 import {
   anEngine,
   aPlayedWorker,

@@ -5,21 +5,21 @@ import { before, describe, it } from "node:test";
 import { LOST_ATTEMPTS_MAX, STOP_SLACK_MS } from "../../src/base/limits.ts";
 import { sql } from "../../src/db/sql.ts";
 import type { Lane } from "../../src/engine/queues/dispatch/lane.ts";
-import type { AttemptOutcome } from "../../src/engine/dispatch/outcomes/outcomes.ts";
+import type { AttemptOutcome } from "../../src/engine/outcomes/dispatch/outcomes.ts";
 import type { FinalState, Owner } from "../../src/engine/jobs/domain/job.ts";
 import type { NewJobExtra } from "../../src/engine/jobs/domain/new-job.ts";
-import { jobSucceed } from "../../src/engine/store/jobs/job-finish.ts";
+import { jobSucceed } from "../../src/engine/outcomes/store/job-finish.ts";
 import { jobGet } from "../../src/engine/jobs/store/job-read.ts";
 import { workerDetach } from "../../src/engine/workers/store/worker.ts";
 import { cancelJob, cancelJobs } from "../../src/engine/transactions/change-jobs.ts";
-import { endAttempts } from "../../src/engine/transactions/end-jobs.ts";
+import { endAttempts } from "../../src/engine/outcomes/transactions/end-jobs.ts";
 import type { JobOwners } from "../../src/engine/jobs/transactions/job-owner.ts";
 import {
   expireJobs,
   reapGoneWorker,
   reapWorker,
   releaseWorker,
-} from "../../src/engine/transactions/sweep.ts";
+} from "../../src/engine/outcomes/transactions/sweep.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
 import {

@@ -15,7 +15,7 @@ import type { Caller } from "../../base/scope.ts";
 import type { JobDelivery } from "../../engine/workers/dispatch/worker-session.ts";
 import { STATUS_TASK } from "../../engine/jobs/domain/check-spec.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../engine/jobs/domain/new-job.ts";
-import type { ReportedOutcome } from "../../engine/domain/outcome.ts";
+import type { ReportedOutcome } from "../../engine/outcomes/domain/outcome.ts";
 import { KafkaPublish, StatusChange } from "./domain/published.ts";
 import { Event, followHandler } from "./events/follow-handler.ts";
 import { executionOf, Publisher } from "./events/publisher.ts";

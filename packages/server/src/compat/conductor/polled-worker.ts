@@ -15,7 +15,7 @@ import type {
   WorkerSink,
 } from "../../engine/workers/dispatch/worker-session.ts";
 import { fenceOf, type AttemptRef } from "../../engine/jobs/domain/job.ts";
-import { GIVEN_BACK, type ReportedOutcome } from "../../engine/domain/outcome.ts";
+import { GIVEN_BACK, type ReportedOutcome } from "../../engine/outcomes/domain/outcome.ts";
 import type { TaskDefinition } from "../../engine/queues/domain/task-view.ts";
 import type { WorkerHello } from "../../engine/workers/domain/worker-hello.ts";
 import { unnamedWorker } from "./domain/reported.ts";

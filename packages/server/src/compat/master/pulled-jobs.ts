@@ -6,7 +6,7 @@ import type { Operations } from "../../app/operations.ts";
 import { DEFAULT_NAMESPACE } from "../../base/scope.ts";
 import type { JobDelivery } from "../../engine/workers/dispatch/worker-session.ts";
 import { fenceOf, type AttemptRef } from "../../engine/jobs/domain/job.ts";
-import type { ReportedOutcome } from "../../engine/domain/outcome.ts";
+import type { ReportedOutcome } from "../../engine/outcomes/domain/outcome.ts";
 import { parseTaskId } from "../conductor/domain/task-id.ts";
 import { PolledWorkers } from "../conductor/polled-workers.ts";
 

@@ -9,12 +9,12 @@ import { z } from "zod";
 
 import type { MethodContext } from "../../api/grpc/methods.ts";
 import type { Operations } from "../../app/operations.ts";
-import type { AttemptOutcome } from "../../engine/dispatch/outcomes/outcomes.ts";
-import { outcomeOfStop } from "../../engine/dispatch/outcomes/stops.ts";
+import type { AttemptOutcome } from "../../engine/outcomes/dispatch/outcomes.ts";
+import { outcomeOfStop } from "../../engine/outcomes/dispatch/stops.ts";
 import type { WorkerConnection } from "../../engine/dispatch/workers/worker-connection.ts";
 import type { StopReason, WorkerSink } from "../../engine/workers/dispatch/worker-session.ts";
 import type { AttemptRef } from "../../engine/jobs/domain/job.ts";
-import { GIVEN_BACK } from "../../engine/domain/outcome.ts";
+import { GIVEN_BACK } from "../../engine/outcomes/domain/outcome.ts";
 import type { WorkerHello } from "../../engine/workers/domain/worker-hello.ts";
 import { WorkerServiceService } from "../gen/conductor/master.ts";
 import { jobTaskId } from "../conductor/domain/task-id.ts";

@@ -12,7 +12,7 @@ import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { checkName, checkWorkName } from "../../base/names.ts";
 import { DEFAULT_NAMESPACE, type Caller } from "../../base/scope.ts";
-import type { AttemptOutcome } from "../../engine/dispatch/outcomes/outcomes.ts";
+import type { AttemptOutcome } from "../../engine/outcomes/dispatch/outcomes.ts";
 import type { AttemptRef } from "../../engine/jobs/domain/job.ts";
 import type {
   HeartbeatRequest,

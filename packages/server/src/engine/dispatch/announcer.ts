@@ -1,6 +1,6 @@
 /** Acts on what writes caused: the one place that knows who must hear of what. */
 import type { Effects, StopNotice, TaskNames } from "../jobs/transactions/effects.ts";
-import { JobTally } from "./job-tally.ts";
+import { JobTally } from "../outcomes/dispatch/job-tally.ts";
 import type { Lane } from "../queues/dispatch/lane.ts";
 import type { Lanes } from "../queues/dispatch/lanes.ts";
 

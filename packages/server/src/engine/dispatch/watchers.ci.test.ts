@@ -10,8 +10,8 @@ import { DEFAULT_SCOPE } from "../../base/scope.ts";
 import { sql } from "../../db/sql.ts";
 import type { JobFilter } from "../jobs/domain/job-filter.ts";
 import type { JobEventView, JobView } from "../jobs/domain/job-view.ts";
-import { jobSucceed } from "../store/jobs/job-finish.ts";
-import { jobProgress } from "../store/jobs/job-notes.ts";
+import { jobSucceed } from "../outcomes/store/job-finish.ts";
+import { jobProgress } from "../outcomes/store/job-notes.ts";
 import { Lanes } from "../queues/dispatch/lanes.ts";
 import { Watchers } from "./watchers.ts";
 

@@ -13,9 +13,9 @@ import type { Database, Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 import { jobLockMany } from "../jobs/store/job-change.ts";
 import { jobInsert } from "./jobs/job-insert.ts";
-import { attemptOwned, jobFinish, jobReschedule, jobSucceed } from "./jobs/job-finish.ts";
+import { attemptOwned, jobFinish, jobReschedule, jobSucceed } from "../outcomes/store/job-finish.ts";
 import { jobInputs, jobLease, jobRunning, laneReady } from "../lease/store/job-lease.ts";
-import { jobProgress } from "./jobs/job-notes.ts";
+import { jobProgress } from "../outcomes/store/job-notes.ts";
 import { leaseBatchTidy } from "../jobs/store/lease-batch.ts";
 
 const JOBS = 10_000;

@@ -19,7 +19,7 @@ import { ATTEMPT_LIST_MAX } from "../../base/limits.ts";
 import type { Database } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 import type { AttemptKey } from "../jobs/store/fence.ts";
-import { jobFinish, jobSucceed } from "../store/jobs/job-finish.ts";
+import { jobFinish, jobSucceed } from "../outcomes/store/job-finish.ts";
 import { attemptList, jobGet } from "../jobs/store/job-read.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "./change-jobs.ts";
 import { NO_OWNERS } from "../jobs/transactions/job-owner.ts";

@@ -11,7 +11,7 @@ import * as store from "../jobs/store/job-change.ts";
 import { jobIsThere } from "../jobs/store/job-read.ts";
 import { ownerOf } from "../jobs/store/owner.ts";
 import { mergeEffects, type Effects } from "../jobs/transactions/effects.ts";
-import { endIdleJobs } from "./end-jobs.ts";
+import { endIdleJobs } from "../outcomes/transactions/end-jobs.ts";
 import { lockOwners, type JobOwners } from "../jobs/transactions/job-owner.ts";
 
 export interface CancelJobsResult {

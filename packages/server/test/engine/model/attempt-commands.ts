@@ -4,8 +4,8 @@ import fc from "fast-check";
 
 import { BATCH_BYTES_MAX } from "../../../src/base/limits.ts";
 import { JOB_STATES, type Outcome } from "../../../src/engine/jobs/domain/job.ts";
-import { decideOutcome } from "../../../src/engine/domain/outcome.ts";
-import { jobFinish, jobReschedule, jobSucceed } from "../../../src/engine/store/jobs/job-finish.ts";
+import { decideOutcome } from "../../../src/engine/outcomes/domain/outcome.ts";
+import { jobFinish, jobReschedule, jobSucceed } from "../../../src/engine/outcomes/store/job-finish.ts";
 import { jobLease, jobRunning, laneShares } from "../../../src/engine/lease/store/job-lease.ts";
 import { attemptRecorded } from "../../../src/engine/jobs/store/job-read.ts";
 import { leaseBatchTidy } from "../../../src/engine/jobs/store/lease-batch.ts";
@@ -16,7 +16,7 @@ import {
   reapWorker,
   releaseWorker,
   type ReapReport,
-} from "../../../src/engine/transactions/sweep.ts";
+} from "../../../src/engine/outcomes/transactions/sweep.ts";
 import { attachOne, seenWorker, aShare, present, workersOf } from "../a-job.ts";
 import { command, pick, someJob, someWorker } from "./job-command.ts";
 import type { JobModel, ModelJob } from "./job-model.ts";

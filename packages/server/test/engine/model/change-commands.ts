@@ -11,7 +11,7 @@ import {
   redriveJobs,
 } from "../../../src/engine/transactions/change-jobs.ts";
 import { NO_OWNERS } from "../../../src/engine/jobs/transactions/job-owner.ts";
-import { expireJobs } from "../../../src/engine/transactions/sweep.ts";
+import { expireJobs } from "../../../src/engine/outcomes/transactions/sweep.ts";
 import { present } from "../a-job.ts";
 import { NO_LIMITS } from "../no-limits.ts";
 import { pauseQueue, resumeQueue } from "../pause-queue.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 import type { Database } from "../../../src/db/db.ts";
 import { sql } from "../../../src/db/sql.ts";
-import type { EndWriter } from "../../../src/engine/dispatch/outcomes/end-writer.ts";
+import type { EndWriter } from "../../../src/engine/outcomes/dispatch/end-writer.ts";
 import type { JobState, Outcome } from "../../../src/engine/jobs/domain/job.ts";
 import type { NewWorker } from "../../../src/engine/workers/store/worker.ts";
 import type { StoppedClock } from "../../a-clock.ts";

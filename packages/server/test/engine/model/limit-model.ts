@@ -15,12 +15,12 @@ import { laneCreate, laneFind, queueCreate } from "../../../src/engine/queues/st
 import { limitPut } from "../../../src/engine/limits/store/job-limit.ts";
 import { jobPermitsPut } from "../../../src/engine/limits/store/limit-change.ts";
 import { cancelJob } from "../../../src/engine/transactions/change-jobs.ts";
-import { endAttempts, type AttemptEnd } from "../../../src/engine/transactions/end-jobs.ts";
+import { endAttempts, type AttemptEnd } from "../../../src/engine/outcomes/transactions/end-jobs.ts";
 import { admit, admitPlain } from "../admit.ts";
 import { NO_OWNERS } from "../../../src/engine/jobs/transactions/job-owner.ts";
 import { leaseLimited } from "../../../src/engine/limits/transactions/lease-limited.ts";
 import { countChanged } from "../../../src/engine/limits/transactions/permits.ts";
-import { releaseWorker } from "../../../src/engine/transactions/sweep.ts";
+import { releaseWorker } from "../../../src/engine/outcomes/transactions/sweep.ts";
 import { wakeWaitingJobs } from "../../../src/engine/limits/transactions/wake-keys.ts";
 import { aDatabase } from "../../database.ts";
 import { aNewJob, aWorker } from "../a-job.ts";

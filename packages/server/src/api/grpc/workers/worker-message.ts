@@ -18,7 +18,7 @@ import {
   NAME_CHARACTERS_MAX,
   PROGRESS_BYTES_MAX,
 } from "../../../base/limits.ts";
-import type { AttemptOutcome } from "../../../engine/dispatch/outcomes/outcomes.ts";
+import type { AttemptOutcome } from "../../../engine/outcomes/dispatch/outcomes.ts";
 import {
   OUTCOMES,
   type AttemptRef,

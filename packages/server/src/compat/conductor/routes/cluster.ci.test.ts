@@ -9,7 +9,7 @@ import {
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { readSecretKeys } from "../../../engine/secrets/domain/sealed-secret.ts";
-import { jobHeard } from "../../../engine/store/jobs/job-notes.ts";
+import { jobHeard } from "../../../engine/outcomes/store/job-notes.ts";
 import { PulledJobs } from "../../master/pulled-jobs.ts";
 
 describe("Conductor's workers behind a load balancer", () => {

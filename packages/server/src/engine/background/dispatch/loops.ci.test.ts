@@ -11,7 +11,7 @@ import { until } from "../../../../test/until.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { eventFloor } from "../../jobs/store/event.ts";
-import { jobSucceed } from "../../store/jobs/job-finish.ts";
+import { jobSucceed } from "../../outcomes/store/job-finish.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
 import { workerDetach } from "../../workers/store/worker.ts";
 import { changeLeader, drainServer } from "../../transactions/change-cluster.ts";

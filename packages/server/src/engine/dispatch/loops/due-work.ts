@@ -9,7 +9,7 @@ import { endPausesOver } from "../../transactions/change-pauses.ts";
 import { NO_EFFECTS } from "../../jobs/transactions/effects.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { openKeys } from "../../limits/transactions/wake-keys.ts";
-import { expireJobs } from "../../transactions/sweep.ts";
+import { expireJobs } from "../../outcomes/transactions/sweep.ts";
 import type { DueWork } from "../../background/dispatch/due-batches.ts";
 
 /** Queues scheduled jobs. */

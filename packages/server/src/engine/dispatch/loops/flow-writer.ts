@@ -2,7 +2,7 @@
 import type { Db } from "../../../db/db.ts";
 import { jobMinuteAdd } from "../../store/jobs/job-minute.ts";
 import { incidentNoteTasks } from "../../risks/store/risk.ts";
-import type { JobTally } from "../job-tally.ts";
+import type { JobTally } from "../../outcomes/dispatch/job-tally.ts";
 
 /** One pass. What could not be written counts for a later minute. */
 export async function writeFlowsOnce(

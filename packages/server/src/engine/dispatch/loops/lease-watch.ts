@@ -9,7 +9,7 @@
  * What happened before the first look, such as the crash of the only server, is known from the database's clock alone. That
  * counts for half of a lease at most: the other half is always measured here, time enough to renew for everything that lives.
  */
-import type { RunningLease } from "../../store/overdue.ts";
+import type { RunningLease } from "../../outcomes/store/overdue.ts";
 
 export interface WatchedLease extends RunningLease {
   /** Milliseconds without renewal. */

@@ -3,12 +3,12 @@ import { LEASE_MS_MIN, REAP_INTERVAL_MS } from "../../../base/limits.ts";
 import { only } from "../../../db/among.ts";
 import { runApart } from "../../background/dispatch/run-apart.ts";
 import type { Database } from "../../../db/db.ts";
-import { leaseFind } from "../../store/overdue.ts";
+import { leaseFind } from "../../outcomes/store/overdue.ts";
 import { serverBury } from "../../store/server.ts";
 import { workerGoneHolding } from "../../workers/store/worker.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
-import { reapGoneWorker, reapWorker } from "../../transactions/sweep.ts";
+import { reapGoneWorker, reapWorker } from "../../outcomes/transactions/sweep.ts";
 import { LeaseWatch, type WatchedLease } from "./lease-watch.ts";
 
 /** Pause after a look that found no lease that could run out. Detaching a worker ends it, with {@link Reaper.wake}. */

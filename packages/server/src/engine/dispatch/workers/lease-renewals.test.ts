@@ -7,10 +7,10 @@ import { DEFAULT_SCOPE, type Scope } from "../../../base/scope.ts";
 import { sql } from "../../../db/sql.ts";
 import { SteadyClock } from "../../workers/domain/steady-clock.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
-import { leaseFind } from "../../store/overdue.ts";
+import { leaseFind } from "../../outcomes/store/overdue.ts";
 import { workerDetach } from "../../workers/store/worker.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
-import { reapWorker } from "../../transactions/sweep.ts";
+import { reapWorker } from "../../outcomes/transactions/sweep.ts";
 import { LeaseRenewals } from "./lease-renewals.ts";
 
 const LEASE_MS = 8_000;

@@ -6,7 +6,7 @@ import type { Database } from "../../../db/db.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
 import { VALUES_LABEL } from "../../jobs/domain/worker-selector.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { Outcomes } from "../outcomes/outcomes.ts";
+import type { Outcomes } from "../../outcomes/dispatch/outcomes.ts";
 import type { JobDelivery, WorkerSession } from "../../workers/dispatch/worker-session.ts";
 import { requireLabels } from "../../workers/dispatch/require-labels.ts";
 

@@ -14,7 +14,7 @@ import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import { limitPut } from "../../limits/store/job-limit.ts";
-import { EndWriter } from "../outcomes/end-writer.ts";
+import { EndWriter } from "../../outcomes/dispatch/end-writer.ts";
 import { PREFETCH_WAIT_MS_MAX, PrefetchBuffer } from "../../workers/dispatch/prefetch-buffer.ts";
 import type { JobDelivery } from "../../workers/dispatch/worker-session.ts";
 

@@ -35,10 +35,10 @@ import {
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { takeJob } from "../../limits/transactions/permits.ts";
 import { NO_SECRET_KEYS, readSecrets, type SecretKeys } from "../../secrets/transactions/secrets.ts";
-import { releaseWorker } from "../../transactions/sweep.ts";
+import { releaseWorker } from "../../outcomes/transactions/sweep.ts";
 import type { RegisterParts, Registration } from "../manifests/register-worker.ts";
-import type { Outcomes } from "../outcomes/outcomes.ts";
-import type { Reports } from "../outcomes/reports.ts";
+import type { Outcomes } from "../../outcomes/dispatch/outcomes.ts";
+import type { Reports } from "../../outcomes/dispatch/reports.ts";
 import { batchCalls } from "../../background/dispatch/batch-calls.ts";
 import { HelloQueue } from "./hello-queue.ts";
 import { admits, referToNewerWorker } from "./opaque-jobs.ts";

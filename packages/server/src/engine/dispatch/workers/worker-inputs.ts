@@ -15,7 +15,7 @@ import { MISMATCH_CODE, RISKS } from "../../risks/domain/risks.ts";
 import { VALIDATOR_MISMATCH } from "../../workers/domain/input-schemas.ts";
 import { runningInput, type JobInput } from "../../queues/store/job-move.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
-import type { AttemptOutcome, Outcomes } from "../outcomes/outcomes.ts";
+import type { AttemptOutcome, Outcomes } from "../../outcomes/dispatch/outcomes.ts";
 import { mapAgain, orderedKeysOf, type MapParts } from "./map-again.ts";
 import type { JobDelivery, WorkerSession, WorkerSink } from "../../workers/dispatch/worker-session.ts";
 import type { WorkerSchemas } from "./worker-schemas.ts";

@@ -15,7 +15,7 @@ import {
 } from "../../../base/secret-text.ts";
 import type { AttemptRef, JobError, NewLogLine } from "../../jobs/domain/job.ts";
 import type { FilledLinks, OwnerLinks } from "../../jobs/transactions/job-owner.ts";
-import type { AttemptOutcome } from "../outcomes/outcomes.ts";
+import type { AttemptOutcome } from "../../outcomes/dispatch/outcomes.ts";
 import type { JobDelivery, StopReason, WorkerSink } from "../../workers/dispatch/worker-session.ts";
 
 export interface WorkerSecretsOptions {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { decideOutcome } from "../outcome.ts";
+import { decideOutcome } from "../../outcomes/domain/outcome.ts";
 import { decidePermits, forBatches, type PermitKey } from "../../limits/domain/permits.ts";
 import { Outage } from "../../queues/domain/batch-outage.ts";
 

@@ -1,7 +1,7 @@
 /**
  * States and outcomes of jobs, and the one table of transitions. The diagram in docs/concepts.md is generated from it. Tests
  * hold the rest to it: engine/jobs/store/job-state.test.ts the checks of the tables, test/engine/jobs.ci.test.ts each change that a random sequence of
- * commands makes to them, and engine/domain/outcome.test.ts each decision about an attempt.
+ * commands makes to them, and engine/outcomes/domain/outcome.test.ts each decision about an attempt.
  */
 
 export const JOB_STATES = [

@@ -8,7 +8,7 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { cancelJob, redriveJob } from "../../transactions/change-jobs.ts";
 import { NO_OWNERS } from "../transactions/job-owner.ts";
-import { jobFinish } from "../../store/jobs/job-finish.ts";
+import { jobFinish } from "../../outcomes/store/job-finish.ts";
 import {
   finishedJobBelow,
   historyOf,

@@ -14,7 +14,7 @@ import { errorGroups } from "../../store/jobs/error-group.ts";
 import { jobFind } from "./job-change.ts";
 import { jobCount } from "./job-count.ts";
 import { jobInsert } from "../../store/jobs/job-insert.ts";
-import { jobFinish } from "../../store/jobs/job-finish.ts";
+import { jobFinish } from "../../outcomes/store/job-finish.ts";
 import { finishedJobBelow, jobCounts, jobList } from "./job-read.ts";
 import { queueList } from "../../queues/store/lane.ts";
 

@@ -6,7 +6,7 @@ import { aLane, aNewJob, aWorker } from "../../../../test/engine/a-job.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { sql } from "../../../db/sql.ts";
 import { jobInsert } from "../../store/jobs/job-insert.ts";
-import { jobSucceed } from "../../store/jobs/job-finish.ts";
+import { jobSucceed } from "../../outcomes/store/job-finish.ts";
 import { tidyLeasesOnce } from "./lease-tidier.ts";
 
 describe("tidyLeasesOnce", () => {

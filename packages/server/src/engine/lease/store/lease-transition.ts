@@ -64,7 +64,7 @@ interface UnleasedJob {
   readonly is_cancelled: boolean;
 }
 
-/** Reverses the leases that a worker has under these fences. See transactions/undo-leases.ts. */
+/** Reverses the leases that a worker has under these fences. See outcomes/transactions/undo-leases.ts. */
 export function jobUnlease(
   tx: Db,
   workerId: number,

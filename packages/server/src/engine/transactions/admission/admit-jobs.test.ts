@@ -8,7 +8,7 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { NewJob } from "../../store/jobs/job-insert.ts";
-import { jobSucceed } from "../../store/jobs/job-finish.ts";
+import { jobSucceed } from "../../outcomes/store/job-finish.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
 import { limitPut } from "../../limits/store/job-limit.ts";
 import { admit, admitAgain, admitPlain } from "../../../../test/engine/admit.ts";

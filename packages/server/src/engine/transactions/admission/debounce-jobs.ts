@@ -6,7 +6,7 @@ import * as store from "../../store/jobs/debounce.ts";
 import { jobLockMany } from "../../jobs/store/job-change.ts";
 import { valuesOwn } from "../../jobs/store/value-owner.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
-import { endIdleJobs } from "../end-jobs.ts";
+import { endIdleJobs } from "../../outcomes/transactions/end-jobs.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { replaceInLine } from "../../limits/transactions/permits.ts";
 import type { Entrant } from "./entrant.ts";

@@ -10,7 +10,7 @@ import { jobInsert } from "../../store/jobs/job-insert.ts";
 import { serverStart } from "../../store/server.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { Lanes } from "../../queues/dispatch/lanes.ts";
-import { Outcomes } from "../../dispatch/outcomes/outcomes.ts";
+import { Outcomes } from "../../outcomes/dispatch/outcomes.ts";
 import { EndingAttempts } from "./ending-attempts.ts";
 import { WorkerSession, type JobDelivery } from "./worker-session.ts";
 import { Workers } from "./workers.ts";

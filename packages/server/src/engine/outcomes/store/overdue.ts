@@ -1,7 +1,7 @@
 /** Looks at whether the clock has brought anything about that a reaper must act on. */
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import { detachedWorker } from "../workers/store/worker.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import { detachedWorker } from "../../workers/store/worker.ts";
 
 /** A lease that runs out unless its row changes: that of another server, or of a worker without a connection. */
 export interface RunningLease {

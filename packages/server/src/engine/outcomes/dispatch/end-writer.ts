@@ -19,7 +19,7 @@ import { withEndlessRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef, type Outcome } from "../../jobs/domain/job.ts";
 import { attemptRecorded } from "../../jobs/store/job-read.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
-import { endAttempts, type AttemptEnd } from "../../transactions/end-jobs.ts";
+import { endAttempts, type AttemptEnd } from "../transactions/end-jobs.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 
 export interface EndWriterOptions {

@@ -5,7 +5,7 @@ import type { Database } from "../../../db/db.ts";
 import { isolate } from "../../../db/isolate.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
 import { fenceOf, type NewLogLine } from "../../jobs/domain/job.ts";
-import { jobProgress, logAppend, type ProgressReport } from "../../store/jobs/job-notes.ts";
+import { jobProgress, logAppend, type ProgressReport } from "../store/job-notes.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 
 /** Lines in one statement. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { aDatabase } from "../../../test/database.ts";
+import { aDatabase } from "../../../../test/database.ts";
 import {
   seenWorker,
   aLane,
@@ -10,15 +10,15 @@ import {
   aWorker,
   leaseFrom,
   present,
-} from "../../../test/engine/a-job.ts";
-import { suiteCleanup } from "../../../test/suite.ts";
-import { ATTEMPT_LIST_MAX, LOST_ATTEMPTS_MAX } from "../../base/limits.ts";
-import type { Database } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import { attemptList, jobGet } from "../jobs/store/job-read.ts";
-import { workerDetach } from "../workers/store/worker.ts";
-import { cancelJob } from "./change-jobs.ts";
-import { NO_OWNERS } from "../jobs/transactions/job-owner.ts";
+} from "../../../../test/engine/a-job.ts";
+import { suiteCleanup } from "../../../../test/suite.ts";
+import { ATTEMPT_LIST_MAX, LOST_ATTEMPTS_MAX } from "../../../base/limits.ts";
+import type { Database } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import { attemptList, jobGet } from "../../jobs/store/job-read.ts";
+import { workerDetach } from "../../workers/store/worker.ts";
+import { cancelJob } from "../../transactions/change-jobs.ts";
+import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { expireJobs, reapGoneWorker, reapWorker, releaseWorker } from "./sweep.ts";
 
 describe("what the clock brings about", () => {

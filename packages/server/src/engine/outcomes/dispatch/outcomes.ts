@@ -10,15 +10,15 @@ import {
   GIVEN_BACK,
   type EndedAttempt,
   type ReportedOutcome,
-} from "../../domain/outcome.ts";
+} from "../domain/outcome.ts";
 import type { RetryPolicy } from "../../jobs/domain/retry.ts";
 import { BLOCKED, BLOCKED_TOGETHER } from "../../lease/domain/poison-jobs.ts";
 import { jobRunning } from "../../lease/store/job-lease.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
 import { attemptExplainLoss } from "../../lease/store/poison-job.ts";
 import type { StopNotice } from "../../jobs/transactions/effects.ts";
-import { endedAttempt, type AttemptEnd } from "../../transactions/end-jobs.ts";
-import { undoLeases } from "../../transactions/undo-leases.ts";
+import { endedAttempt, type AttemptEnd } from "../transactions/end-jobs.ts";
+import { undoLeases } from "../transactions/undo-leases.ts";
 import type { JobSpans } from "../../workers/dispatch/job-spans.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";

@@ -3,15 +3,15 @@
  * the pool or in a transaction. Jobs with an owner end in a transaction in which their owner reacts, and jobs with limits in
  * one that gives their permits to the next jobs; the statements for plain jobs leave both alone.
  */
-import type { Database, Db } from "../../db/db.ts";
-import { isDatabaseTrouble } from "../../db/errors.ts";
-import { readingAfter, type Transaction } from "../../db/transaction.ts";
-import type { Permits } from "../limits/domain/job-limit.ts";
-import { fenceOf, type AttemptRef, type Owner } from "../jobs/domain/job.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { isDatabaseTrouble } from "../../../db/errors.ts";
+import { readingAfter, type Transaction } from "../../../db/transaction.ts";
+import type { Permits } from "../../limits/domain/job-limit.ts";
+import { fenceOf, type AttemptRef, type Owner } from "../../jobs/domain/job.ts";
 import type { EndedAttempt } from "../domain/outcome.ts";
-import type { RetryPolicy } from "../jobs/domain/retry.ts";
-import { SUSPECT_CRASHES } from "../lease/domain/poison-jobs.ts";
-import type { AttemptKey } from "../jobs/store/fence.ts";
+import type { RetryPolicy } from "../../jobs/domain/retry.ts";
+import { SUSPECT_CRASHES } from "../../lease/domain/poison-jobs.ts";
+import type { AttemptKey } from "../../jobs/store/fence.ts";
 import {
   attemptOwned,
   jobEnd,
@@ -22,20 +22,20 @@ import {
   type FinishedAttempt,
   type Ownership,
   type RescheduledAttempt,
-} from "../store/jobs/job-finish.ts";
-import type { HeldJob } from "../lease/store/job-lease.ts";
-import { ownerOf } from "../jobs/store/owner.ts";
-import { turnEnd } from "../ordering/store/ticket.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
+} from "../store/job-finish.ts";
+import type { HeldJob } from "../../lease/store/job-lease.ts";
+import { ownerOf } from "../../jobs/store/owner.ts";
+import { turnEnd } from "../../ordering/store/ticket.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import {
   lockOwners,
   lockToReact,
   reactToEnds,
   type EndedJob,
   type JobOwners,
-} from "../jobs/transactions/job-owner.ts";
-import { closeKeys, givePermitsBack, keepPlaces, replaceInLine } from "../limits/transactions/permits.ts";
-import { passTurns } from "../ordering/transactions/tickets.ts";
+} from "../../jobs/transactions/job-owner.ts";
+import { closeKeys, givePermitsBack, keepPlaces, replaceInLine } from "../../limits/transactions/permits.ts";
+import { passTurns } from "../../ordering/transactions/tickets.ts";
 
 /** How an attempt ends, as it was decided. */
 export type AttemptEnd = Pick<EndedJob, "isAtMostOnce" | "cause"> & {

@@ -1,5 +1,5 @@
 /**
- * Statements that end jobs and attempts. Only engine/transactions/end-jobs.ts may use them, so that no job ends without its owner.
+ * Statements that end jobs and attempts. Only engine/outcomes/transactions/end-jobs.ts may use them, so that no job ends without its owner.
  * Those about running jobs are fenced by (job id, attempt): what matches no running row changes nothing.
  */
 import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";

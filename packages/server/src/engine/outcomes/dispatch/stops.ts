@@ -10,9 +10,9 @@ import {
 import type { Database } from "../../../db/db.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
 import { fenceOf } from "../../jobs/domain/job.ts";
-import type { ReportedOutcome } from "../../domain/outcome.ts";
+import type { ReportedOutcome } from "../domain/outcome.ts";
 import type { TaskDefinition } from "../../queues/domain/task-view.ts";
-import { jobHeard } from "../../store/jobs/job-notes.ts";
+import { jobHeard } from "../store/job-notes.ts";
 import type { StopNotice } from "../../jobs/transactions/effects.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { HeldAttempt, StopReason, WorkerSession } from "../../workers/dispatch/worker-session.ts";

@@ -1,12 +1,12 @@
-import type { Database } from "../../db/db.ts";
-import type { Owner } from "../jobs/domain/job.ts";
-import type { AttemptKey } from "../jobs/store/fence.ts";
-import { jobUnlease } from "../lease/store/lease-transition.ts";
-import { workerLockConnection, type WorkerKey } from "../workers/store/worker.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
+import type { Database } from "../../../db/db.ts";
+import type { Owner } from "../../jobs/domain/job.ts";
+import type { AttemptKey } from "../../jobs/store/fence.ts";
+import { jobUnlease } from "../../lease/store/lease-transition.ts";
+import { workerLockConnection, type WorkerKey } from "../../workers/store/worker.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { endIdleJobs } from "./end-jobs.ts";
-import { lockOwners, type JobOwners } from "../jobs/transactions/job-owner.ts";
-import { givePermitsBack } from "../limits/transactions/permits.ts";
+import { lockOwners, type JobOwners } from "../../jobs/transactions/job-owner.ts";
+import { givePermitsBack } from "../../limits/transactions/permits.ts";
 
 /**
  * Puts jobs that no handler has seen back into their places, as if they had not been leased. Those that were cancelled

@@ -17,7 +17,7 @@ import {
 import type { Database } from "../../../db/db.ts";
 import type { NewJobExtra } from "../../jobs/domain/new-job.ts";
 import type { TaskDefinition } from "../../queues/domain/task-view.ts";
-import { jobHear } from "../../store/jobs/job-notes.ts";
+import { jobHear } from "../store/job-notes.ts";
 import { attemptList, jobGet } from "../../jobs/store/job-read.ts";
 import { Stops } from "./stops.ts";
 

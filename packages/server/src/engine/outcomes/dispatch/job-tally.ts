@@ -1,10 +1,10 @@
 /** Counts what became of jobs, in plain numbers that a scrape of the metrics reads. */
 import { Histogram } from "@baton/sdk/metrics";
 
-import { OTHER, TASKS_COUNTED_MAX } from "../../base/limits.ts";
-import type { FinalState } from "../jobs/domain/job.ts";
-import type { Arrival, Ending } from "../jobs/transactions/effects.ts";
-import type { Lanes } from "../queues/dispatch/lanes.ts";
+import { OTHER, TASKS_COUNTED_MAX } from "../../../base/limits.ts";
+import type { FinalState } from "../../jobs/domain/job.ts";
+import type { Arrival, Ending } from "../../jobs/transactions/effects.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 
 /** Upper bounds in seconds: from handlers that compute to those that run for an hour. */
 const DURATION_BOUNDS = [0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 30, 60, 300, 1_800, 3_600];

@@ -1,10 +1,10 @@
 /** What follows from the outcome of an attempt. Pure: the caller brings the policy and the random number. */
-import { ATTEMPTS_MAX, LOST_ATTEMPTS_MAX } from "../../base/limits.ts";
-import { doubtOf, isRefusal } from "../jobs/domain/at-most-once.ts";
-import { jitterOf, type Membership } from "../jobs/domain/batch-membership.ts";
-import type { FinalState, JobError, Outcome } from "../jobs/domain/job.ts";
-import { FATAL_TIMEOUT, retryDelayMs, type RetryPolicy } from "../jobs/domain/retry.ts";
-import { HARMLESS_LOSSES, LEASE_LOST } from "../lease/domain/poison-jobs.ts";
+import { ATTEMPTS_MAX, LOST_ATTEMPTS_MAX } from "../../../base/limits.ts";
+import { doubtOf, isRefusal } from "../../jobs/domain/at-most-once.ts";
+import { jitterOf, type Membership } from "../../jobs/domain/batch-membership.ts";
+import type { FinalState, JobError, Outcome } from "../../jobs/domain/job.ts";
+import { FATAL_TIMEOUT, retryDelayMs, type RetryPolicy } from "../../jobs/domain/retry.ts";
+import { HARMLESS_LOSSES, LEASE_LOST } from "../../lease/domain/poison-jobs.ts";
 
 /** What is known of the attempt that ended. */
 export interface EndedAttempt {

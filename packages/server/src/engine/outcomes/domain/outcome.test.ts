@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 
-import { canTransition } from "../../../test/engine/can-transition.ts";
-import { ATTEMPTS_MAX, LOST_ATTEMPTS_MAX } from "../../base/limits.ts";
-import { OUTCOMES } from "../jobs/domain/job.ts";
+import { canTransition } from "../../../../test/engine/can-transition.ts";
+import { ATTEMPTS_MAX, LOST_ATTEMPTS_MAX } from "../../../base/limits.ts";
+import { OUTCOMES } from "../../jobs/domain/job.ts";
 import { decideOutcome, type EndedAttempt } from "./outcome.ts";
 
 const FIRST: EndedAttempt = {

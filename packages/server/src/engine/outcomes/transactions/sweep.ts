@@ -1,17 +1,17 @@
 /** What the clock brings about: due jobs, expired jobs, lost workers. Safe to run on every server at the same time. */
-import { ALL, type Among } from "../../db/among.ts";
-import { isolate } from "../../db/isolate.ts";
-import { isAtMostOnce } from "../jobs/domain/at-most-once.ts";
-import { lanesAtMostOnce } from "../queues/store/lane.ts";
-import { setAsideNote } from "../background/store/quarantine.ts";
-import type { Database } from "../../db/db.ts";
-import type { Transaction } from "../../db/transaction.ts";
+import { ALL, type Among } from "../../../db/among.ts";
+import { isolate } from "../../../db/isolate.ts";
+import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
+import { lanesAtMostOnce } from "../../queues/store/lane.ts";
+import { setAsideNote } from "../../background/store/quarantine.ts";
+import type { Database } from "../../../db/db.ts";
+import type { Transaction } from "../../../db/transaction.ts";
 import { decideOutcome, GIVEN_BACK, type ReportedOutcome } from "../domain/outcome.ts";
-import type { RetryPolicy } from "../jobs/domain/retry.ts";
-import { jobExpired, jobLockExpired } from "../jobs/store/job-change.ts";
-import { jobHeldAmong } from "../lease/store/job-lease.ts";
-import { leaseBatchRestore, leaseBatchTake } from "../jobs/store/lease-batch.ts";
-import { ownerOf } from "../jobs/store/owner.ts";
+import type { RetryPolicy } from "../../jobs/domain/retry.ts";
+import { jobExpired, jobLockExpired } from "../../jobs/store/job-change.ts";
+import { jobHeldAmong } from "../../lease/store/job-lease.ts";
+import { leaseBatchRestore, leaseBatchTake } from "../../jobs/store/lease-batch.ts";
+import { ownerOf } from "../../jobs/store/owner.ts";
 import {
   workerEventInsert,
   workerGoneHolding,
@@ -20,10 +20,10 @@ import {
   workerWasLost,
   type WorkerKey,
   type WorkerVersion,
-} from "../workers/store/worker.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
+} from "../../workers/store/worker.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { endAttemptsIn, endedAttempt, endIdleJobs, type AttemptEnd } from "./end-jobs.ts";
-import { lockOwners, type JobOwners } from "../jobs/transactions/job-owner.ts";
+import { lockOwners, type JobOwners } from "../../jobs/transactions/job-owner.ts";
 
 /** An attempt that ended without a word of its handler. */
 const LOST: ReportedOutcome = {

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { it, type TestContext } from "node:test";
 
-import { beforeStatement } from "../../../test/before-statement.ts";
-import { aDatabase } from "../../../test/database.ts";
-import { aJobOwner } from "../../../test/engine/a-job-owner.ts";
-import { aLane, aRunningJob, aWorker } from "../../../test/engine/a-job.ts";
-import type { Database } from "../../db/db.ts";
-import { inTransaction, type TransactionConnection } from "../../db/transaction.ts";
-import { EndWriter } from "../dispatch/outcomes/end-writer.ts";
-import { jobRequestCancel } from "../jobs/store/job-change.ts";
-import { jobSucceed } from "../store/jobs/job-finish.ts";
-import { jobGet } from "../jobs/store/job-read.ts";
+import { beforeStatement } from "../../../../test/before-statement.ts";
+import { aDatabase } from "../../../../test/database.ts";
+import { aJobOwner } from "../../../../test/engine/a-job-owner.ts";
+import { aLane, aRunningJob, aWorker } from "../../../../test/engine/a-job.ts";
+import type { Database } from "../../../db/db.ts";
+import { inTransaction, type TransactionConnection } from "../../../db/transaction.ts";
+import { EndWriter } from "../dispatch/end-writer.ts";
+import { jobRequestCancel } from "../../jobs/store/job-change.ts";
+import { jobSucceed } from "../store/job-finish.ts";
+import { jobGet } from "../../jobs/store/job-read.ts";
 import { endAttempts, type AttemptEnd } from "./end-jobs.ts";
-import { NO_OWNERS, type Reaction } from "../jobs/transactions/job-owner.ts";
+import { NO_OWNERS, type Reaction } from "../../jobs/transactions/job-owner.ts";
 
 it("a retry of a cancelled job is stale when the attempt succeeded before the job could be ended", async (t) => {
   const db = await aDatabase(t);
