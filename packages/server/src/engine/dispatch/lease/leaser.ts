@@ -24,7 +24,7 @@ import type { LeaseTurn, WorkerGroup } from "../../workers/dispatch/worker-group
 import { toDelivery } from "../../workers/dispatch/worker-session.ts";
 import { reservedAhead, reservedSlot, type ReservedSlot } from "../../workers/dispatch/reserved-slot.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
-import { BatchLeaser } from "./batch-leaser.ts";
+import { BatchLeaser } from "../../batches/dispatch/batch-leaser.ts";
 import { SuspectLeaser } from "./suspect-leaser.ts";
 import { UnfitJobs } from "./unfit-jobs.ts";
 

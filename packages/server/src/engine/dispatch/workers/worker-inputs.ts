@@ -8,7 +8,7 @@ import { unreadableDelayMs } from "@baton/sdk/internal";
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import { withPatientRetry, withRetry } from "../../../db/retry.ts";
-import { keyOf } from "../../domain/batches/form-batches.ts";
+import { keyOf } from "../../batches/domain/form-batches.ts";
 import { templateContext } from "../../limits/domain/job-limit.ts";
 import type { JobError } from "../../jobs/domain/job.ts";
 import { MISMATCH_CODE, RISKS } from "../../risks/domain/risks.ts";

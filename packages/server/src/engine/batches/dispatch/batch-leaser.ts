@@ -1,15 +1,15 @@
 /** Leases the jobs of batch tasks, one batch for each reserved slot. A lane whose batches only wait to fill counts as empty. */
 import type { Among } from "../../../db/among.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
-import { fullBatchesLease } from "../../store/batches/full-batches.ts";
+import { fullBatchesLease } from "../store/full-batches.ts";
 import { LANE_HEAD, type JobChoice, type LeaseRow } from "../../lease/store/job-lease.ts";
-import { leaseItems, newBatchId } from "../../transactions/lease-items.ts";
+import { leaseItems, newBatchId } from "../transactions/lease-items.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { LoopParts } from "../../background/dispatch/due-batches.ts";
 import { release, type ReservedSlot } from "../../workers/dispatch/reserved-slot.ts";
 import { toDelivery, type JobDelivery } from "../../workers/dispatch/worker-session.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
-import { BatchLine, LEASE_ITEMS_MAX } from "./batch-line.ts";
+import { BatchLine, LEASE_ITEMS_MAX } from "./batch-buffer.ts";
 
 interface BatchLeaserOptions extends LoopParts {
   readonly workers: Workers;

@@ -14,12 +14,12 @@ import {
   keyOf,
   type FormedBatch,
   type Item,
-} from "../../domain/batches/form-batches.ts";
+} from "../domain/form-batches.ts";
 import { templateContext } from "../../limits/domain/job-limit.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
-import { itemsGet, itemsReady, type ItemRow } from "../../store/batches/item.ts";
+import { itemsGet, itemsReady, type ItemRow } from "../store/item.ts";
 import { LANE_HEAD, type JobChoice } from "../../lease/store/job-lease.ts";
-import type { LeasedItems } from "../../transactions/lease-items.ts";
+import type { LeasedItems } from "../transactions/lease-items.ts";
 import { withinBytes } from "../../limits/transactions/permits.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 

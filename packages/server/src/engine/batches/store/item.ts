@@ -4,7 +4,7 @@ import { OPAQUE_MARKER } from "@baton/sdk/internal";
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import type { Item } from "../../domain/batches/form-batches.ts";
+import type { Item } from "../domain/form-batches.ts";
 import { isReadyIn, nameFor, openLane, type LaneShare } from "../../lease/store/job-lease.ts";
 import type { ReadyJob } from "../../limits/store/waiting.ts";
 import { batchedTurn } from "../../ordering/store/batched-ticket.ts";

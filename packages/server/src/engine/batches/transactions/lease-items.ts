@@ -1,21 +1,21 @@
 /** Leases batches that were formed without locks, as far as their jobs are unchanged and their limits allow. */
 import { randomBytes } from "node:crypto";
 
-import type { Database, Db } from "../../db/db.ts";
-import { withConflictRetry } from "../../db/retry.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import type { FormedBatch } from "../domain/batches/form-batches.ts";
-import type { Permits } from "../limits/domain/job-limit.ts";
-import { forBatches, decidePermits, type PermitKey } from "../limits/domain/permits.ts";
-import type { TaskBatch } from "../queues/domain/task-view.ts";
-import { batchPermitTake } from "../limits/store/batch-permit.ts";
-import { turnLines } from "../ordering/store/batched-ticket.ts";
-import { itemsLock } from "../store/batches/item.ts";
-import { lockedLease, type LeaseRow } from "../lease/store/job-lease.ts";
-import type { ReadyJob } from "../limits/store/waiting.ts";
-import { NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
-import { writeDecision } from "../limits/transactions/lease-limited.ts";
-import { awaitsNewLimits, lockKeys } from "../limits/transactions/permits.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { withConflictRetry } from "../../../db/retry.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import type { FormedBatch } from "../domain/form-batches.ts";
+import type { Permits } from "../../limits/domain/job-limit.ts";
+import { forBatches, decidePermits, type PermitKey } from "../../limits/domain/permits.ts";
+import type { TaskBatch } from "../../queues/domain/task-view.ts";
+import { batchPermitTake } from "../../limits/store/batch-permit.ts";
+import { turnLines } from "../../ordering/store/batched-ticket.ts";
+import { itemsLock } from "../store/item.ts";
+import { lockedLease, type LeaseRow } from "../../lease/store/job-lease.ts";
+import type { ReadyJob } from "../../limits/store/waiting.ts";
+import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
+import { writeDecision } from "../../limits/transactions/lease-limited.ts";
+import { awaitsNewLimits, lockKeys } from "../../limits/transactions/permits.ts";
 
 export interface LeasedItems {
   /** For each batch its jobs that have started, in order. */

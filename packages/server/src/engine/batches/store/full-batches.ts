@@ -4,7 +4,7 @@ import { OPAQUE_MARKER } from "@baton/sdk/internal";
 import { bigintArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import { INPUT_BYTES_MAX } from "../../domain/batches/form-batches.ts";
+import { INPUT_BYTES_MAX } from "../domain/form-batches.ts";
 import {
   byPlace,
   isReadyIn,
