@@ -10,7 +10,7 @@ import { OTHER } from "../base/limits.ts";
 import type { LoopTally } from "../base/loop-tally.ts";
 import type { ReadReplica } from "../db/replica/read-replica.ts";
 import { endedCount, type JobTally } from "../engine/outcomes/dispatch/job-tally.ts";
-import type { Leaser } from "../engine/dispatch/lease/leaser.ts";
+import type { Leaser } from "../engine/assignment/dispatch/leaser.ts";
 import type { Outcomes } from "../engine/outcomes/dispatch/outcomes.ts";
 import type { Submissions } from "../engine/dispatch/submit/submit.ts";
 import type { Workers } from "../engine/workers/dispatch/workers.ts";

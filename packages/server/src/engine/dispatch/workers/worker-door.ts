@@ -43,7 +43,7 @@ import { batchCalls } from "../../background/dispatch/batch-calls.ts";
 import { HelloQueue } from "./hello-queue.ts";
 import { admits, referToNewerWorker } from "./opaque-jobs.ts";
 import { PrefetchBuffer } from "../../workers/dispatch/prefetch-buffer.ts";
-import type { Prefetcher } from "./prefetcher.ts";
+import type { Prefetcher } from "../../assignment/dispatch/prefetcher.ts";
 import {
   applicantOf,
   registerCohort,

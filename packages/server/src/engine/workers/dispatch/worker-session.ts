@@ -289,7 +289,7 @@ export class WorkerSession {
     return this.isPolling ? 1 : slots;
   }
 
-  /** Whether it gets only suspects, see lease/suspect-leaser.ts. */
+  /** Whether it gets only suspects, see assignment/dispatch/poison-job-leaser.ts. */
   get isReserved(): boolean {
     return this.#isReserved;
   }

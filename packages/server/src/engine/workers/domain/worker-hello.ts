@@ -38,7 +38,7 @@ export interface WorkerHello {
   readonly queues: readonly string[];
   readonly slots: number;
   readonly prefetch: number;
-  /** See dispatch/workers/prefetcher.ts. */
+  /** See assignment/dispatch/prefetcher.ts. */
   readonly isPrefetchAutomatic?: boolean | undefined;
   /** See workers/dispatch/worker-deadline.ts. */
   readonly hasDeadline?: boolean | undefined;

@@ -25,7 +25,7 @@ import { toDelivery } from "../../workers/dispatch/worker-session.ts";
 import { reservedAhead, reservedSlot, type ReservedSlot } from "../../workers/dispatch/reserved-slot.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { BatchLeaser } from "../../batches/dispatch/batch-leaser.ts";
-import { SuspectLeaser } from "./suspect-leaser.ts";
+import { SuspectLeaser } from "./poison-job-leaser.ts";
 import { UnfitJobs } from "./unfit-jobs.ts";
 
 /** Behind a lease that the database refused. */
