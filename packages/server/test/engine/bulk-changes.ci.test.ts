@@ -7,15 +7,15 @@ import { DEFAULT_NAMESPACE } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { asConnectionError } from "../../src/db/errors.ts";
 import { sql } from "../../src/db/sql.ts";
-import { changeBulkOnce, type FailedSteps } from "../../src/engine/dispatch/loops/bulk-changer.ts";
-import type { BulkChangeView } from "../../src/engine/domain/bulk-change.ts";
+import { changeBulkOnce, type FailedSteps } from "../../src/engine/changes/dispatch/bulk-changer.ts";
+import type { BulkChangeView } from "../../src/engine/changes/domain/bulk-change.ts";
 import type { JobFilter } from "../../src/engine/jobs/domain/job-filter.ts";
 import {
   bulkChangeEnd,
   bulkChangeGet,
   bulkChangeInsert,
-} from "../../src/engine/store/jobs/bulk-change.ts";
-import { stepBulkChange } from "../../src/engine/transactions/change-bulk.ts";
+} from "../../src/engine/changes/store/bulk-change.ts";
+import { stepBulkChange } from "../../src/engine/changes/transactions/change-bulk.ts";
 import { NO_OWNERS } from "../../src/engine/jobs/transactions/job-owner.ts";
 import { anEngine, aPlayedWorker, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";

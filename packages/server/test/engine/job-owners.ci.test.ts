@@ -11,7 +11,7 @@ import type { NewJobExtra } from "../../src/engine/jobs/domain/new-job.ts";
 import { jobSucceed } from "../../src/engine/outcomes/store/job-finish.ts";
 import { jobGet } from "../../src/engine/jobs/store/job-read.ts";
 import { workerDetach } from "../../src/engine/workers/store/worker.ts";
-import { cancelJob, cancelJobs } from "../../src/engine/transactions/change-jobs.ts";
+import { cancelJob, cancelJobs } from "../../src/engine/changes/transactions/change-jobs.ts";
 import { endAttempts } from "../../src/engine/outcomes/transactions/end-jobs.ts";
 import type { JobOwners } from "../../src/engine/jobs/transactions/job-owner.ts";
 import {

@@ -1,5 +1,5 @@
 import type { Database } from "../../src/db/db.ts";
-import { beginPause, endPause } from "../../src/engine/transactions/change-pauses.ts";
+import { beginPause, endPause } from "../../src/engine/changes/transactions/change-pauses.ts";
 
 /** Pauses a queue of the namespace "default". */
 export async function pauseQueue(db: Database, name: string, reason?: string): Promise<void> {

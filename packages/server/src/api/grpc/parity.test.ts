@@ -22,7 +22,7 @@ import { AuditEntry, Identity, Key, Role } from "../../access/domain/access-view
 import { DeploymentList } from "../../app/domain/deployments/deployment-view.ts";
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import { REFERS_TO, type SchemaNode } from "../../base/schema.ts";
-import { BulkChangeWithJobs } from "../../engine/domain/bulk-change.ts";
+import { BulkChangeWithJobs } from "../../engine/changes/domain/bulk-change.ts";
 import { PauseSchema } from "../../engine/pauses/domain/pause.ts";
 import { ErrorGroup } from "../../engine/jobs/domain/job-statistics.ts";
 import { JobWithAttempts, LogLine } from "../../engine/jobs/domain/job-view.ts";

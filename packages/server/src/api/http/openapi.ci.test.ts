@@ -10,7 +10,7 @@ import { aRunView, aWorkflowDetails, aWorkflowView } from "../../../test/workflo
 import { BUILT_IN_ROLES } from "../../access/domain/access.ts";
 import type { Operations } from "../../app/operations.ts";
 import { ERRORS } from "../../base/errors.ts";
-import type { BulkChangeView } from "../../engine/domain/bulk-change.ts";
+import type { BulkChangeView } from "../../engine/changes/domain/bulk-change.ts";
 
 interface Schema {
   readonly $ref?: string;

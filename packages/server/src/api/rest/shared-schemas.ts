@@ -7,7 +7,7 @@ import {
 } from "../../app/domain/deployments/deployment-view.ts";
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import { SearchPage } from "../../app/domain/search-view.ts";
-import { BulkChange, BulkChangeWithJobs } from "../../engine/domain/bulk-change.ts";
+import { BulkChange, BulkChangeWithJobs } from "../../engine/changes/domain/bulk-change.ts";
 import { PauseSchema } from "../../engine/pauses/domain/pause.ts";
 import { Diagnosis, Loop } from "../../engine/risks/domain/health-view.ts";
 import {

@@ -21,7 +21,7 @@ import { requireTask } from "../../engine/queues/operations/tasks.ts";
 import { limitList } from "../../engine/limits/store/job-limit.ts";
 import { pauseList } from "../../engine/pauses/store/pause.ts";
 import { workerIsKnown } from "../../engine/workers/store/worker.ts";
-import { beginPause, endPause } from "../../engine/transactions/change-pauses.ts";
+import { beginPause, endPause } from "../../engine/changes/transactions/change-pauses.ts";
 import { SCHEDULE_CHANGES } from "../../schedules/operations/schedule-changes.ts";
 import type { ScheduleContext } from "../../schedules/operations/schedule-views.ts";
 import type { WorkflowContext } from "../../workflows/operations/context.ts";

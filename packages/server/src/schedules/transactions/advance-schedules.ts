@@ -15,7 +15,7 @@ import { readJson } from "../../base/json/exact-json.ts";
 import type { Database } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { workflowOf } from "../../engine/jobs/domain/job-target.ts";
-import { cancelJobsIn } from "../../engine/transactions/change-jobs.ts";
+import { cancelJobsIn } from "../../engine/changes/transactions/change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { JobOwners, OwnedJob, OwnedWork } from "../../engine/jobs/transactions/job-owner.ts";
 import {

@@ -3,7 +3,7 @@ import { newJobId } from "../../base/job-id.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
 import { valuesOwn, type Owned } from "../../engine/jobs/store/value-owner.ts";
-import { cancelJobsIn } from "../../engine/transactions/change-jobs.ts";
+import { cancelJobsIn } from "../../engine/changes/transactions/change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { reactToEnds, type EndedJob, type OwnedJob } from "../../engine/jobs/transactions/job-owner.ts";
 import type { JobDefaults, RunState } from "../domain/run-state.ts";

@@ -9,7 +9,7 @@ import {
   cancelJobs,
   redriveJob,
   redriveJobs,
-} from "../../../src/engine/transactions/change-jobs.ts";
+} from "../../../src/engine/changes/transactions/change-jobs.ts";
 import { NO_OWNERS } from "../../../src/engine/jobs/transactions/job-owner.ts";
 import { expireJobs } from "../../../src/engine/outcomes/transactions/sweep.ts";
 import { present } from "../a-job.ts";

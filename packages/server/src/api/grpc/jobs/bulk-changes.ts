@@ -3,7 +3,7 @@ import { BulkChangeServiceDefinition } from "@baton/sdk/contract";
 import { forDisplay } from "../../../app/display.ts";
 import { AppError } from "../../../base/errors.ts";
 import { memberOf } from "../../../base/pages.ts";
-import { BULK_CHANGE_KINDS } from "../../../engine/domain/bulk-change.ts";
+import { BULK_CHANGE_KINDS } from "../../../engine/changes/domain/bulk-change.ts";
 import type { Method, MethodContext } from "../methods.ts";
 import { presentText } from "../../../requests/present.ts";
 import { serve } from "../serve.ts";

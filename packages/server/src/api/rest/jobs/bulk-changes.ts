@@ -6,7 +6,7 @@ import {
   BULK_CHANGE_KINDS,
   BulkChange,
   BulkChangeWithJobs,
-} from "../../../engine/domain/bulk-change.ts";
+} from "../../../engine/changes/domain/bulk-change.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { listOf, viewOf } from "../../http/view-json.ts";
 import { refusals } from "../refusals.ts";

@@ -5,7 +5,7 @@ import type { Database } from "../../../db/db.ts";
 import { jobExpired, jobNextDue, type jobPromote } from "../../jobs/store/job-change.ts";
 import { limitKeyNextOpening } from "../../limits/store/permit.ts";
 import { pauseNextOver } from "../../pauses/store/pause.ts";
-import { endPausesOver } from "../../transactions/change-pauses.ts";
+import { endPausesOver } from "../../changes/transactions/change-pauses.ts";
 import { NO_EFFECTS } from "../../jobs/transactions/effects.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { openKeys } from "../../limits/transactions/wake-keys.ts";

@@ -4,7 +4,7 @@ import { setAsidePrune } from "../../background/store/quarantine.ts";
 import { PARTITION_DAYS_AHEAD } from "../../../base/limits.ts";
 import { readerUnsentDays } from "../../jobs/store/event-reader.ts";
 import { partitionDrop, partitionEnsure } from "../../jobs/store/event.ts";
-import { bulkChangePrune } from "../../store/jobs/bulk-change.ts";
+import { bulkChangePrune } from "../../changes/store/bulk-change.ts";
 import { debouncePrune } from "../../store/jobs/debounce.ts";
 import { idempotencyPrune } from "../../store/jobs/job-enqueue.ts";
 import { jobMinutePrune } from "../../store/jobs/job-minute.ts";

@@ -6,7 +6,7 @@ import { aLane, aQueuedJob, aRunningJob, aWorker, present } from "../../../../te
 import { NO_LIMITS } from "../../../../test/engine/no-limits.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import type { Database, Db } from "../../../db/db.ts";
-import { cancelJob, redriveJob } from "../../transactions/change-jobs.ts";
+import { cancelJob, redriveJob } from "../../changes/transactions/change-jobs.ts";
 import { NO_OWNERS } from "../transactions/job-owner.ts";
 import { jobFinish } from "../../outcomes/store/job-finish.ts";
 import {

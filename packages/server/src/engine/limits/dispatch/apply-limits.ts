@@ -19,7 +19,7 @@ import { outboxIsUsable } from "../../jobs/store/receipt.ts";
 import * as store from "../store/limit-change.ts";
 import { memberAdd } from "../store/limit-member.ts";
 import { turnTake } from "../../ordering/store/ticket.ts";
-import type { LimitRedriven } from "../../transactions/change-jobs.ts";
+import type { LimitRedriven } from "../../changes/transactions/change-jobs.ts";
 import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { countChanged, withinBytes } from "../transactions/permits.ts";
 import { findPlaces, takePlaces } from "../transactions/fair-positions.ts";

@@ -17,7 +17,7 @@ import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { attemptList, jobGet } from "../../jobs/store/job-read.ts";
 import { workerDetach } from "../../workers/store/worker.ts";
-import { cancelJob } from "../../transactions/change-jobs.ts";
+import { cancelJob } from "../../changes/transactions/change-jobs.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { expireJobs, reapGoneWorker, reapWorker, releaseWorker } from "./sweep.ts";
 

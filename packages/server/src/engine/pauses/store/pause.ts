@@ -1,4 +1,4 @@
-/** Statements about pauses. Those that change one hold the lock of its namespace, see engine/transactions/change-pauses.ts. */
+/** Statements about pauses. Those that change one hold the lock of its namespace, see engine/changes/transactions/change-pauses.ts. */
 import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";

@@ -13,7 +13,7 @@ import type { JobHistory } from "../../jobs/domain/job-statistics.ts";
 import type { QueueView } from "../domain/queue-view.ts";
 import { jobMinuteList, type MinutesOf } from "../../store/jobs/job-minute.ts";
 import { queueList } from "../store/lane.ts";
-import { beginPause, endPause } from "../../transactions/change-pauses.ts";
+import { beginPause, endPause } from "../../changes/transactions/change-pauses.ts";
 import type { EngineContext } from "../../operations/context.ts";
 
 const READS = {

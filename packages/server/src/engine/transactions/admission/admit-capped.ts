@@ -12,7 +12,7 @@ import {
 import { jobLockMany } from "../../jobs/store/job-change.ts";
 import { limitGet } from "../../limits/store/job-limit.ts";
 import * as store from "../../limits/store/limit-member.ts";
-import { cancelJobsIn } from "../change-jobs.ts";
+import { cancelJobsIn } from "../../changes/transactions/change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { locksOf } from "../../limits/transactions/key-locks.ts";

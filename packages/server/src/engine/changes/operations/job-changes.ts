@@ -1,18 +1,18 @@
 /** Operations that submit, cancel and redrive jobs. */
-import { AppError, type BadJob } from "../../base/errors.ts";
-import { uuidOf, type RequestId } from "../../base/job-id.ts";
-import { namesText, operation } from "../../base/operation.ts";
-import { refuse } from "../../base/pages.ts";
-import { withConflictRetry, withRetry } from "../../db/retry.ts";
-import { limitRedrivenBy } from "../limits/dispatch/apply-limits.ts";
-import { checkFilter, checkReason } from "../jobs/domain/check-spec.ts";
-import type { JobSpec, SubmitResult } from "../jobs/domain/job-spec.ts";
-import type { Owner } from "../jobs/domain/job.ts";
-import { queueOf } from "../jobs/domain/new-job.ts";
-import type { JobFilter } from "../jobs/domain/job-filter.ts";
-import { jobOwner } from "../jobs/store/job-change.ts";
-import { jobHolders } from "../store/jobs/job-enqueue.ts";
-import { ownerOf } from "../jobs/store/owner.ts";
+import { AppError, type BadJob } from "../../../base/errors.ts";
+import { uuidOf, type RequestId } from "../../../base/job-id.ts";
+import { namesText, operation } from "../../../base/operation.ts";
+import { refuse } from "../../../base/pages.ts";
+import { withConflictRetry, withRetry } from "../../../db/retry.ts";
+import { limitRedrivenBy } from "../../limits/dispatch/apply-limits.ts";
+import { checkFilter, checkReason } from "../../jobs/domain/check-spec.ts";
+import type { JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
+import type { Owner } from "../../jobs/domain/job.ts";
+import { queueOf } from "../../jobs/domain/new-job.ts";
+import type { JobFilter } from "../../jobs/domain/job-filter.ts";
+import { jobOwner } from "../../jobs/store/job-change.ts";
+import { jobHolders } from "../../store/jobs/job-enqueue.ts";
+import { ownerOf } from "../../jobs/store/owner.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../transactions/change-jobs.ts";
 import { readmittingTicks } from "../transactions/readmit-ticks.ts";
 import {
@@ -20,10 +20,10 @@ import {
   releaseRequests,
   settleRequest,
   withRequestId,
-} from "../transactions/request-ids.ts";
-import type { EngineContext } from "./context.ts";
-import { checkJobId, OF_FILTER, OF_JOB, requireJob, systemJobNeeds } from "../jobs/operations/job-policy.ts";
-import { submitGroup } from "./submit-group.ts";
+} from "../../transactions/request-ids.ts";
+import type { EngineContext } from "../../operations/context.ts";
+import { checkJobId, OF_FILTER, OF_JOB, requireJob, systemJobNeeds } from "../../jobs/operations/job-policy.ts";
+import { submitGroup } from "../../operations/submit-group.ts";
 
 const SUBMITS = {
   confirmsOnlyReplicated: true,

@@ -3,8 +3,8 @@ import { reasonOf } from "../../../base/error-reason.ts";
 import { BULK_CHANGE_TRIES_MAX, SLOW_POLL_MS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
-import { bulkChangeDefer, bulkChangeEnd, bulkChangeNext } from "../../store/jobs/bulk-change.ts";
-import { stepBulkChange, type BulkStepParts } from "../../transactions/change-bulk.ts";
+import { bulkChangeDefer, bulkChangeEnd, bulkChangeNext } from "../store/bulk-change.ts";
+import { stepBulkChange, type BulkStepParts } from "../transactions/change-bulk.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 
 /** By the id of a change: how many tries of its next step the database has not carried out. */

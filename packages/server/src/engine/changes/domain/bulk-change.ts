@@ -1,9 +1,9 @@
 /** Changes of many jobs at once, which the engine carries out in steps. */
 import { Type } from "typebox";
 
-import { BULK_CHANGE_IDS_MAX } from "../../base/limits.ts";
-import { instant, optional, resource, type View, withDefault } from "../../base/schema.ts";
-import { Filter, type JobFilter } from "../jobs/domain/job-filter.ts";
+import { BULK_CHANGE_IDS_MAX } from "../../../base/limits.ts";
+import { instant, optional, resource, type View, withDefault } from "../../../base/schema.ts";
+import { Filter, type JobFilter } from "../../jobs/domain/job-filter.ts";
 
 export const BULK_CHANGE_KINDS = ["cancel", "redrive"] as const;
 export type BulkChangeKind = (typeof BULK_CHANGE_KINDS)[number];

@@ -1,22 +1,22 @@
 /** One step of a change of many jobs: some jobs and the progress of the change, in one transaction. */
-import { isDatabaseTrouble } from "../../db/errors.ts";
-import { isolate } from "../../db/isolate.ts";
-import { setAsideNote } from "../background/store/quarantine.ts";
-import { BULK_CHANGE_IDS_MAX, BULK_CHANGE_STEP_JOBS } from "../../base/limits.ts";
-import type { Database } from "../../db/db.ts";
-import type { Transaction } from "../../db/transaction.ts";
+import { isDatabaseTrouble } from "../../../db/errors.ts";
+import { isolate } from "../../../db/isolate.ts";
+import { setAsideNote } from "../../background/store/quarantine.ts";
+import { BULK_CHANGE_IDS_MAX, BULK_CHANGE_STEP_JOBS } from "../../../base/limits.ts";
+import type { Database } from "../../../db/db.ts";
+import type { Transaction } from "../../../db/transaction.ts";
 import type { SkippedJob, SkipReason } from "../domain/bulk-change.ts";
-import { LIVE_STATES } from "../jobs/domain/job.ts";
+import { LIVE_STATES } from "../../jobs/domain/job.ts";
 import {
   bulkChangeAdvance,
   bulkChangeLock,
   deadFind,
   type RunningChange,
-} from "../store/jobs/bulk-change.ts";
-import { jobFind } from "../jobs/store/job-change.ts";
+} from "../store/bulk-change.ts";
+import { jobFind } from "../../jobs/store/job-change.ts";
 import { cancelFound, redriveFound, statesWithin, type LimitRedriven } from "./change-jobs.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../jobs/transactions/effects.ts";
-import type { JobOwners } from "../jobs/transactions/job-owner.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
+import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 
 export interface BulkStepParts {
   readonly owners: JobOwners;

@@ -1,26 +1,26 @@
 /** Operations on bulk changes, which the engine carries out in steps, also when the caller is gone. */
-import { cutText } from "../../base/cut-text.ts";
-import { AppError } from "../../base/errors.ts";
-import { isUuid, newJobId } from "../../base/job-id.ts";
-import { BULK_CHANGES_RUNNING_MAX, LIST_LIMIT_DEFAULT } from "../../base/limits.ts";
-import { itself, operation, type AllowedTasks } from "../../base/operation.ts";
-import { refuse } from "../../base/pages.ts";
-import { read } from "../../db/read.ts";
-import { withRetry } from "../../db/retry.ts";
+import { cutText } from "../../../base/cut-text.ts";
+import { AppError } from "../../../base/errors.ts";
+import { isUuid, newJobId } from "../../../base/job-id.ts";
+import { BULK_CHANGES_RUNNING_MAX, LIST_LIMIT_DEFAULT } from "../../../base/limits.ts";
+import { itself, operation, type AllowedTasks } from "../../../base/operation.ts";
+import { refuse } from "../../../base/pages.ts";
+import { read } from "../../../db/read.ts";
+import { withRetry } from "../../../db/retry.ts";
 import type { BulkChangeKind, BulkChangeView } from "../domain/bulk-change.ts";
-import { checkFilter, checkReason } from "../jobs/domain/check-spec.ts";
-import { LIVE_STATES } from "../jobs/domain/job.ts";
-import type { JobFilter } from "../jobs/domain/job-filter.ts";
+import { checkFilter, checkReason } from "../../jobs/domain/check-spec.ts";
+import { LIVE_STATES } from "../../jobs/domain/job.ts";
+import type { JobFilter } from "../../jobs/domain/job-filter.ts";
 import {
   bulkChangeEnd,
   bulkChangeGet,
   bulkChangeInsert,
   bulkChangeList,
-} from "../store/jobs/bulk-change.ts";
+} from "../store/bulk-change.ts";
 import { statesWithin } from "../transactions/change-jobs.ts";
-import type { EngineContext } from "./context.ts";
-import { countQuickly } from "../jobs/operations/job-lists.ts";
-import { OF_FILTER } from "../jobs/operations/job-policy.ts";
+import type { EngineContext } from "../../operations/context.ts";
+import { countQuickly } from "../../jobs/operations/job-lists.ts";
+import { OF_FILTER } from "../../jobs/operations/job-policy.ts";
 
 const OF_CHANGE = {
   namespace: "existing",

@@ -1,18 +1,18 @@
 /** Cancel and redrive, of one job or by filter. */
-import { isolate } from "../../db/isolate.ts";
-import { AppError, jobNotFound } from "../../base/errors.ts";
-import { FILTER_CHANGE_LIMIT_DEFAULT, FILTER_CHANGE_LIMIT_MAX } from "../../base/limits.ts";
-import type { Database, Db } from "../../db/db.ts";
-import { isDuplicateError } from "../../db/errors.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import { LIVE_STATES, type JobState } from "../jobs/domain/job.ts";
-import type { JobFilter } from "../jobs/domain/job-filter.ts";
-import * as store from "../jobs/store/job-change.ts";
-import { jobIsThere } from "../jobs/store/job-read.ts";
-import { ownerOf } from "../jobs/store/owner.ts";
-import { mergeEffects, type Effects } from "../jobs/transactions/effects.ts";
-import { endIdleJobs } from "../outcomes/transactions/end-jobs.ts";
-import { lockOwners, type JobOwners } from "../jobs/transactions/job-owner.ts";
+import { isolate } from "../../../db/isolate.ts";
+import { AppError, jobNotFound } from "../../../base/errors.ts";
+import { FILTER_CHANGE_LIMIT_DEFAULT, FILTER_CHANGE_LIMIT_MAX } from "../../../base/limits.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { isDuplicateError } from "../../../db/errors.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { LIVE_STATES, type JobState } from "../../jobs/domain/job.ts";
+import type { JobFilter } from "../../jobs/domain/job-filter.ts";
+import * as store from "../../jobs/store/job-change.ts";
+import { jobIsThere } from "../../jobs/store/job-read.ts";
+import { ownerOf } from "../../jobs/store/owner.ts";
+import { mergeEffects, type Effects } from "../../jobs/transactions/effects.ts";
+import { endIdleJobs } from "../../outcomes/transactions/end-jobs.ts";
+import { lockOwners, type JobOwners } from "../../jobs/transactions/job-owner.ts";
 
 export interface CancelJobsResult {
   readonly cancelledIds: readonly string[];

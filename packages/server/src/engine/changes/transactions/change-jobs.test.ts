@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { untilLockWaits } from "../../../test/lock-waits.ts";
-import { beforeStatement } from "../../../test/before-statement.ts";
-import { aDatabase } from "../../../test/database.ts";
+import { untilLockWaits } from "../../../../test/lock-waits.ts";
+import { beforeStatement } from "../../../../test/before-statement.ts";
+import { aDatabase } from "../../../../test/database.ts";
 import {
   aLane,
   aQueuedJob,
@@ -11,18 +11,18 @@ import {
   aWorker,
   leaseFrom,
   present,
-} from "../../../test/engine/a-job.ts";
-import { NO_LIMITS } from "../../../test/engine/no-limits.ts";
-import { suiteCleanup } from "../../../test/suite.ts";
-import { AppError } from "../../base/errors.ts";
-import { ATTEMPT_LIST_MAX } from "../../base/limits.ts";
-import type { Database } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import type { AttemptKey } from "../jobs/store/fence.ts";
-import { jobFinish, jobSucceed } from "../outcomes/store/job-finish.ts";
-import { attemptList, jobGet } from "../jobs/store/job-read.ts";
+} from "../../../../test/engine/a-job.ts";
+import { NO_LIMITS } from "../../../../test/engine/no-limits.ts";
+import { suiteCleanup } from "../../../../test/suite.ts";
+import { AppError } from "../../../base/errors.ts";
+import { ATTEMPT_LIST_MAX } from "../../../base/limits.ts";
+import type { Database } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import type { AttemptKey } from "../../jobs/store/fence.ts";
+import { jobFinish, jobSucceed } from "../../outcomes/store/job-finish.ts";
+import { attemptList, jobGet } from "../../jobs/store/job-read.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "./change-jobs.ts";
-import { NO_OWNERS } from "../jobs/transactions/job-owner.ts";
+import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 
 describe("changing jobs", () => {
   const cleanup = suiteCleanup();

@@ -9,7 +9,7 @@ import {
   type BulkChangeView,
   type SkippedJob,
   type SkipReason,
-} from "../../domain/bulk-change.ts";
+} from "../domain/bulk-change.ts";
 import type { JobFilter } from "../../jobs/domain/job-filter.ts";
 import { filterConditions, isInDoubt } from "../../jobs/store/job-change.ts";
 

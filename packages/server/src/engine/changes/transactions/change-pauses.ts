@@ -1,14 +1,14 @@
 /** Begins and ends pauses. Each transaction notes in lanes what that means for them, so that leases need not know of pauses. */
-import { AppError } from "../../base/errors.ts";
-import { PAUSES_MAX } from "../../base/limits.ts";
-import { clockMs } from "../../db/clock.ts";
-import type { Database, Db } from "../../db/db.ts";
-import type { Pausable, Pause } from "../pauses/domain/pause.ts";
-import { inactivePauseDelete } from "../limits/store/inactive-limit.ts";
-import { namespaceLock } from "../jobs/store/namespace.ts";
-import * as store from "../pauses/store/pause.ts";
-import { mergeEffects, type Effects } from "../jobs/transactions/effects.ts";
-import { holdKeys } from "../limits/transactions/wake-keys.ts";
+import { AppError } from "../../../base/errors.ts";
+import { PAUSES_MAX } from "../../../base/limits.ts";
+import { clockMs } from "../../../db/clock.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import type { Pausable, Pause } from "../../pauses/domain/pause.ts";
+import { inactivePauseDelete } from "../../limits/store/inactive-limit.ts";
+import { namespaceLock } from "../../jobs/store/namespace.ts";
+import * as store from "../../pauses/store/pause.ts";
+import { mergeEffects, type Effects } from "../../jobs/transactions/effects.ts";
+import { holdKeys } from "../../limits/transactions/wake-keys.ts";
 
 /** Begins a pause, or changes who, why and until when. @throws AppError invalid_argument, resource_exhausted */
 export function beginPause(

@@ -1,7 +1,7 @@
 /** Tells schedules that the jobs of their ticks are redriven, and delays those that must wait. */
-import { jobAwaitTick, jobsWithTurn } from "../jobs/store/awaited-tick.ts";
+import { jobAwaitTick, jobsWithTurn } from "../../jobs/store/awaited-tick.ts";
 import type { LimitRedriven } from "./change-jobs.ts";
-import type { JobOwners } from "../jobs/transactions/job-owner.ts";
+import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 
 /** @param limit comes second, because a schedule is locked before the keys of limits */
 export function readmittingTicks(owners: JobOwners, limit: LimitRedriven): LimitRedriven {
