@@ -221,14 +221,14 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   {
     files: ["**"],
     except: ["engine/**/dispatch/**/{place,start-jobs,submit}.ts"],
-    never: ["engine/transactions/admission/admit-jobs.ts"],
+    never: ["engine/submit/transactions/admit-jobs.ts"],
     allowsTypes: true,
-    why: "every source hands its jobs to place.ts",
+    why: "every source hands its jobs to start-jobs.ts",
   },
   {
     files: ["**"],
-    except: ["engine/transactions/insert-jobs.ts"],
-    never: ["engine/store/jobs/job-insert.ts"],
+    except: ["engine/submit/transactions/insert-jobs.ts"],
+    never: ["engine/submit/store/job-insert.ts"],
     allowsTypes: true,
     why: "a job that passes no admission has no keys, limits or order",
   },

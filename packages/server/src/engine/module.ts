@@ -17,7 +17,7 @@ import {
 } from "./core.ts";
 import { pruneJobs } from "./dispatch/loops/prune-jobs.ts";
 import { SharedReads } from "./background/dispatch/shared-reads.ts";
-import { Quotas } from "./dispatch/submit/quotas.ts";
+import { Quotas } from "./submit/dispatch/quotas.ts";
 import { Summaries } from "./dispatch/summaries.ts";
 import { engineLoops, enginePasses, listen } from "./loops.ts";
 import { BULK_CHANGES } from "./changes/operations/bulk-changes.ts";

@@ -12,7 +12,7 @@ import type { ReadReplica } from "../db/replica/read-replica.ts";
 import { endedCount, type JobTally } from "../engine/outcomes/dispatch/job-tally.ts";
 import type { Leaser } from "../engine/assignment/dispatch/leaser.ts";
 import type { Outcomes } from "../engine/outcomes/dispatch/outcomes.ts";
-import type { Submissions } from "../engine/dispatch/submit/submit.ts";
+import type { Submissions } from "../engine/submit/dispatch/submit.ts";
 import type { Workers } from "../engine/workers/dispatch/workers.ts";
 import { FINAL_STATES, type FinalState } from "../engine/jobs/domain/job.ts";
 import type { ClusterReading, QueueReading } from "./cluster-figures.ts";

@@ -4,7 +4,7 @@ import { RATE_MS_MAX, RUN_BATCH_MAX, SWEEP_BATCH_MAX } from "../base/limits.ts";
 import { atStart } from "../engine/core.ts";
 import { Hint } from "../engine/background/dispatch/hint-listeners.ts";
 import { historyDays, untilDone, type Prune } from "../engine/background/dispatch/pruner.ts";
-import { InputCheck } from "../engine/dispatch/submit/input-check.ts";
+import { InputCheck } from "../engine/submit/dispatch/input-check.ts";
 import type { Engine } from "../engine/module.ts";
 import { unlessIdle, provide, type Module } from "../engine/server-module.ts";
 import type { OwnedWork } from "../engine/jobs/transactions/job-owner.ts";

@@ -1,6 +1,6 @@
 import { newJobId } from "../../src/base/job-id.ts";
 import type { Lane } from "../../src/engine/queues/dispatch/lane.ts";
-import type { CheckedJob } from "../../src/engine/dispatch/submit/submit-check.ts";
+import type { CheckedJob } from "../../src/engine/submit/dispatch/submit-check.ts";
 
 /** A job that was checked and waits to be written. */
 export function aCheckedJob(lane: Lane): CheckedJob {

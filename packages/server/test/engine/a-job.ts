@@ -6,7 +6,7 @@ import { BATCH_BYTES_MAX } from "../../src/base/limits.ts";
 import type { Db } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import type { AttemptKey } from "../../src/engine/jobs/store/fence.ts";
-import { jobInsert, type NewJob } from "../../src/engine/store/jobs/job-insert.ts";
+import { jobInsert, type NewJob } from "../../src/engine/submit/store/job-insert.ts";
 import {
   jobLease,
   jobRunning,

@@ -1,13 +1,13 @@
 /** The admission without the dispatch around it. */
 import type { Database } from "../../src/db/db.ts";
-import type { NewJob } from "../../src/engine/store/jobs/job-insert.ts";
-import { admitJobs, inOwnCommit } from "../../src/engine/transactions/admission/admit-jobs.ts";
+import type { NewJob } from "../../src/engine/submit/store/job-insert.ts";
+import { admitJobs, inOwnCommit } from "../../src/engine/submit/transactions/admit-jobs.ts";
 import {
   isRefusal,
   stateOf,
   type Entrant,
   type Verdict,
-} from "../../src/engine/transactions/admission/entrant.ts";
+} from "../../src/engine/submit/transactions/candidate.ts";
 
 export async function admit(
   db: Database,

@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { openDatabase, type Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { admit } from "./admit.ts";
-import { debouncePrune } from "../../src/engine/store/jobs/debounce.ts";
+import { debouncePrune } from "../../src/engine/submit/store/debounce.ts";
 import { aServer, runCli, type TestServer } from "../cli.ts";
 import { SEED } from "../seed.ts";
 import { suiteCleanup } from "../suite.ts";

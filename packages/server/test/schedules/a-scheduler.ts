@@ -8,7 +8,7 @@ import type { Bound } from "../../src/base/operation.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import { OwnedJobs } from "../../src/engine/dispatch/submit/owned-jobs.ts";
+import { OwnedJobs } from "../../src/engine/submit/dispatch/owned-jobs.ts";
 import type { JobOwners } from "../../src/engine/jobs/transactions/job-owner.ts";
 import { backfillPass, tickPass } from "../../src/schedules/dispatch/ticker.ts";
 import type { ScheduleRequest } from "../../src/schedules/domain/schedule-spec.ts";

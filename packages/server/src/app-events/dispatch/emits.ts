@@ -11,10 +11,10 @@ import {
 } from "../../base/limits.ts";
 import { isolateCalls } from "../../db/isolate.ts";
 import { withinMs, withRetry } from "../../db/retry.ts";
-import type { Quotas } from "../../engine/dispatch/submit/quotas.ts";
-import type { CheckedJob } from "../../engine/dispatch/submit/submit-check.ts";
+import type { Quotas } from "../../engine/submit/dispatch/quotas.ts";
+import type { CheckedJob } from "../../engine/submit/dispatch/submit-check.ts";
 import { TurnReads } from "../../engine/background/dispatch/tick-reads.ts";
-import { withRequestId } from "../../engine/transactions/request-ids.ts";
+import { withRequestId } from "../../engine/submit/transactions/request-ids.ts";
 import type { Emitted } from "../domain/app-event.ts";
 import type { NamedEvent } from "../domain/delivery.ts";
 import { subscribersOf, type Subscribers } from "../store/subscription.ts";

@@ -9,7 +9,7 @@ import { heldBytesOf } from "../../base/json/json-outline.ts";
 import { PROCESS_BUDGET, TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
 import { lateFailure } from "../../db/retry.ts";
 import type { Lanes } from "../../engine/queues/dispatch/lanes.ts";
-import type { CheckedJob, SubmitCheck } from "../../engine/dispatch/submit/submit-check.ts";
+import type { CheckedJob, SubmitCheck } from "../../engine/submit/dispatch/submit-check.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import { subscribedRun, type SubscribedRunParts } from "../../workflows/dispatch/keyed-run.ts";
 import type { SubscriptionSpec } from "../domain/app-event.ts";

@@ -12,7 +12,7 @@ import { until } from "../../../test/until.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 import { jobLockMany } from "../jobs/store/job-change.ts";
-import { jobInsert } from "./jobs/job-insert.ts";
+import { jobInsert } from "../submit/store/job-insert.ts";
 import { attemptOwned, jobFinish, jobReschedule, jobSucceed } from "../outcomes/store/job-finish.ts";
 import { jobInputs, jobLease, jobRunning, laneReady } from "../lease/store/job-lease.ts";
 import { jobProgress } from "../outcomes/store/job-notes.ts";

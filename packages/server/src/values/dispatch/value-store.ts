@@ -5,7 +5,7 @@ import { AppError, valueNotFound } from "../../base/errors.ts";
 import { LOWEST_ID } from "../../base/job-id.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
-import { quotaExceeded } from "../../engine/dispatch/submit/quotas.ts";
+import { quotaExceeded } from "../../engine/submit/dispatch/quotas.ts";
 import { hasServerWithoutMessages } from "../../engine/jobs/store/old-server.ts";
 import * as store from "../store/stored-value.ts";
 import type { GuardedBucket } from "./bucket-ownership.ts";

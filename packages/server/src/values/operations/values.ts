@@ -5,7 +5,7 @@ import { AppError, valueNotFound } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
 import { operation, stream } from "../../base/operation.ts";
 import { isPermitted, type Permission, type Scope } from "../../base/scope.ts";
-import type { Quotas } from "../../engine/dispatch/submit/quotas.ts";
+import type { Quotas } from "../../engine/submit/dispatch/quotas.ts";
 import type { ValueStore } from "../dispatch/value-store.ts";
 
 export interface Context extends Scope {

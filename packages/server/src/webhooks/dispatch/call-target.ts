@@ -8,7 +8,7 @@ import type { Caller, Permission, Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { JobSpec, SubmitResult } from "../../engine/jobs/domain/job-spec.ts";
-import { idempotencyHeld } from "../../engine/store/jobs/job-enqueue.ts";
+import { idempotencyHeld } from "../../engine/submit/store/job-enqueue.ts";
 import { jobGet } from "../../engine/jobs/store/job-read.ts";
 import type { RunRequest } from "../../workflows/domain/run-request.ts";
 import type { StartedRun } from "../../workflows/domain/run-view.ts";

@@ -10,7 +10,7 @@ import { refuse } from "../../base/pages.ts";
 import type { Permission } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import { receiptInsert } from "../../engine/jobs/store/receipt.ts";
-import { withRequestId } from "../../engine/transactions/request-ids.ts";
+import { withRequestId } from "../../engine/submit/transactions/request-ids.ts";
 import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
 import { replyHint } from "../domain/messages/mailbox.ts";
 import {

@@ -12,7 +12,7 @@ import { repeatingOwner } from "../../engine/changes/operations/job-changes.ts";
 import { OF_JOB } from "../../engine/jobs/operations/job-policy.ts";
 import { checkRedrive } from "../../engine/changes/transactions/change-jobs.ts";
 import type { Effects } from "../../engine/jobs/transactions/effects.ts";
-import { withRequestId } from "../../engine/transactions/request-ids.ts";
+import { withRequestId } from "../../engine/submit/transactions/request-ids.ts";
 import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
 import { decisionText } from "../domain/approvals/approvers.ts";
 import type { RetryPlanView } from "../domain/run-view.ts";

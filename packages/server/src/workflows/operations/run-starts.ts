@@ -12,7 +12,7 @@ import { withRetry } from "../../db/retry.ts";
 import { untidyRunOptions } from "../../engine/jobs/domain/check-options.ts";
 import { checkRunOptions } from "../../engine/jobs/domain/check-spec.ts";
 import { numberedSpecs, repeatedKey } from "../../engine/jobs/domain/new-job.ts";
-import { entryIdOf, settleRequest, withRequestId } from "../../engine/transactions/request-ids.ts";
+import { entryIdOf, settleRequest, withRequestId } from "../../engine/submit/transactions/request-ids.ts";
 import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
 import { keyedRun, refuseWorkflow, type RunProgram } from "../dispatch/keyed-run.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
@@ -29,7 +29,7 @@ import {
   type KeyedRun,
 } from "../transactions/start-keyed-runs.ts";
 import type { WorkflowContext } from "./context.ts";
-import { runningVersionsIn } from "../../engine/dispatch/running-versions.ts";
+import { runningVersionsIn } from "../../engine/submit/dispatch/running-versions.ts";
 
 const STARTS = {
   ...DEFINES,

@@ -5,7 +5,7 @@ import {
   debounceHold,
   debounceLock,
   idempotencyRedirect,
-} from "../../engine/store/jobs/debounce.ts";
+} from "../../engine/submit/store/debounce.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { startsAtMs, type RunDelay } from "../domain/run-state.ts";
 import { runLock, runOutcome, runReplace, type RunRow } from "../store/run.ts";

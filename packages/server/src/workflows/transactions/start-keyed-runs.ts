@@ -15,7 +15,7 @@ import {
   isHeldFor,
   type HeldKey,
   type IdempotencyClaim,
-} from "../../engine/store/jobs/job-enqueue.ts";
+} from "../../engine/submit/store/job-enqueue.ts";
 import { receiptInsert, type ReceiptItem } from "../../engine/jobs/store/receipt.ts";
 import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { RunFingerprints } from "../domain/run-fingerprints.ts";

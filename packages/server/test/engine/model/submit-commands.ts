@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 
 import { newJobId } from "../../../src/base/job-id.ts";
-import type { NewJob } from "../../../src/engine/store/jobs/job-insert.ts";
+import type { NewJob } from "../../../src/engine/submit/store/job-insert.ts";
 import { admit, admitAgain, admitPlain } from "../admit.ts";
 import { present } from "../a-job.ts";
 import { command, someQueue, someSeconds, someWorker, sometimes } from "./job-command.ts";

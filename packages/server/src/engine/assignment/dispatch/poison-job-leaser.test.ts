@@ -6,7 +6,7 @@ import { aDispatch } from "../../../../test/engine/a-dispatch.ts";
 import { aNewJob } from "../../../../test/engine/a-job.ts";
 import { until } from "../../../../test/until.ts";
 import { sql } from "../../../db/sql.ts";
-import { jobInsert } from "../../store/jobs/job-insert.ts";
+import { jobInsert } from "../../submit/store/job-insert.ts";
 import type { WorkerSession } from "../../workers/dispatch/worker-session.ts";
 
 async function aFleet(t: TestContext) {

@@ -6,7 +6,7 @@ import { aLane, aNewJob } from "../../../../test/engine/a-job.ts";
 import { until } from "../../../../test/until.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import { jobInsert } from "../../store/jobs/job-insert.ts";
+import { jobInsert } from "../../submit/store/job-insert.ts";
 import { jobWaste } from "../store/vacuum.ts";
 import { Vacuumer, type VacuumerOptions } from "./vacuumer.ts";
 

@@ -11,7 +11,7 @@ import type { Owner } from "../../jobs/domain/job.ts";
 import { queueOf } from "../../jobs/domain/new-job.ts";
 import type { JobFilter } from "../../jobs/domain/job-filter.ts";
 import { jobOwner } from "../../jobs/store/job-change.ts";
-import { jobHolders } from "../../store/jobs/job-enqueue.ts";
+import { jobHolders } from "../../submit/store/job-enqueue.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../transactions/change-jobs.ts";
 import { readmittingTicks } from "../transactions/readmit-ticks.ts";
@@ -20,10 +20,10 @@ import {
   releaseRequests,
   settleRequest,
   withRequestId,
-} from "../../transactions/request-ids.ts";
+} from "../../submit/transactions/request-ids.ts";
 import type { EngineContext } from "../../operations/context.ts";
 import { checkJobId, OF_FILTER, OF_JOB, requireJob, systemJobNeeds } from "../../jobs/operations/job-policy.ts";
-import { submitGroup } from "../../operations/submit-group.ts";
+import { submitGroup } from "../../submit/operations/submit-group.ts";
 
 const SUBMITS = {
   confirmsOnlyReplicated: true,

@@ -13,8 +13,8 @@ import { inputSchemasOf, memberOf, schemaLabels } from "../../workers/domain/inp
 import type { JobInput } from "../../queues/store/job-move.ts";
 import { runningSchemas, type RunningSchema } from "../../workers/store/running-schema.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
-import { InputCheck } from "../submit/input-check.ts";
-import type { SchemaInput } from "../submit/input-schema.ts";
+import { InputCheck } from "../../submit/dispatch/input-check.ts";
+import type { SchemaInput } from "../../submit/dispatch/input-schema.ts";
 import type { JobDelivery } from "../../workers/dispatch/worker-session.ts";
 
 /** A worker can refuse thousands of jobs in a row, which share one read. */

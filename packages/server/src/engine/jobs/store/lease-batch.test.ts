@@ -18,7 +18,7 @@ import { NO_OWNERS } from "../transactions/job-owner.ts";
 import { reapGoneWorker, releaseWorker } from "../../outcomes/transactions/sweep.ts";
 import { queueList } from "../../queues/store/lane.ts";
 import { workerList } from "../../workers/store/worker.ts";
-import { jobInsert } from "../../store/jobs/job-insert.ts";
+import { jobInsert } from "../../submit/store/job-insert.ts";
 import { jobReschedule, jobSucceed } from "../../outcomes/store/job-finish.ts";
 import { jobHeldBy, jobHeldLong } from "../../lease/store/job-lease.ts";
 import { jobCounts, jobList } from "./job-read.ts";

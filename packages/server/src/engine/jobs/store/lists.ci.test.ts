@@ -13,7 +13,7 @@ import { makeNamespace } from "../transactions/make-namespace.ts";
 import { errorGroups } from "../../store/jobs/error-group.ts";
 import { jobFind } from "./job-change.ts";
 import { jobCount } from "./job-count.ts";
-import { jobInsert } from "../../store/jobs/job-insert.ts";
+import { jobInsert } from "../../submit/store/job-insert.ts";
 import { jobFinish } from "../../outcomes/store/job-finish.ts";
 import { finishedJobBelow, jobCounts, jobList } from "./job-read.ts";
 import { queueList } from "../../queues/store/lane.ts";

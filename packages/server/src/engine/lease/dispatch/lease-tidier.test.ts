@@ -5,7 +5,7 @@ import { aDatabase } from "../../../../test/database.ts";
 import { aLane, aNewJob, aWorker } from "../../../../test/engine/a-job.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { sql } from "../../../db/sql.ts";
-import { jobInsert } from "../../store/jobs/job-insert.ts";
+import { jobInsert } from "../../submit/store/job-insert.ts";
 import { jobSucceed } from "../../outcomes/store/job-finish.ts";
 import { tidyLeasesOnce } from "./lease-tidier.ts";
 

@@ -1,7 +1,7 @@
 /** Gives jobs their places when they join lines that keys share, see engine/limits/domain/fair-share.ts. */
 import type { Db } from "../../../db/db.ts";
 import { placesOf } from "../domain/fair-share.ts";
-import type { NewJob } from "../../store/jobs/job-insert.ts";
+import type { NewJob } from "../../submit/store/job-insert.ts";
 import * as store from "../store/fair-share.ts";
 import { locksOf } from "./key-locks.ts";
 

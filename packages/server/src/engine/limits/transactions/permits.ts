@@ -12,7 +12,7 @@ import {
   type PermitKey,
 } from "../domain/permits.ts";
 import { batchPermitLeave } from "../store/batch-permit.ts";
-import type { NewJob } from "../../store/jobs/job-insert.ts";
+import type { NewJob } from "../../submit/store/job-insert.ts";
 import { jobTake } from "../../lease/store/job-lease.ts";
 import { limitGet, type ClockedLimit } from "../store/job-limit.ts";
 import { keptPlaceAdd, keptPlaceDelete } from "../store/reservation.ts";

@@ -2,7 +2,7 @@
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { isOrdered } from "../../jobs/domain/new-job.ts";
-import type { NewJob } from "../../store/jobs/job-insert.ts";
+import type { NewJob } from "../../submit/store/job-insert.ts";
 import * as store from "../store/ticket.ts";
 import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 

@@ -14,7 +14,7 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import { sql } from "../../../db/sql.ts";
 import { fenceOf, type Outcome } from "../../jobs/domain/job.ts";
-import type { NewJob } from "../../store/jobs/job-insert.ts";
+import type { NewJob } from "../../submit/store/job-insert.ts";
 import { attemptList, jobGet } from "../../jobs/store/job-read.ts";
 import type { AttemptOutcome } from "./outcomes.ts";
 

@@ -16,7 +16,7 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import { DELIVERY_MS_MAX, JOBS_PER_MESSAGE_MAX } from "../../../base/limits.ts";
-import { jobInsert } from "../../store/jobs/job-insert.ts";
+import { jobInsert } from "../../submit/store/job-insert.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import { toDelivery, type WorkerSession } from "./worker-session.ts";
 

@@ -5,7 +5,7 @@
 import type { Database } from "../../../db/db.ts";
 import { asOneStatement, type Transaction } from "../../../db/transaction.ts";
 import { reachedText } from "../../limits/domain/when-full.ts";
-import type { InsertedJob, NewJob } from "../../store/jobs/job-insert.ts";
+import type { InsertedJob, NewJob } from "../store/job-insert.ts";
 import { receiptInsert, type Receipt } from "../../jobs/store/receipt.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { decideStarts } from "../../limits/transactions/permits.ts";
@@ -19,7 +19,7 @@ import {
   type Entrant,
   type Verdict,
   type Verdicts,
-} from "./entrant.ts";
+} from "./candidate.ts";
 import {
   claimKeys,
   describeHolders,
@@ -29,7 +29,7 @@ import {
 } from "./job-keys.ts";
 import { acceptPresent, refuseOvertaken, untilNotOvertaken } from "./repeats.ts";
 import { isOrdered } from "../../jobs/domain/new-job.ts";
-import { insertAdmitted } from "../insert-jobs.ts";
+import { insertAdmitted } from "./insert-jobs.ts";
 
 interface Exemptions {
   /** Its jobs wait at a full limit, whatever `whenFull` says: a step or tick has no answer to a refusal. */

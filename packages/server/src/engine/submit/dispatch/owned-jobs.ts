@@ -11,7 +11,7 @@ import type { OwnedJob } from "../../jobs/transactions/job-owner.ts";
 import { inheritTurns } from "../../ordering/transactions/tickets.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { Placement } from "./place.ts";
+import type { Placement } from "./start-jobs.ts";
 import { admitted, type CheckedJob } from "./submit-check.ts";
 
 interface NumberedJob extends OwnedJob {

@@ -1,9 +1,9 @@
 /** The stages of the admission for idempotency keys and unique keys. */
 import type { Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
-import * as store from "../../store/jobs/job-enqueue.ts";
-import { jobsOf, undecided, type Entrant, type Verdict, type Verdicts } from "./entrant.ts";
-import { insertAdmitted } from "../insert-jobs.ts";
+import * as store from "../store/job-enqueue.ts";
+import { jobsOf, undecided, type Entrant, type Verdict, type Verdicts } from "./candidate.ts";
+import { insertAdmitted } from "./insert-jobs.ts";
 
 export interface KeyOptions {
   /** Of all jobs that have keys. */

@@ -16,7 +16,7 @@ import { cancelJobsIn } from "../../changes/transactions/change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { locksOf } from "../../limits/transactions/key-locks.ts";
-import type { Entrant } from "./entrant.ts";
+import type { Entrant } from "./candidate.ts";
 
 /** Reasons that jobs of one call end with. Each takes statements of its own, and a bulk may bring thousands of keys. */
 const REASONS_MAX = 20;

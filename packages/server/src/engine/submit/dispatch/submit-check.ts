@@ -17,12 +17,12 @@ import {
 } from "../../jobs/domain/new-job.ts";
 import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import { wantsText } from "../../jobs/domain/worker-selector.ts";
-import type { NewJob } from "../../store/jobs/job-insert.ts";
+import type { NewJob } from "../store/job-insert.ts";
 import type { LaneName } from "../../queues/store/lane.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import { InputCheck } from "./input-check.ts";
-import { runningVersionsIn } from "../running-versions.ts";
+import { runningVersionsIn } from "./running-versions.ts";
 import type { Db } from "../../../db/db.ts";
 
 export interface SubmitCheckOptions {

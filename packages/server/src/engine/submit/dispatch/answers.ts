@@ -9,7 +9,7 @@ import {
   type Entrant,
   type Refusal,
   type Verdict,
-} from "../../transactions/admission/entrant.ts";
+} from "../transactions/candidate.ts";
 import type { CheckedJob } from "./submit-check.ts";
 
 /** Jobs that have one of these in common cannot be in one admission. */

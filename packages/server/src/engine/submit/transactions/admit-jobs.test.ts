@@ -7,12 +7,12 @@ import { aLane, aNewJob, aRunningJob, aWorker, present } from "../../../../test/
 import { suiteCleanup } from "../../../../test/suite.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import type { NewJob } from "../../store/jobs/job-insert.ts";
+import type { NewJob } from "../store/job-insert.ts";
 import { jobSucceed } from "../../outcomes/store/job-finish.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
 import { limitPut } from "../../limits/store/job-limit.ts";
 import { admit, admitAgain, admitPlain } from "../../../../test/engine/admit.ts";
-import type { Entrant, Verdict } from "./entrant.ts";
+import type { Entrant, Verdict } from "./candidate.ts";
 
 describe("jobs with keys", () => {
   const cleanup = suiteCleanup();

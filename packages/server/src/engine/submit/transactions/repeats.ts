@@ -2,8 +2,8 @@
 import type { Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
 import { isFinal } from "../../jobs/domain/job.ts";
-import { jobPresent } from "../../store/jobs/job-enqueue.ts";
-import type { Entrant, Verdicts } from "./entrant.ts";
+import { jobPresent } from "../store/job-enqueue.ts";
+import type { Entrant, Verdicts } from "./candidate.ts";
 
 /** Rolls back a repeat whose earlier try was committed after the repeat began. */
 class Overtaken extends Error {}

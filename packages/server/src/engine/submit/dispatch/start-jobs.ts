@@ -7,8 +7,8 @@ import {
   admitJobs,
   type AdmitOptions,
   type Admitted,
-} from "../../transactions/admission/admit-jobs.ts";
-import { jobsOf, stateOf, type Entrant } from "../../transactions/admission/entrant.ts";
+} from "../transactions/admit-jobs.ts";
+import { jobsOf, stateOf, type Entrant } from "../transactions/candidate.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { JobDelivery } from "../../workers/dispatch/worker-session.ts";

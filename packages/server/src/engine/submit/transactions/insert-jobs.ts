@@ -1,11 +1,11 @@
 /** Inserts the jobs that the admission has accepted. This is the only caller of the insert statement. */
-import { LEASE_BATCH_MAX } from "../../base/limits.ts";
-import type { Db } from "../../db/db.ts";
-import { isOrdered } from "../jobs/domain/new-job.ts";
-import { TURN_PREFIX } from "../limits/domain/permits.ts";
-import { jobInsert, type InsertedJob, type NewJob } from "../store/jobs/job-insert.ts";
-import type { Receipt } from "../jobs/store/receipt.ts";
-import { turnTake } from "../ordering/store/ticket.ts";
+import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
+import type { Db } from "../../../db/db.ts";
+import { isOrdered } from "../../jobs/domain/new-job.ts";
+import { TURN_PREFIX } from "../../limits/domain/permits.ts";
+import { jobInsert, type InsertedJob, type NewJob } from "../store/job-insert.ts";
+import type { Receipt } from "../../jobs/store/receipt.ts";
+import { turnTake } from "../../ordering/store/ticket.ts";
 
 /** Inserts jobs, and gives each ordered job its ticket. @param db a transaction, if any job is ordered */
 export function insertAdmitted(

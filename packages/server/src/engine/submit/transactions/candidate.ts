@@ -1,8 +1,8 @@
 /** What the stages of the admission share. */
 import type { Debounce } from "../../jobs/domain/job-spec.ts";
 import type { Submitter } from "../../limits/domain/when-full.ts";
-import type { IdempotencyClaim } from "../../store/jobs/job-enqueue.ts";
-import type { NewJob } from "../../store/jobs/job-insert.ts";
+import type { IdempotencyClaim } from "../store/job-enqueue.ts";
+import type { NewJob } from "../store/job-insert.ts";
 
 /** A job with its keys, on its way in. */
 export interface Entrant<Job extends NewJob = NewJob> extends Submitter {

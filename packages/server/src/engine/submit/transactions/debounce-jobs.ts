@@ -2,14 +2,14 @@
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { LIVE_STATES } from "../../jobs/domain/job.ts";
-import * as store from "../../store/jobs/debounce.ts";
+import * as store from "../store/debounce.ts";
 import { jobLockMany } from "../../jobs/store/job-change.ts";
 import { valuesOwn } from "../../jobs/store/value-owner.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { endIdleJobs } from "../../outcomes/transactions/end-jobs.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { replaceInLine } from "../../limits/transactions/permits.ts";
-import type { Entrant } from "./entrant.ts";
+import type { Entrant } from "./candidate.ts";
 
 /**
  * Locks the keys of those items that have one, and replaces what can be replaced.

@@ -1,8 +1,8 @@
 /** Accepts the jobs of several submits in one pass, where that gives each the result that it would get alone. See ADR 21. */
-import type { JobSpans } from "../workers/dispatch/job-spans.ts";
-import type { JobSpec, SubmitResult } from "../jobs/domain/job-spec.ts";
+import type { JobSpans } from "../../workers/dispatch/job-spans.ts";
+import type { JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
 import { withRequestId } from "../transactions/request-ids.ts";
-import type { EngineContext } from "./context.ts";
+import type { EngineContext } from "../../operations/context.ts";
 
 type Results = readonly SubmitResult[];
 

@@ -1,11 +1,11 @@
 /** Recovers the lost answer of a call that had a request id. The protocol is in receipt.ts. */
-import { AppError } from "../../base/errors.ts";
-import { isUuid, uuidOf, type RequestId } from "../../base/job-id.ts";
-import { BULK_JOBS_MAX } from "../../base/limits.ts";
-import type { Scope } from "../../base/scope.ts";
-import type { Database } from "../../db/db.ts";
-import { isDuplicateError } from "../../db/errors.ts";
-import { withRetry } from "../../db/retry.ts";
+import { AppError } from "../../../base/errors.ts";
+import { isUuid, uuidOf, type RequestId } from "../../../base/job-id.ts";
+import { BULK_JOBS_MAX } from "../../../base/limits.ts";
+import type { Scope } from "../../../base/scope.ts";
+import type { Database } from "../../../db/db.ts";
+import { isDuplicateError } from "../../../db/errors.ts";
+import { withRetry } from "../../../db/retry.ts";
 import {
   isHeld,
   isReceiptConflict,
@@ -14,7 +14,7 @@ import {
   receiptRelease,
   receiptSettle,
   type ReceiptItem,
-} from "../jobs/store/receipt.ts";
+} from "../../jobs/store/receipt.ts";
 
 /**
  * What a request has created. An empty answer means that it was not committed and never will be.
