@@ -13,7 +13,7 @@ import { logFailure } from "../engine/background/dispatch/log-failure.ts";
 import type { Announcer } from "../engine/dispatch/announcer.ts";
 import type { Lane } from "../engine/queues/dispatch/lane.ts";
 import type { Retention } from "../engine/background/dispatch/pruner.ts";
-import type { ServerAddresses } from "../engine/dispatch/loops/server-lease.ts";
+import type { ServerAddresses } from "../engine/cluster/dispatch/server-lease.ts";
 import type { WorkerDoor } from "../engine/dispatch/workers/worker-door.ts";
 import { STATUS_TASK } from "../engine/jobs/domain/check-spec.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../engine/jobs/domain/new-job.ts";

@@ -22,15 +22,15 @@ import { writeFlowsOnce } from "./dispatch/loops/flow-writer.ts";
 import { DueBatches, type DueWork } from "./background/dispatch/due-batches.ts";
 import { expiry, keyOpening, pauseEnding, promotion } from "./dispatch/loops/due-work.ts";
 import { tidyLeasesOnce } from "./lease/dispatch/lease-tidier.ts";
-import { runListener } from "./dispatch/loops/notifier.ts";
-import { reapGoneOnce, Reaper, type ReapOptions } from "./dispatch/loops/reaper.ts";
+import { runListener } from "./cluster/dispatch/notifier.ts";
+import { reapGoneOnce, Reaper, type ReapOptions } from "./cluster/dispatch/reaper.ts";
 import { Vacuumer } from "./background/dispatch/vacuumer.ts";
 import { PolledAttempts } from "./dispatch/workers/polled-attempts.ts";
 import { releaseSchemaJobsOnce } from "./dispatch/workers/schema-release.ts";
 import { every, unlessIdle, type Loop } from "./server-module.ts";
 import { jobCancelRequested } from "./lease/store/job-lease.ts";
 import { wakeWaitingJobs } from "./limits/transactions/wake-keys.ts";
-import { noteRefusedServer } from "./transactions/refuse-server.ts";
+import { noteRefusedServer } from "./cluster/transactions/refuse-server.ts";
 
 /** Charts are behind by so much. */
 const FLOWS_INTERVAL_MS = 10_000;

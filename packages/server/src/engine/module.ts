@@ -2,7 +2,7 @@
 import { engineRisks } from "./dispatch/risks/engine-risks.ts";
 import { RiskReader } from "./risks/dispatch/risk-reader.ts";
 import { Untidy } from "./jobs/domain/untidy.ts";
-import { LOOP_REPORT_MS, LoopReports } from "./dispatch/loops/loop-reports.ts";
+import { LOOP_REPORT_MS, LoopReports } from "./cluster/dispatch/loop-reports.ts";
 import { ERROR_GROUPS } from "./operations/errors.ts";
 import { HEALTH } from "./operations/health.ts";
 import { COUNT_MAX } from "../base/limits.ts";
@@ -21,7 +21,7 @@ import { Quotas } from "./submit/dispatch/quotas.ts";
 import { Summaries } from "./dispatch/summaries.ts";
 import { engineLoops, enginePasses, listen } from "./loops.ts";
 import { BULK_CHANGES } from "./changes/operations/bulk-changes.ts";
-import { CLUSTER } from "./operations/cluster.ts";
+import { CLUSTER } from "./cluster/operations/cluster.ts";
 import type { EngineParts } from "./operations/context.ts";
 import { JOB_CHANGES } from "./changes/operations/job-changes.ts";
 import { JOB_LISTS } from "./jobs/operations/job-lists.ts";
@@ -34,7 +34,7 @@ import { UNDELIVERED } from "./background/operations/undelivered.ts";
 import { every, unlessIdle, provide, type Module } from "./server-module.ts";
 import { eventLatest } from "./jobs/store/event.ts";
 import { queueList } from "./queues/store/lane.ts";
-import { drainServer } from "./transactions/change-cluster.ts";
+import { drainServer } from "./cluster/transactions/change-cluster.ts";
 import { taskPart } from "./dispatch/manifests/task-part.ts";
 
 /** How long shutdown waits for an unreachable database. Workers report their outcomes to the next server. */

@@ -12,7 +12,7 @@ import { openSecretKeys } from "../config/secret-keys.ts";
 import { clockSkip } from "../db/clock.ts";
 import type { Database } from "../db/db.ts";
 import { sql, Statement } from "../db/sql.ts";
-import { ServerLease } from "../engine/dispatch/loops/server-lease.ts";
+import { ServerLease } from "../engine/cluster/dispatch/server-lease.ts";
 import { SharedSettings } from "./dispatch/shared-settings.ts";
 import { settingList, settingUnsettled } from "./store/setting.ts";
 

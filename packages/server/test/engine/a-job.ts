@@ -16,7 +16,7 @@ import {
   type LeasedJob,
 } from "../../src/engine/lease/store/job-lease.ts";
 import { laneCreate, laneFind, queueCreate, taskPut } from "../../src/engine/queues/store/lane.ts";
-import { serverStart } from "../../src/engine/store/server.ts";
+import { serverStart } from "../../src/engine/cluster/store/server.ts";
 import {
   workerAttach,
   type NewWorker,

@@ -8,7 +8,7 @@ import { Reports } from "../../src/engine/outcomes/dispatch/reports.ts";
 import type { WorkerConnection } from "../../src/engine/dispatch/workers/worker-connection.ts";
 import { WorkerDoor } from "../../src/engine/dispatch/workers/worker-door.ts";
 import type { WorkerHello } from "../../src/engine/workers/domain/worker-hello.ts";
-import { serverStart } from "../../src/engine/store/server.ts";
+import { serverStart } from "../../src/engine/cluster/store/server.ts";
 import { NO_OWNERS } from "../../src/engine/jobs/transactions/job-owner.ts";
 import { aDispatch, type Dispatch } from "./a-dispatch.ts";
 import { Manifests } from "../../src/engine/dispatch/manifests/manifests.ts";

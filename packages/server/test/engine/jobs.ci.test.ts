@@ -10,7 +10,7 @@ import fc from "fast-check";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { EndWriter } from "../../src/engine/outcomes/dispatch/end-writer.ts";
-import { serverStart } from "../../src/engine/store/server.ts";
+import { serverStart } from "../../src/engine/cluster/store/server.ts";
 import type { NewWorker } from "../../src/engine/workers/store/worker.ts";
 import { NO_OWNERS } from "../../src/engine/jobs/transactions/job-owner.ts";
 import { aStoppedClock, type StoppedClock } from "../a-clock.ts";

@@ -6,7 +6,7 @@ import fastCheck from "fast-check";
 
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import { ServerLease } from "../../src/engine/dispatch/loops/server-lease.ts";
+import { ServerLease } from "../../src/engine/cluster/dispatch/server-lease.ts";
 import { leaseFind } from "../../src/engine/outcomes/store/overdue.ts";
 import { settingPut } from "../../src/settings/store/setting.ts";
 import { anEngine, aPlayedWorker } from "../an-engine.ts";

@@ -10,7 +10,7 @@ import { migrate } from "../../src/db/migrate.ts";
 import { sql } from "../../src/db/sql.ts";
 import { eventPageAll, readerCreate, readerGet } from "../../src/engine/jobs/store/event-reader.ts";
 import { eventHorizon, eventLatest } from "../../src/engine/jobs/store/event.ts";
-import { originAdopt } from "../../src/engine/store/lineage.ts";
+import { originAdopt } from "../../src/engine/cluster/store/lineage.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { databaseUrl } from "../database.ts";
 import { aDebianPostgres, lacksDebianPostgres, runClient } from "../debian-postgres.ts";

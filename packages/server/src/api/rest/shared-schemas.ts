@@ -30,7 +30,7 @@ import { Namespace } from "../../engine/jobs/domain/namespace-view.ts";
 import { Queue, Summary } from "../../engine/queues/domain/queue-view.ts";
 import { RiskSchema } from "../../engine/risks/domain/risk-view.ts";
 import { Secret } from "../../engine/secrets/domain/secret-view.ts";
-import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
+import { Refusal, Server } from "../../engine/cluster/domain/server-view.ts";
 import { Task } from "../../engine/queues/domain/task-view.ts";
 import { UndeliveredItem } from "../../engine/background/domain/undelivered-view.ts";
 import { Worker } from "../../engine/workers/domain/worker-view.ts";

@@ -1,6 +1,6 @@
 import { Type } from "@fastify/type-provider-typebox";
 import { Diagnosis, Loop } from "../../engine/risks/domain/health-view.ts";
-import { Refusal, Server } from "../../engine/domain/views/server-view.ts";
+import { Refusal, Server } from "../../engine/cluster/domain/server-view.ts";
 import { Worker } from "../../engine/workers/domain/worker-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf } from "../http/view-json.ts";

@@ -6,7 +6,7 @@ import type { Operations } from "../../app/operations.ts";
 import { AppError, type ErrorCode } from "../../base/errors.ts";
 import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
 import { JOB_STATES } from "../../engine/jobs/domain/job.ts";
-import type { ServerView } from "../../engine/domain/views/server-view.ts";
+import type { ServerView } from "../../engine/cluster/domain/server-view.ts";
 import type { WorkerView } from "../../engine/workers/domain/worker-view.ts";
 import {
   ListDLQRequest,

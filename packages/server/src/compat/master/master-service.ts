@@ -7,7 +7,7 @@ import { forDisplay } from "../../app/display.ts";
 import type { Operations } from "../../app/operations.ts";
 import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
-import type { ServerView } from "../../engine/domain/views/server-view.ts";
+import type { ServerView } from "../../engine/cluster/domain/server-view.ts";
 import {
   CancelJobRequest,
   type CancelJobResponse,

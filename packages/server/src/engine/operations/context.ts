@@ -1,5 +1,5 @@
 import type { ReadReplica } from "../../db/replica/read-replica.ts";
-import type { LoopReports } from "../dispatch/loops/loop-reports.ts";
+import type { LoopReports } from "../cluster/dispatch/loop-reports.ts";
 import type { Page } from "../../base/page.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { RiskReader } from "../risks/dispatch/risk-reader.ts";

@@ -13,7 +13,7 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { workflowOf } from "../../../engine/jobs/domain/job-target.ts";
-import type { ServerView } from "../../../engine/domain/views/server-view.ts";
+import type { ServerView } from "../../../engine/cluster/domain/server-view.ts";
 import type { ScheduleTarget } from "../../../schedules/domain/schedule-spec.ts";
 import type { ScheduleView, StartView } from "../../../schedules/domain/schedule-view.ts";
 import { Named, option, Payload } from "../domain/json-schemas.ts";

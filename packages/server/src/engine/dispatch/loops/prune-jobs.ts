@@ -14,7 +14,7 @@ import { memberPrune } from "../../limits/store/limit-member.ts";
 import { sharePrune } from "../../limits/store/fair-share.ts";
 import { turnPrune } from "../../ordering/store/ticket.ts";
 import { workerPausePrune } from "../../pauses/store/pause.ts";
-import { serverPrune } from "../../store/server.ts";
+import { serverPrune } from "../../cluster/store/server.ts";
 import { undeliveredPrune } from "../../background/store/undelivered.ts";
 import { workerPrune } from "../../workers/store/worker.ts";
 import { forgetUnusedKeys } from "../../limits/transactions/wake-keys.ts";

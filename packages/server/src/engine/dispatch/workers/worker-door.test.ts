@@ -20,7 +20,7 @@ import { until } from "../../../../test/until.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
-import { serverStart, serverStop } from "../../store/server.ts";
+import { serverStart, serverStop } from "../../cluster/store/server.ts";
 import { workerList } from "../../workers/store/worker.ts";
 import type { WorkerConnection } from "./worker-connection.ts";
 import type { WorkerDoor } from "./worker-door.ts";

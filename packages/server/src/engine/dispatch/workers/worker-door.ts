@@ -23,7 +23,7 @@ import {
   type LeaseTerms,
   type WorkerHello,
 } from "../../workers/domain/worker-hello.ts";
-import { serverLoads } from "../../store/server.ts";
+import { serverLoads } from "../../cluster/store/server.ts";
 import {
   workerAbsent,
   workerDetach,

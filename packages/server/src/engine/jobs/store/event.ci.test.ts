@@ -9,7 +9,7 @@ import { openDatabase, type Database } from "../../../db/db.ts";
 import { migrate } from "../../../db/migrate.ts";
 import { sql } from "../../../db/sql.ts";
 import { eventFloor, eventHorizon, eventList, eventPosition } from "./event.ts";
-import { originAdopt } from "../../store/lineage.ts";
+import { originAdopt } from "../../cluster/store/lineage.ts";
 
 /** Transactions that queued a job. The old position of 40 is the new position of 10. */
 const TRANSACTIONS = [10, 11, 40, 41, 48, 50];

@@ -6,7 +6,7 @@
  * no expiry: the row names its worker, the worker's row names its server, and the server renews its own row each second.
  *
  * A worker's lease is over when it has been detached for longer than its lease, or when its server has not renewed for that
- * long. A reaper measures that (engine/dispatch/loops/lease-watch.ts), and counts no time in which it could not write to the database
+ * long. A reaper measures that (engine/cluster/dispatch/lease-watch.ts), and counts no time in which it could not write to the database
  * itself. It then takes all the worker's jobs back in one transaction, and marks the worker gone.
  *
  * Until then the worker can renew its lease through any server (worker-renewal.ts), or reconnect to any server. Both change only the

@@ -7,7 +7,7 @@ import { suiteCleanup } from "../../../../test/suite.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { Ageing } from "./ageing.ts";
-import { ServerLease } from "../../dispatch/loops/server-lease.ts";
+import { ServerLease } from "../../cluster/dispatch/server-lease.ts";
 
 describe("jobs of low priority", () => {
   const cleanup = suiteCleanup();

@@ -7,7 +7,7 @@ import { attachOne, present } from "../../../../test/engine/a-job.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { fenceOf } from "../../jobs/domain/job.ts";
 import { jobInsert } from "../../submit/store/job-insert.ts";
-import { serverStart } from "../../store/server.ts";
+import { serverStart } from "../../cluster/store/server.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { Lanes } from "../../queues/dispatch/lanes.ts";
 import { Outcomes } from "../../outcomes/dispatch/outcomes.ts";

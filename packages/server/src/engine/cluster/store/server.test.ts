@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { aDatabase } from "../../../test/database.ts";
-import { untilLockWaits } from "../../../test/lock-waits.ts";
-import { sql } from "../../db/sql.ts";
+import { aDatabase } from "../../../../test/database.ts";
+import { untilLockWaits } from "../../../../test/lock-waits.ts";
+import { sql } from "../../../db/sql.ts";
 import { leadershipHolder } from "./leadership.ts";
 import { originAdopt } from "./lineage.ts";
 import { serverRenew, serverStart, serverStop } from "./server.ts";

@@ -9,10 +9,10 @@
  *
  * Acting on a false sign loses nothing: attempts that the database knows go on.
  */
-import type { Database, Db } from "../../db/db.ts";
-import { standbyRefusal } from "../../db/errors.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { standbyRefusal } from "../../../db/errors.ts";
 import * as store from "../store/lineage.ts";
-import { incidentNote } from "../risks/store/risk.ts";
+import { incidentNote } from "../../risks/store/risk.ts";
 
 /** `rewind`: a point-in-time restore or a failover. */
 export type Restore = "dump" | "rewind";

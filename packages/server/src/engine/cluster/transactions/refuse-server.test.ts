@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { aDatabase } from "../../../test/database.ts";
+import { aDatabase } from "../../../../test/database.ts";
 import { requireRightClock } from "./refuse-server.ts";
 
 const MINUTE_MS = 60_000;

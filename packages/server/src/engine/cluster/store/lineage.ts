@@ -1,12 +1,12 @@
-/** Statements about restores of the database. The rules stand in transactions/lineage.ts. */
+/** Statements about restores of the database. The rules stand in cluster/transactions/lineage.ts. */
 import assert from "node:assert/strict";
 
-import { STEP_NUMBERS } from "../../base/limits.ts";
-import { sql, type Db } from "../../db/sql.ts";
-import { GROUPS_MAX, type RiskQuery } from "../risks/domain/risk-list.ts";
-import { FUNCTION_LANES } from "../jobs/store/error-fingerprint.ts";
-import { runsWith } from "../jobs/store/lease-batch.ts";
-import { isAsked, namespaceName, type RiskRow } from "../risks/store/risk.ts";
+import { STEP_NUMBERS } from "../../../base/limits.ts";
+import { sql, type Db } from "../../../db/sql.ts";
+import { GROUPS_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
+import { FUNCTION_LANES } from "../../jobs/store/error-fingerprint.ts";
+import { runsWith } from "../../jobs/store/lease-batch.ts";
+import { isAsked, namespaceName, type RiskRow } from "../../risks/store/risk.ts";
 
 export interface Lineage {
   /** Changes with each restore. Null until a server has adopted the restored database. */

@@ -1,8 +1,8 @@
 /** Statements about servers and workers that were not let into the cluster. */
-import { REFUSALS_MAX } from "../../base/limits.ts";
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import type { NewRefusal, RefusalView } from "../domain/views/server-view.ts";
+import { REFUSALS_MAX } from "../../../base/limits.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import type { NewRefusal, RefusalView } from "../domain/server-view.ts";
 
 /** Notes one, or counts it once more. The oldest one of its namespace makes room. @param namespaceId of a worker; absent: a server */
 export async function refusalNote(

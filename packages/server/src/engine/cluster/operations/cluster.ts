@@ -1,8 +1,8 @@
 /** Operations on workers and servers. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { AppError } from "../../base/errors.ts";
-import { isUuid } from "../../base/job-id.ts";
+import { AppError } from "../../../base/errors.ts";
+import { isUuid } from "../../../base/job-id.ts";
 import {
   GLOBAL,
   IN_NAMESPACE,
@@ -10,18 +10,18 @@ import {
   itsName,
   operation,
   type AllowedTasks,
-} from "../../base/operation.ts";
-import { read } from "../../db/read.ts";
-import { withRetry } from "../../db/retry.ts";
-import type { WorkerWelcome } from "../dispatch/workers/worker-door.ts";
-import type { WorkerSink } from "../workers/dispatch/worker-session.ts";
-import type { NewRefusal, ServerView } from "../domain/views/server-view.ts";
-import type { RenewalRequest, WorkerHello } from "../workers/domain/worker-hello.ts";
+} from "../../../base/operation.ts";
+import { read } from "../../../db/read.ts";
+import { withRetry } from "../../../db/retry.ts";
+import type { WorkerWelcome } from "../../dispatch/workers/worker-door.ts";
+import type { WorkerSink } from "../../workers/dispatch/worker-session.ts";
+import type { NewRefusal, ServerView } from "../domain/server-view.ts";
+import type { RenewalRequest, WorkerHello } from "../../workers/domain/worker-hello.ts";
 import { refusalList, refusalNote } from "../store/refusal.ts";
 import { serverList, writeCheck } from "../store/server.ts";
-import { workerList, workerTasks } from "../workers/store/worker.ts";
+import { workerList, workerTasks } from "../../workers/store/worker.ts";
 import { changeLeader, drainServer } from "../transactions/change-cluster.ts";
-import type { EngineContext } from "./context.ts";
+import type { EngineContext } from "../../operations/context.ts";
 
 /** A database that takes longer than this to say anything is not one to send jobs to. */
 const READY_MS_MAX = 2_000;

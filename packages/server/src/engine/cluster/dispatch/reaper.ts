@@ -4,7 +4,7 @@ import { only } from "../../../db/among.ts";
 import { runApart } from "../../background/dispatch/run-apart.ts";
 import type { Database } from "../../../db/db.ts";
 import { leaseFind } from "../../outcomes/store/overdue.ts";
-import { serverBury } from "../../store/server.ts";
+import { serverBury } from "../store/server.ts";
 import { workerGoneHolding } from "../../workers/store/worker.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";

@@ -1,7 +1,7 @@
 /** Statements about what servers report about their background loops. */
-import type { LoopFigures } from "../../base/loop-tally.ts";
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import type { LoopFigures } from "../../../base/loop-tally.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
 
 export async function loopReportPut(
   db: Db,

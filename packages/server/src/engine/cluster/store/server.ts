@@ -1,12 +1,12 @@
 /** Statements about servers, which lease their workers. The lease protocol stands in job-lease.ts. */
 import assert from "node:assert/strict";
 
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import type { ServerView } from "../domain/views/server-view.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import type { ServerView } from "../domain/server-view.ts";
 import { leadershipPassed } from "./leadership.ts";
-import { incidentInsert } from "../risks/store/risk.ts";
-import { detached, lockedWorkers } from "../workers/store/worker.ts";
+import { incidentInsert } from "../../risks/store/risk.ts";
+import { detached, lockedWorkers } from "../../workers/store/worker.ts";
 
 /** Where a server listens, and how it is. */
 export interface ServerFacts {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { aDatabase } from "../../../test/database.ts";
-import { REFUSALS_MAX } from "../../base/limits.ts";
+import { aDatabase } from "../../../../test/database.ts";
+import { REFUSALS_MAX } from "../../../base/limits.ts";
 import { refusalList, refusalNote } from "./refusal.ts";
 
 describe("refusals", () => {

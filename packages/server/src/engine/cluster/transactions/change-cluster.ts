@@ -1,5 +1,5 @@
 /** Changes of who leads and who has workers. Servers notice them with their next renewal, within a second. */
-import type { Database } from "../../db/db.ts";
+import type { Database } from "../../../db/db.ts";
 import { leadershipHolder, leadershipPass } from "../store/leadership.ts";
 import { serverDrain } from "../store/server.ts";
 

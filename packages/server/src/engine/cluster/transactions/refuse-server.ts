@@ -1,7 +1,7 @@
 /** Servers that must not join the cluster: why, and what status pages show of it. */
-import { AppError } from "../../base/errors.ts";
-import { clockNow } from "../../db/clock.ts";
-import type { Db } from "../../db/db.ts";
+import { AppError } from "../../../base/errors.ts";
+import { clockNow } from "../../../db/clock.ts";
+import type { Db } from "../../../db/db.ts";
 import { refusalNote } from "../store/refusal.ts";
 
 /**

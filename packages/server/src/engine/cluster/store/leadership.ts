@@ -4,8 +4,8 @@
  * A server takes the row over in the statement by which it says that it is alive, when the leader was declared dead. Two that do so
  * at once wait for each other, and the second finds the first.
  */
-import type { Db } from "../../db/db.ts";
-import { sql, type Statement } from "../../db/sql.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
 
 /** The server that leads, locked until the end of the transaction. */
 export async function leadershipHolder(db: Db): Promise<number | undefined> {

@@ -4,7 +4,7 @@ import type { Database, Db } from "../../../db/db.ts";
 import { isUnavailable } from "../../../db/errors.ts";
 import type { LeaseTerms } from "../../workers/domain/worker-hello.ts";
 import { SteadyClock } from "../../workers/domain/steady-clock.ts";
-import type { Lineage } from "../../store/lineage.ts";
+import type { Lineage } from "../store/lineage.ts";
 import {
   leaseSettingsGet,
   serverRenew,
@@ -12,8 +12,8 @@ import {
   serverStop,
   type Renewal,
   type StoredLeases,
-} from "../../store/server.ts";
-import { adoptLineage, followLineage, type Restore } from "../../transactions/lineage.ts";
+} from "../store/server.ts";
+import { adoptLineage, followLineage, type Restore } from "../transactions/lineage.ts";
 
 export interface ServerIdentity {
   readonly name: string;

@@ -5,7 +5,7 @@ import { STALLED_MS, type LoopTally } from "../../../base/loop-tally.ts";
 import type { Database } from "../../../db/db.ts";
 import type { Db } from "../../../db/sql.ts";
 import type { LoopView } from "../../risks/domain/health-view.ts";
-import { loopReportList, loopReportPut } from "../../store/loop-report.ts";
+import { loopReportList, loopReportPut } from "../store/loop-report.ts";
 import type { ServerLease } from "./server-lease.ts";
 
 export const LOOP_REPORT_MS = 10_000;
