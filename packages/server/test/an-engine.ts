@@ -11,7 +11,7 @@ import type { WorkerConnection } from "../src/engine/dispatch/workers/worker-con
 import type { WorkerWelcome } from "../src/engine/dispatch/workers/worker-door.ts";
 import type { JobDelivery, StopReason } from "../src/engine/workers/dispatch/worker-session.ts";
 import type { AttemptRef } from "../src/engine/jobs/domain/job.ts";
-import type { SentManifest } from "../src/engine/domain/manifests/manifest.ts";
+import type { SentManifest } from "../src/engine/deployments/domain/manifest.ts";
 import type { TaskDefinition } from "../src/engine/queues/domain/task-view.ts";
 import { startModules } from "../src/main.ts";
 import type { ModuleOptions } from "../src/startup/module-options.ts";

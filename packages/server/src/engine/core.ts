@@ -38,7 +38,7 @@ import { partitionEnsure } from "./jobs/store/event.ts";
 import type { JobOwners } from "./jobs/transactions/job-owner.ts";
 import { incidentNoteTasks } from "./risks/store/risk.ts";
 import { NO_SECRET_KEYS, type SecretKeys } from "./secrets/transactions/secrets.ts";
-import { Manifests } from "./dispatch/manifests/manifests.ts";
+import { Manifests } from "./deployments/dispatch/manifests.ts";
 
 export interface EngineOptions {
   readonly db: Database;

@@ -35,7 +35,7 @@ import { every, unlessIdle, provide, type Module } from "./server-module.ts";
 import { eventLatest } from "./jobs/store/event.ts";
 import { queueList } from "./queues/store/lane.ts";
 import { drainServer } from "./cluster/transactions/change-cluster.ts";
-import { taskPart } from "./dispatch/manifests/task-part.ts";
+import { taskPart } from "./deployments/dispatch/task-section.ts";
 
 /** How long shutdown waits for an unreachable database. Workers report their outcomes to the next server. */
 const DATABASE_STOP_WAIT_MS = 15_000;

@@ -6,7 +6,7 @@ import type { Scope } from "../base/scope.ts";
 import type { Prune } from "./background/dispatch/pruner.ts";
 import type { RiskSource } from "./risks/dispatch/risk-reader.ts";
 import type { JobOwners } from "./jobs/transactions/job-owner.ts";
-import type { ManifestParts } from "./dispatch/manifests/part.ts";
+import type { ManifestParts } from "./deployments/dispatch/section.ts";
 
 export interface Module {
   readonly operations: Provided;

@@ -11,8 +11,8 @@ import type { WorkerHello } from "../../src/engine/workers/domain/worker-hello.t
 import { serverStart } from "../../src/engine/cluster/store/server.ts";
 import { NO_OWNERS } from "../../src/engine/jobs/transactions/job-owner.ts";
 import { aDispatch, type Dispatch } from "./a-dispatch.ts";
-import { Manifests } from "../../src/engine/dispatch/manifests/manifests.ts";
-import { taskPart } from "../../src/engine/dispatch/manifests/task-part.ts";
+import { Manifests } from "../../src/engine/deployments/dispatch/manifests.ts";
+import { taskPart } from "../../src/engine/deployments/dispatch/task-section.ts";
 
 export interface PlayedDoor {
   readonly door: WorkerDoor;

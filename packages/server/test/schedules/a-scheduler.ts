@@ -18,7 +18,7 @@ import { scheduleOwner } from "../../src/schedules/transactions/schedule-owner.t
 import { aStoppedClock } from "../a-clock.ts";
 import { aDispatch, type Dispatch, type JoinOptions } from "../engine/a-dispatch.ts";
 import type { PlayedSession } from "../engine/a-session.ts";
-import { Manifests } from "../../src/engine/dispatch/manifests/manifests.ts";
+import { Manifests } from "../../src/engine/deployments/dispatch/manifests.ts";
 
 export interface Scheduler {
   readonly operations: Bound<typeof SCHEDULE_OPERATIONS>;

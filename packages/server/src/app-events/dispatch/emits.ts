@@ -27,8 +27,8 @@ import {
   type Plan,
   type PlanParts,
 } from "./plan-starts.ts";
-import type { Manifests } from "../../engine/dispatch/manifests/manifests.ts";
-import { stateRead } from "../../engine/store/manifests/state.ts";
+import type { Manifests } from "../../engine/deployments/dispatch/manifests.ts";
+import { stateRead } from "../../engine/deployments/store/state.ts";
 
 /** Of an event that is refused while its subscriptions keep changing. */
 const PLANS_MAX = 5;

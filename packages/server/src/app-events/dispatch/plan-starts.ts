@@ -18,7 +18,7 @@ import { fillStartOptions } from "../domain/start-options.ts";
 import type { Subscribers } from "../store/subscription.ts";
 import { INLINE_RUNS_MAX } from "../transactions/deliver.ts";
 import type { Start } from "../transactions/deliver-starts.ts";
-import { WHOLE_PAYLOAD, type Mapping } from "../../engine/domain/manifests/templates.ts";
+import { WHOLE_PAYLOAD, type Mapping } from "../../engine/deployments/domain/templates.ts";
 
 /** Of the inputs that one transaction holds until its commit. */
 const INPUTS_BYTES_MAX = HEAP_BYTES / 3;

@@ -1,6 +1,6 @@
 /** What is recorded when a deployment makes a subscription inactive. See docs/deployment-reference.md#missed-events. */
 import { show } from "../../base/names.ts";
-import { targetOf, targetText } from "../../engine/domain/manifests/manifest.ts";
+import { targetOf, targetText } from "../../engine/deployments/domain/manifest.ts";
 import type { Subscription } from "./subscription.ts";
 
 export interface Deactivation {

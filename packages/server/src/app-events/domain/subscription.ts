@@ -10,8 +10,8 @@ import { FUNCTION_TASK_PREFIX } from "../../engine/jobs/domain/job.ts";
 import { EVENT_NAMES } from "../../workflows/domain/messages/event-rules.ts";
 import type { SubscriptionSpec } from "./app-event.ts";
 import { checkStartOptions } from "./start-options.ts";
-import { UNNAMED } from "../../engine/domain/manifests/manifest.ts";
-import { templateHash } from "../../engine/domain/manifests/templates.ts";
+import { UNNAMED } from "../../engine/deployments/domain/manifest.ts";
+import { templateHash } from "../../engine/deployments/domain/templates.ts";
 
 export interface Subscription {
   readonly id: string;

@@ -1,9 +1,9 @@
 /** The sources of risks about app events. */
 import { COUNT_MAX } from "../../base/limits.ts";
-import { workflowOfTarget } from "../../engine/domain/manifests/manifest.ts";
+import { workflowOfTarget } from "../../engine/deployments/domain/manifest.ts";
 import { gapsUndecided } from "../store/gap.ts";
 import type { RiskSource } from "../../engine/risks/dispatch/risk-reader.ts";
-import { removal } from "../../engine/domain/manifests/notes.ts";
+import { removal } from "../../engine/deployments/domain/notes.ts";
 import { eventRepairs } from "../../engine/ordering/domain/blocker.ts";
 import {
   eventsQuarantined,

@@ -9,13 +9,13 @@ import {
   type Change,
   type ManifestPart,
   type Written,
-} from "../../engine/dispatch/manifests/part.ts";
+} from "../../engine/deployments/dispatch/section.ts";
 import {
   keyOf,
   targetOf,
   workflowOfTarget,
   type Manifest,
-} from "../../engine/domain/manifests/manifest.ts";
+} from "../../engine/deployments/domain/manifest.ts";
 import type { EngineParts } from "../../engine/operations/context.ts";
 import { fullLimitWarning } from "../dispatch/full-limit-warning.ts";
 import type { SubscriptionSpec } from "../domain/app-event.ts";
@@ -40,7 +40,7 @@ import { needsOf, problemOf } from "./subscriptions.ts";
 import { eventByUuid } from "../store/app-event.ts";
 import { fillInput } from "../../base/expression/trigger.ts";
 import { valuesOf } from "../domain/delivery.ts";
-import { fitOf } from "../../engine/domain/manifests/templates.ts";
+import { fitOf } from "../../engine/deployments/domain/templates.ts";
 
 export function subscriptionPart(
   parts: EngineParts,

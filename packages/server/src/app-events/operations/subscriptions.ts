@@ -39,7 +39,7 @@ import {
   deleteSubscription,
   SUBSCRIPTIONS_MAX,
 } from "../transactions/change-subscriptions.ts";
-import { targetOf } from "../../engine/domain/manifests/manifest.ts";
+import { targetOf } from "../../engine/deployments/domain/manifest.ts";
 
 export interface Applied {
   /** For the worker's log. */

@@ -3,7 +3,7 @@ import { COUNT_MAX, INACTIVE_DAYS } from "../../base/limits.ts";
 import { isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { bigintArray, uuidArray } from "../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../db/sql.ts";
-import { RESTART_MS_MAX, type Inactive } from "../../engine/domain/manifests/manifest.ts";
+import { RESTART_MS_MAX, type Inactive } from "../../engine/deployments/domain/manifest.ts";
 import { FOUND_MAX, type RiskQuery } from "../../engine/risks/domain/risk-list.ts";
 import { isAsked, namespaceName, type RiskRow } from "../../engine/risks/store/risk.ts";
 import type { Deactivation } from "../domain/gap.ts";

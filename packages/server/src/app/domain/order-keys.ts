@@ -21,7 +21,7 @@ import { runKeyOf } from "../../workflows/domain/messages/event-rules.ts";
 import type { EventRule, Program } from "../../workflows/domain/program.ts";
 import { limitOfRun } from "../../workflows/domain/run-limit.ts";
 import { attempt, debounceIdOf, type Intent, type IntentOf } from "./order-intent.ts";
-import { WHOLE_PAYLOAD } from "../../engine/domain/manifests/templates.ts";
+import { WHOLE_PAYLOAD } from "../../engine/deployments/domain/templates.ts";
 
 export interface OrderRule {
   readonly id: string;

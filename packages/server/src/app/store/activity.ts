@@ -6,7 +6,7 @@ import { LOOK_AHEAD_MS, type Activity } from "../../base/time/idleness.ts";
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 import { detachedWorker } from "../../engine/workers/store/worker.ts";
-import { isStateDue } from "../../engine/store/manifests/state.ts";
+import { isStateDue } from "../../engine/deployments/store/state.ts";
 
 export async function activityRead(db: Db): Promise<Activity> {
   const [row] = await db.query<Activity>(

@@ -3,7 +3,7 @@ import { COUNT_MAX } from "../../base/limits.ts";
 import { textArray } from "../../db/array-parameter.ts";
 import { readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
 import { FUNCTION_TASK_PREFIX } from "../../engine/jobs/domain/job.ts";
-import type { Mapping } from "../../engine/domain/manifests/templates.ts";
+import type { Mapping } from "../../engine/deployments/domain/templates.ts";
 import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../../engine/jobs/domain/code-versions.ts";
 import type { FunctionVersionView, ManifestView } from "../domain/deployments/deployment-view.ts";
 import { isActiveSchedule } from "../../engine/pauses/store/pause.ts";

@@ -1,7 +1,7 @@
 /** Statements that read the unfinished work with which new code is compared. All of them are bounded. */
 import { COUNT_MAX } from "../../base/limits.ts";
 import { readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
-import type { Mapping } from "../../engine/domain/manifests/templates.ts";
+import type { Mapping } from "../../engine/deployments/domain/templates.ts";
 import { inNamespace } from "../../engine/jobs/store/namespace.ts";
 
 /** How many inputs a deployment's check reads for each task, function or order. That is enough to find a changed field, and keeps the check quick. */

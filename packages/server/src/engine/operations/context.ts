@@ -22,7 +22,7 @@ import type { RiskView } from "../risks/domain/risk-view.ts";
 import type { Effects } from "../jobs/transactions/effects.ts";
 import type { JobOwners } from "../jobs/transactions/job-owner.ts";
 import type { SecretKeys } from "../secrets/transactions/secrets.ts";
-import type { Manifests } from "../dispatch/manifests/manifests.ts";
+import type { Manifests } from "../deployments/dispatch/manifests.ts";
 
 /** What the engine offers to the operations of all modules. */
 export interface EngineParts {

@@ -1,5 +1,5 @@
 /** What becomes of a schedule that has left the code, and of its ticks when it returns. See docs/deployment-reference.md#missed-ticks. */
-import { RESTART_MS_MAX } from "../../engine/domain/manifests/manifest.ts";
+import { RESTART_MS_MAX } from "../../engine/deployments/domain/manifest.ts";
 import { advanceSchedule, type Advance, type AdvancingSchedule } from "./advance-schedule.ts";
 
 /** Servers of release 0.4 know this pause by its reason, and end it when the code returns. */

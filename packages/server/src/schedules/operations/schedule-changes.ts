@@ -16,7 +16,7 @@ import { applySchedules, checkSchedules } from "../transactions/declare-schedule
 import { settleMissedTicks, type MissedRange } from "../transactions/missed-ticks.ts";
 import type { ScheduleScope } from "../transactions/check-requests.ts";
 import { rowOf, SCHEDULE_PAYLOADS, scheduleOf, type ScheduleContext } from "./schedule-views.ts";
-import { keyOf, targetOf } from "../../engine/domain/manifests/manifest.ts";
+import { keyOf, targetOf } from "../../engine/deployments/domain/manifest.ts";
 import { scheduleTemplateSet } from "../store/declared-input.ts";
 
 export interface ApplyOptions {

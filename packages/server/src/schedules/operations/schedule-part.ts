@@ -7,13 +7,13 @@ import {
   mayReplace,
   type Change,
   type ManifestPart,
-} from "../../engine/dispatch/manifests/part.ts";
+} from "../../engine/deployments/dispatch/section.ts";
 import {
   keyOf,
   targetOf,
   type Manifest,
   type Problem,
-} from "../../engine/domain/manifests/manifest.ts";
+} from "../../engine/deployments/domain/manifest.ts";
 import type { ScheduleRequest } from "../domain/schedule-spec.ts";
 import { scheduleListOwned } from "../store/owned-schedule.ts";
 import { scheduleListInactive } from "../store/inactive-schedule.ts";

@@ -2,7 +2,7 @@
 import { show } from "../../base/names.ts";
 import { incidentSource } from "../../engine/risks/dispatch/incident-source.ts";
 import type { RiskSource } from "../../engine/risks/dispatch/risk-reader.ts";
-import { removal } from "../../engine/domain/manifests/notes.ts";
+import { removal } from "../../engine/deployments/domain/notes.ts";
 import { schedulesFailing } from "../store/failing-schedule.ts";
 import { gapsListed } from "../store/inactive-schedule.ts";
 

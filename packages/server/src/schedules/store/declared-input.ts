@@ -1,6 +1,6 @@
 /** Statements about the inputs that workers have declared for schedules. */
 import { sql, type Db } from "../../db/sql.ts";
-import { templateHash, type Template } from "../../engine/domain/manifests/templates.ts";
+import { templateHash, type Template } from "../../engine/deployments/domain/templates.ts";
 import type { ScheduleRequest } from "../domain/schedule-spec.ts";
 
 export async function scheduleTemplateSet(

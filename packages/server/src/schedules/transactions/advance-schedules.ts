@@ -38,7 +38,7 @@ import { pendingTickInsert } from "../store/pending-tick.ts";
 import { calendarList } from "../store/calendar.ts";
 import * as store from "../store/schedule.ts";
 import { tickInsert, type NewTick } from "../store/tick.ts";
-import { templateHash, type Mapping } from "../../engine/domain/manifests/templates.ts";
+import { templateHash, type Mapping } from "../../engine/deployments/domain/templates.ts";
 
 /** What firing needs from the rest of the engine. */
 export interface ScheduleParts extends OwnedWork {

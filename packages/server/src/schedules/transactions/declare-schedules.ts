@@ -9,7 +9,7 @@ import * as store from "../store/schedule.ts";
 import { lockSchedules } from "./advance-schedules.ts";
 import { checkAll, checkIn, type ScheduleScope } from "./check-requests.ts";
 import { hashText } from "../../base/hash-text.ts";
-import { UNNAMED } from "../../engine/domain/manifests/manifest.ts";
+import { UNNAMED } from "../../engine/deployments/domain/manifest.ts";
 import { scheduleTemplateSet } from "../store/declared-input.ts";
 import { isUndeclared, reactivate } from "./inactive-schedules.ts";
 import {

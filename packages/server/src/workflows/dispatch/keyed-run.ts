@@ -14,7 +14,7 @@ import type { RunRequest } from "../domain/run-request.ts";
 import type { RunParts, RunStart } from "../transactions/run-parts.ts";
 import type { KeyedRun } from "../transactions/start-keyed-runs.ts";
 import type { WorkflowLookup } from "./workflow-lookup.ts";
-import { runMapping, type Mapping } from "../../engine/domain/manifests/templates.ts";
+import { runMapping, type Mapping } from "../../engine/deployments/domain/templates.ts";
 
 export type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;
 

@@ -6,7 +6,7 @@ import type { FunctionState } from "./functions/function-state.ts";
 import type { RepairOptions, Retry, RetryDecision } from "./repairs/retry-plan.ts";
 import type { RunNotices, UnresolvedStep } from "./repairs/unresolved.ts";
 import type { Mailbox } from "./messages/mailbox.ts";
-import type { RunMapping } from "../../engine/domain/manifests/templates.ts";
+import type { RunMapping } from "../../engine/deployments/domain/templates.ts";
 
 export const STEP_STATES = [
   "pending",

@@ -8,7 +8,7 @@ import {
   currentMapping,
   templateHash,
   WHOLE_PAYLOAD,
-} from "../../engine/domain/manifests/templates.ts";
+} from "../../engine/deployments/domain/templates.ts";
 import type { RunFullRow } from "../store/run-read.ts";
 import type { WorkflowContext } from "./context.ts";
 

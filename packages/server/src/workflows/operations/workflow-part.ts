@@ -1,8 +1,8 @@
 /** The workflows of manifests. */
 import { isPermitted } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
-import type { ManifestPart } from "../../engine/dispatch/manifests/part.ts";
-import { targetOf, type Named, type Manifest } from "../../engine/domain/manifests/manifest.ts";
+import type { ManifestPart } from "../../engine/deployments/dispatch/section.ts";
+import { targetOf, type Named, type Manifest } from "../../engine/deployments/domain/manifest.ts";
 import type { EngineParts } from "../../engine/operations/context.ts";
 import type { EventRule } from "../domain/program.ts";
 import { readDefinition as readShape } from "../domain/read-definition.ts";
@@ -10,7 +10,7 @@ import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
 import { wakeForNewCode } from "../transactions/wake-for-code.ts";
 import type { WorkflowContext, WorkflowParts } from "./context.ts";
 import { readUsable, ruleNeedsOf, type DeclaredWorkflow } from "./workflows.ts";
-import { targetForget } from "../../engine/store/manifests/override.ts";
+import { targetForget } from "../../engine/deployments/store/override.ts";
 import { workflowFind } from "../store/workflow.ts";
 import { lingeringRules, ruleId, rulesOf, withRules } from "../domain/messages/event-rules.ts";
 import { publishRules, rulesOfWorkers, spreadRules } from "../transactions/messages/take-rules.ts";
@@ -19,8 +19,8 @@ import {
   storedTemplates,
   type Templates,
   TRIGGER_KINDS,
-} from "../../engine/domain/manifests/templates.ts";
-import { declaredIn } from "../../engine/store/manifests/declared.ts";
+} from "../../engine/deployments/domain/templates.ts";
+import { declaredIn } from "../../engine/deployments/store/declared.ts";
 
 /** Of runs that take new rules while the worker waits for its welcome. A loop does the others. */
 const INLINE_BATCHES_MAX = 3;

@@ -27,7 +27,7 @@ import type { WorkflowContext } from "./context.ts";
 import { refuseWorkflow } from "../dispatch/keyed-run.ts";
 import { readDefinition } from "./run-starts.ts";
 import type { Permission } from "../../base/scope.ts";
-import { targetOf } from "../../engine/domain/manifests/manifest.ts";
+import { targetOf } from "../../engine/deployments/domain/manifest.ts";
 
 export interface PutOptions extends Precondition {
   /** A definition that any version had changes nothing, for programs that send it each time they start. */

@@ -4,8 +4,8 @@ import { bigintArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../db/sql.ts";
 import { ruleId } from "../domain/messages/event-rules.ts";
 import type { EventRule } from "../domain/program.ts";
-import { RESTART_MS_MAX } from "../../engine/domain/manifests/manifest.ts";
-import type { Templates } from "../../engine/domain/manifests/templates.ts";
+import { RESTART_MS_MAX } from "../../engine/deployments/domain/manifest.ts";
+import type { Templates } from "../../engine/deployments/domain/templates.ts";
 
 /** Runs of any workflow that one statement looks at. */
 const SCANNED_MAX = 10_000;

@@ -21,7 +21,7 @@ import type { Journals } from "./journals.ts";
 import type { Programs } from "./programs.ts";
 import type { ValueCache } from "./read-values.ts";
 import type { NewRecord } from "../domain/functions/history.ts";
-import type { Mapping } from "../../engine/domain/manifests/templates.ts";
+import type { Mapping } from "../../engine/deployments/domain/templates.ts";
 
 /** The variables that clients of a compatibility API have stored. */
 export type ReadEnvironment = (

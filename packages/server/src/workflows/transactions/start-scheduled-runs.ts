@@ -11,7 +11,7 @@ import { resumeTimer, timerInsert } from "../store/timer.ts";
 import { workflowFind } from "../store/workflow.ts";
 import type { RunParts, RunStart } from "./run-parts.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
-import { runMapping } from "../../engine/domain/manifests/templates.ts";
+import { runMapping } from "../../engine/deployments/domain/templates.ts";
 
 /**
  * Inserts the jobs of ticks, and starts runs in place of those whose task is a workflow. When a run is refused it throws the

@@ -5,7 +5,7 @@ import { DeploymentServiceDefinition, Hello } from "@baton/sdk/contract";
 
 import { WORKER_SLOTS_MAX } from "../../../base/limits.ts";
 import { memberOf } from "../../../base/pages.ts";
-import { DECLARED_KINDS } from "../../../engine/domain/manifests/manifest.ts";
+import { DECLARED_KINDS } from "../../../engine/deployments/domain/manifest.ts";
 import type { Method, MethodContext } from "../methods.ts";
 import { serve } from "../serve.ts";
 import { manifestFromMessage } from "./manifest-message.ts";

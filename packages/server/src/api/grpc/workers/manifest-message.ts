@@ -10,7 +10,7 @@ import {
   targetOf,
   type SentDeclaration,
   type SentManifest,
-} from "../../../engine/domain/manifests/manifest.ts";
+} from "../../../engine/deployments/domain/manifest.ts";
 import { specOf } from "../app-events/app-events.ts";
 import { scheduleFromMessage } from "../schedules/schedule-message.ts";
 import { definitionOf } from "../../../requests/run-request.ts";

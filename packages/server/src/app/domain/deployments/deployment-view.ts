@@ -2,7 +2,7 @@
 import { Type } from "typebox";
 
 import { instant, optional, refTo, resource, type View } from "../../../base/schema.ts";
-import { DECLARED_KINDS } from "../../../engine/domain/manifests/manifest.ts";
+import { DECLARED_KINDS } from "../../../engine/deployments/domain/manifest.ts";
 
 const named = {
   kind: Type.Enum(DECLARED_KINDS, { type: "string" }),

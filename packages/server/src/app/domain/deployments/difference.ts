@@ -8,7 +8,7 @@ import {
   targetText,
   type Declaration,
   type DeclaredKind,
-} from "../../../engine/domain/manifests/manifest.ts";
+} from "../../../engine/deployments/domain/manifest.ts";
 import type { ChangeView } from "./deployment-view.ts";
 
 const FIELDS_MAX = 20;

@@ -1,6 +1,6 @@
 /** The elections that a manifest would win, and the dangers that show without a look at any job. */
 import { show } from "../../../base/names.ts";
-import { elect, newestFirst, type Election } from "../../../engine/domain/manifests/elect.ts";
+import { elect, newestFirst, type Election } from "../../../engine/deployments/domain/elect.ts";
 import {
   isNamed,
   keyOf,
@@ -9,9 +9,9 @@ import {
   UNNAMED,
   type Manifest,
   type Rollout,
-} from "../../../engine/domain/manifests/manifest.ts";
-import { choiceNote } from "../../../engine/domain/manifests/notes.ts";
-import { isOverruled } from "../../../engine/domain/manifests/standing.ts";
+} from "../../../engine/deployments/domain/manifest.ts";
+import { choiceNote } from "../../../engine/deployments/domain/notes.ts";
+import { isOverruled } from "../../../engine/deployments/domain/standing.ts";
 import type { Danger } from "./deployment-view.ts";
 import { titleOf, type Difference } from "./difference.ts";
 

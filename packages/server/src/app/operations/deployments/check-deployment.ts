@@ -6,30 +6,30 @@ import { limitsOfTask, requireOrderKept } from "../../../engine/limits/dispatch/
 import {
   checkManifest,
   type CheckedManifest,
-} from "../../../engine/dispatch/manifests/check-manifest.ts";
-import { readRollout } from "../../../engine/dispatch/manifests/reconcile.ts";
-import { manifestOf } from "../../../engine/dispatch/manifests/register-worker.ts";
-import { requireTaskRoom } from "../../../engine/dispatch/manifests/task-part.ts";
-import type { Election } from "../../../engine/domain/manifests/elect.ts";
+} from "../../../engine/deployments/dispatch/check-manifest.ts";
+import { readRollout } from "../../../engine/deployments/dispatch/reconcile.ts";
+import { manifestOf } from "../../../engine/deployments/dispatch/register-worker.ts";
+import { requireTaskRoom } from "../../../engine/deployments/dispatch/task-section.ts";
+import type { Election } from "../../../engine/deployments/domain/elect.ts";
 import {
   keyOf,
   targetText,
   workflowOfTarget,
   type Manifest,
-} from "../../../engine/domain/manifests/manifest.ts";
+} from "../../../engine/deployments/domain/manifest.ts";
 import {
   fitOf,
   isScheduleReplaced,
   storedTemplates,
   templatesIn,
-} from "../../../engine/domain/manifests/templates.ts";
+} from "../../../engine/deployments/domain/templates.ts";
 import { renamedOrders } from "../../../engine/limits/domain/renamed-order.ts";
 import { sharedOrderName } from "../../../engine/ordering/domain/shared-order.ts";
 import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
 import { checkHello, type WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
 import { limitList } from "../../../engine/limits/store/job-limit.ts";
-import { declaredAround } from "../../../engine/store/manifests/declared.ts";
-import { manifestRanks } from "../../../engine/store/manifests/manifest.ts";
+import { declaredAround } from "../../../engine/deployments/store/declared.ts";
+import { manifestRanks } from "../../../engine/deployments/store/manifest.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import type { WorkflowContext } from "../../../workflows/operations/context.ts";
 import { counted } from "../../domain/deployments/counted.ts";

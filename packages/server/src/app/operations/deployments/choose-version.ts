@@ -5,11 +5,11 @@ import { checkText, problemAt, show } from "../../../base/names.ts";
 import { IN_NAMESPACE, itself, operation } from "../../../base/operation.ts";
 import { refuse } from "../../../base/pages.ts";
 import { withRetry } from "../../../db/retry.ts";
-import { isNamed, NEEDS, UNNAMED } from "../../../engine/domain/manifests/manifest.ts";
-import { isChosen } from "../../../engine/domain/manifests/standing.ts";
+import { isNamed, NEEDS, UNNAMED } from "../../../engine/deployments/domain/manifest.ts";
+import { isChosen } from "../../../engine/deployments/domain/standing.ts";
 import type { EngineContext } from "../../../engine/operations/context.ts";
-import { choiceDelete, choicePut, versionList } from "../../../engine/store/manifests/choice.ts";
-import { manifestList } from "../../../engine/store/manifests/manifest.ts";
+import { choiceDelete, choicePut, versionList } from "../../../engine/deployments/store/choice.ts";
+import { manifestList } from "../../../engine/deployments/store/manifest.ts";
 
 const VERSIONS_SHOWN = 10;
 

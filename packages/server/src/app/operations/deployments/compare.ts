@@ -6,7 +6,7 @@ import type { SubscriptionSpec } from "../../../app-events/domain/app-event.ts";
 import { subscriptionList } from "../../../app-events/store/subscription.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { TASKS_MAX } from "../../../base/limits.ts";
-import type { Election } from "../../../engine/domain/manifests/elect.ts";
+import type { Election } from "../../../engine/deployments/domain/elect.ts";
 import {
   keyOf,
   partOf,
@@ -16,7 +16,7 @@ import {
   type DeclaredKind,
   type Manifest,
   type Rollout,
-} from "../../../engine/domain/manifests/manifest.ts";
+} from "../../../engine/deployments/domain/manifest.ts";
 import type { JobLimit } from "../../../engine/limits/domain/limit-view.ts";
 import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
 import { taskList } from "../../../engine/queues/store/lane.ts";

@@ -6,27 +6,27 @@ import { refuse } from "../../../base/pages.ts";
 import { isPermittedForAll } from "../../../base/scope.ts";
 import { read } from "../../../db/read.ts";
 import { withRetry } from "../../../db/retry.ts";
-import { deleteTask } from "../../../engine/dispatch/manifests/task-part.ts";
+import { deleteTask } from "../../../engine/deployments/dispatch/task-section.ts";
 import {
   keyOf,
   partOf,
   workflowOfTarget,
   type Named,
   NEEDS,
-} from "../../../engine/domain/manifests/manifest.ts";
-import { isForeign } from "../../../engine/domain/manifests/notes.ts";
-import { standingOf } from "../../../engine/domain/manifests/standing.ts";
+} from "../../../engine/deployments/domain/manifest.ts";
+import { isForeign } from "../../../engine/deployments/domain/notes.ts";
+import { standingOf } from "../../../engine/deployments/domain/standing.ts";
 import type { WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
 import type { EngineContext } from "../../../engine/operations/context.ts";
 import { taskList } from "../../../engine/queues/store/lane.ts";
-import { manifestList } from "../../../engine/store/manifests/manifest.ts";
+import { manifestList } from "../../../engine/deployments/store/manifest.ts";
 import {
   overrideList,
   overridePut,
   overrideReset,
   targetForget,
-} from "../../../engine/store/manifests/override.ts";
-import { inForceList } from "../../../engine/store/manifests/state.ts";
+} from "../../../engine/deployments/store/override.ts";
+import { inForceList } from "../../../engine/deployments/store/state.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import type { WorkflowContext } from "../../../workflows/operations/context.ts";
 import { workflowFind } from "../../../workflows/store/workflow.ts";

@@ -2,16 +2,16 @@
 import { commandText } from "../../../base/shell/command-line.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { isPermitted, type Scope } from "../../../base/scope.ts";
-import { readRollout } from "../../../engine/dispatch/manifests/reconcile.ts";
-import { newestFirst, shownOverrides } from "../../../engine/domain/manifests/elect.ts";
-import { workflowOfTarget, type Rollout } from "../../../engine/domain/manifests/manifest.ts";
+import { readRollout } from "../../../engine/deployments/dispatch/reconcile.ts";
+import { newestFirst, shownOverrides } from "../../../engine/deployments/domain/elect.ts";
+import { workflowOfTarget, type Rollout } from "../../../engine/deployments/domain/manifest.ts";
 import {
   choiceNote,
   notesOf,
   overrideNote,
   titleOf,
-} from "../../../engine/domain/manifests/notes.ts";
-import { manifestDefinitions } from "../../../engine/store/manifests/manifest.ts";
+} from "../../../engine/deployments/domain/notes.ts";
+import { manifestDefinitions } from "../../../engine/deployments/store/manifest.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import type {
   DeploymentListView,

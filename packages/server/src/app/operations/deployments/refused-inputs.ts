@@ -1,9 +1,9 @@
 /** Finds unfinished jobs and runs whose input the schema in force accepts, and the new one refuses. */
 import { hasOpaque } from "@baton/sdk/internal";
 
-import type { CheckedManifest } from "../../../engine/dispatch/manifests/check-manifest.ts";
-import { targetText, workflowOfTarget } from "../../../engine/domain/manifests/manifest.ts";
-import { fitOf, templatesIn } from "../../../engine/domain/manifests/templates.ts";
+import type { CheckedManifest } from "../../../engine/deployments/dispatch/check-manifest.ts";
+import { targetText, workflowOfTarget } from "../../../engine/deployments/domain/manifest.ts";
+import { fitOf, templatesIn } from "../../../engine/deployments/domain/templates.ts";
 import type { WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
 import { inputSchemasOf, schemaIn } from "../../../engine/workers/domain/input-schemas.ts";
 import { taskList } from "../../../engine/queues/store/lane.ts";

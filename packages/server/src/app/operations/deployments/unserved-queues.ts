@@ -1,7 +1,7 @@
 /** Finds unfinished work in queues from which the new workers would take no jobs. */
 import { TASKS_MAX } from "../../../base/limits.ts";
 import { show } from "../../../base/names.ts";
-import { targetText } from "../../../engine/domain/manifests/manifest.ts";
+import { targetText } from "../../../engine/deployments/domain/manifest.ts";
 import { DEFAULT_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
 import { memberOf } from "../../../engine/workers/domain/input-schemas.ts";

@@ -20,7 +20,7 @@ import { workerPrune } from "../../workers/store/worker.ts";
 import { forgetUnusedKeys } from "../../limits/transactions/wake-keys.ts";
 import { dropPartitions, historyDays, untilDone, type Prune } from "../../background/dispatch/pruner.ts";
 import { inactiveDeclarationPrune } from "../../limits/store/inactive-declaration.ts";
-import { manifestPrune } from "../../store/manifests/manifest.ts";
+import { manifestPrune } from "../../deployments/store/manifest.ts";
 import { batchHistoryPrune } from "../../lease/store/batch-history.ts";
 
 /** Also creates the coming partitions of all modules. */

@@ -1,11 +1,11 @@
 /** The engine's sources of risks. */
 import { PAUSES_MAX } from "../../../base/limits.ts";
-import { NEEDS, workflowOfTarget } from "../../domain/manifests/manifest.ts";
+import { NEEDS, workflowOfTarget } from "../../deployments/domain/manifest.ts";
 import { resumeCommand } from "../../pauses/domain/pause.ts";
 import type { Repair } from "../../risks/domain/risk-list.ts";
 import { jobsPolledBeforeRestore } from "../../cluster/store/lineage.ts";
 import { lostValueList } from "../../risks/store/lost-value.ts";
-import { stateRisks } from "../../store/manifests/state.ts";
+import { stateRisks } from "../../deployments/store/state.ts";
 import { sharedNames } from "../../workers/store/namesake.ts";
 import { namespaceNames } from "../../jobs/store/namespace.ts";
 import { pauseList } from "../../pauses/store/pause.ts";

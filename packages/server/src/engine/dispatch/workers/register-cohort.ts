@@ -4,7 +4,7 @@ import { hashText } from "../../../base/hash-text.ts";
 import { LOCAL_ADMINISTRATOR, type Scope } from "../../../base/scope.ts";
 import { withRetry } from "../../../db/retry.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
-import { senderOf } from "../../domain/manifests/manifest.ts";
+import { senderOf } from "../../deployments/domain/manifest.ts";
 import { DEFAULT_QUEUE } from "../../jobs/domain/new-job.ts";
 import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
 import { wantsText } from "../../jobs/domain/worker-selector.ts";
@@ -23,7 +23,7 @@ import {
   registerWorker,
   type RegisterParts,
   type Registration,
-} from "../manifests/register-worker.ts";
+} from "../../deployments/dispatch/register-worker.ts";
 import type { QueuedHello } from "./hello-queue.ts";
 import type { WorkerSink } from "../../workers/dispatch/worker-session.ts";
 

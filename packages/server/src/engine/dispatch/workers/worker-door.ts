@@ -36,7 +36,7 @@ import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { takeJob } from "../../limits/transactions/permits.ts";
 import { NO_SECRET_KEYS, readSecrets, type SecretKeys } from "../../secrets/transactions/secrets.ts";
 import { releaseWorker } from "../../outcomes/transactions/sweep.ts";
-import type { RegisterParts, Registration } from "../manifests/register-worker.ts";
+import type { RegisterParts, Registration } from "../../deployments/dispatch/register-worker.ts";
 import type { Outcomes } from "../../outcomes/dispatch/outcomes.ts";
 import type { Reports } from "../../outcomes/dispatch/reports.ts";
 import { batchCalls } from "../../background/dispatch/batch-calls.ts";
@@ -56,10 +56,10 @@ import { WorkerDeadline } from "../../workers/dispatch/worker-deadline.ts";
 import { WorkerSecrets } from "./worker-secrets.ts";
 import { WorkerSession, type WorkerSink } from "../../workers/dispatch/worker-session.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
-import { awaitManifest } from "./await-manifest.ts";
-import { WorkerInputs } from "./worker-inputs.ts";
-import { WorkerSchemas } from "./worker-schemas.ts";
-import { WorkerTemplates } from "./worker-templates.ts";
+import { awaitManifest } from "../../deployments/dispatch/await-manifest.ts";
+import { WorkerInputs } from "../../deployments/dispatch/worker-inputs.ts";
+import { WorkerSchemas } from "../../deployments/dispatch/worker-schemas.ts";
+import { WorkerTemplates } from "../../deployments/dispatch/worker-templates.ts";
 
 export interface WorkerDoorOptions extends RegisterParts {
   /** The connection that is reserved for leases. Use it only for reads: a write could wait for a lock, and so delay the server's own renewal. */

@@ -1,7 +1,7 @@
 import type { JOB_OPTIONS, OptionValues } from "@baton/sdk/internal";
 
 import type { RetryPolicy } from "./retry.ts";
-import type { Mapping } from "../../domain/manifests/templates.ts";
+import type { Mapping } from "../../deployments/domain/templates.ts";
 import type { NextStep } from "./time-fit.ts";
 
 /** Calls with one key, and one task or workflow, become one job or run, which starts `delayMs` after the last, and at most `maxDelayMs` after the first. */

@@ -1,6 +1,6 @@
 /** Statements about the tasks and limits that have left the code. The state of those limits is in `inactive-limit.ts`. */
 import { queryViews, sql, type Db } from "../../../db/sql.ts";
-import type { Inactive } from "../../domain/manifests/manifest.ts";
+import type { Inactive } from "../../deployments/domain/manifest.ts";
 import { INACTIVE_DAYS } from "../../../base/limits.ts";
 
 const LISTED_MAX = 1_000;

@@ -16,7 +16,7 @@ import { checkCodeVersion } from "../../jobs/domain/code-versions.ts";
 import { SOURCE_CHARACTERS_MAX } from "./namesakes.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
 import type { TaskDefinition } from "../../queues/domain/task-view.ts";
-import type { SentManifest } from "../../domain/manifests/manifest.ts";
+import type { SentManifest } from "../../deployments/domain/manifest.ts";
 
 /** An attempt that a worker has when it connects. */
 export interface PresentedAttempt extends AttemptRef {

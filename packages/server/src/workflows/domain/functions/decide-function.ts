@@ -14,7 +14,7 @@ import type { FunctionDraft } from "./function-draft.ts";
 import { FUNCTION_STEP, waitsOf, type FunctionState } from "./function-state.ts";
 import { repair, resolve, retryForParent } from "./repairs.ts";
 import { callEnded, checkpointed, signalled, timerDue } from "./waits.ts";
-import { currentMapping } from "../../../engine/domain/manifests/templates.ts";
+import { currentMapping } from "../../../engine/deployments/domain/templates.ts";
 
 /** Of the JSON around the output in the result of an activation. */
 const ENVELOPE_BYTES = 128;

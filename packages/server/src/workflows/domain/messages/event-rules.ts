@@ -13,7 +13,7 @@ import { checkText, problemAt, show, type SpecProblem } from "../../../base/name
 import type { StepDefinitions, WorkflowDefinition } from "../definition.ts";
 import type { EventRule, Program } from "../program.ts";
 import type { RunState } from "../run-state.ts";
-import { currentMapping } from "../../../engine/domain/manifests/templates.ts";
+import { currentMapping } from "../../../engine/deployments/domain/templates.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { approvedStep } from "../approval-signal.ts";
 

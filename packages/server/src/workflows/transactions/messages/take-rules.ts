@@ -5,10 +5,10 @@
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { targetOf } from "../../../engine/domain/manifests/manifest.ts";
+import { targetOf } from "../../../engine/deployments/domain/manifest.ts";
 import type { Labels } from "../../../engine/jobs/domain/worker-selector.ts";
 import { withCodeVersions } from "../../../engine/jobs/domain/code-versions.ts";
-import { declaredByWorkers } from "../../../engine/store/manifests/declared.ts";
+import { declaredByWorkers } from "../../../engine/deployments/store/declared.ts";
 import {
   ruleId,
   rulesOf,
@@ -30,7 +30,7 @@ import {
   storedTemplates,
   TRIGGER_KINDS,
   type Templates,
-} from "../../../engine/domain/manifests/templates.ts";
+} from "../../../engine/deployments/domain/templates.ts";
 import { ignoring } from "../../../base/errors.ts";
 
 /** The emits of their events wait for a batch. */

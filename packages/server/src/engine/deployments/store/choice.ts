@@ -1,6 +1,6 @@
 /** Statements about the versions that operators have chosen. */
 import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
-import type { Choice } from "../../domain/manifests/manifest.ts";
+import type { Choice } from "../domain/manifest.ts";
 
 /** Of a row of `manifest`. See `isChosen`. */
 export function hasVersion(source: Statement, version: Statement): Statement {

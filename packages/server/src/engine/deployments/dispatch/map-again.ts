@@ -4,12 +4,12 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import { show } from "../../../base/names.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
 import type { Database, Db } from "../../../db/db.ts";
-import type { Mapping, Template } from "../../domain/manifests/templates.ts";
-import { jobInputSet } from "../../store/manifests/mapped-input.ts";
+import type { Mapping, Template } from "../domain/templates.ts";
+import { jobInputSet } from "../store/mapped-input.ts";
 import { valuesOwn } from "../../jobs/store/value-owner.ts";
 import { limitAgain } from "../../limits/dispatch/apply-limits.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { Manifests } from "../manifests/manifests.ts";
+import type { Manifests } from "./manifests.ts";
 import type { JobDelivery } from "../../workers/dispatch/worker-session.ts";
 
 export interface MapParts {

@@ -4,7 +4,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import type { Scope } from "../../../base/scope.ts";
 import type { Db } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
-import { elect, type Election } from "../../domain/manifests/elect.ts";
+import { elect, type Election } from "../domain/elect.ts";
 import {
   callerOf,
   keyOf,
@@ -14,18 +14,18 @@ import {
   type Declaration,
   type InForce,
   type Rollout,
-} from "../../domain/manifests/manifest.ts";
-import { standingOf, type Standing } from "../../domain/manifests/standing.ts";
-import { choiceList } from "../../store/manifests/choice.ts";
+} from "../domain/manifest.ts";
+import { standingOf, type Standing } from "../domain/standing.ts";
+import { choiceList } from "../store/choice.ts";
 import {
   manifestDefinitions,
   manifestList,
   manifestNoteIdle,
   type ListedManifest,
-} from "../../store/manifests/manifest.ts";
-import { overrideDelete, overrideList, overridePut } from "../../store/manifests/override.ts";
-import { inForceList, inForcePut, inForceVoid } from "../../store/manifests/state.ts";
-import type { AuditPart, Change, ManifestPart, ManifestParts, Written } from "./part.ts";
+} from "../store/manifest.ts";
+import { overrideDelete, overrideList, overridePut } from "../store/override.ts";
+import { inForceList, inForcePut, inForceVoid } from "../store/state.ts";
+import type { AuditPart, Change, ManifestPart, ManifestParts, Written } from "./section.ts";
 
 export interface ReconcileParts {
   readonly db: Db;

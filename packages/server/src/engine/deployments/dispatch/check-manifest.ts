@@ -22,8 +22,8 @@ import {
   type Problem,
   type SentDeclaration,
   type SentManifest,
-} from "../../domain/manifests/manifest.ts";
-import type { ManifestPart, ManifestParts } from "./part.ts";
+} from "../domain/manifest.ts";
+import type { ManifestPart, ManifestParts } from "./section.ts";
 
 export interface CheckedManifest {
   readonly outline: Outline;

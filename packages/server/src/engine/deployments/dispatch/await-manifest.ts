@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { AppError } from "../../../base/errors.ts";
 import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
-import type { RegisterParts } from "../manifests/register-worker.ts";
+import type { RegisterParts } from "./register-worker.ts";
 import type { WorkerSession } from "../../workers/dispatch/worker-session.ts";
 
 const RETRY_MS = 500;

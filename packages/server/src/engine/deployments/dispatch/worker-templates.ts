@@ -1,7 +1,7 @@
 /** Knows which inputs a worker's code understands. */
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
-import type { SentDeclaration } from "../../domain/manifests/manifest.ts";
+import type { SentDeclaration } from "../domain/manifest.ts";
 import {
   fitAmong,
   fitOf,
@@ -12,9 +12,9 @@ import {
   type Template,
   templateHash,
   storedTemplates,
-} from "../../domain/manifests/templates.ts";
+} from "../domain/templates.ts";
 import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
-import { declaredAround, type Declared } from "../../store/manifests/declared.ts";
+import { declaredAround, type Declared } from "../store/declared.ts";
 import { TEMPLATES_LABEL, type Labels } from "../../jobs/domain/worker-selector.ts";
 
 /** A released SDK makes its calls directly after its welcome, or none if it declares nothing. */

@@ -1,8 +1,8 @@
 /** Statements about what is in force, and about the one server that reconciles a namespace. */
 import { textArray } from "../../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
-import type { InForce, Part } from "../../domain/manifests/manifest.ts";
-import type { Note } from "../../domain/manifests/notes.ts";
+import type { InForce, Part } from "../domain/manifest.ts";
+import type { Note } from "../domain/notes.ts";
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { isAsked, namespaceName } from "../../risks/store/risk.ts";
 import { liveManifests, type ListedManifest } from "./manifest.ts";

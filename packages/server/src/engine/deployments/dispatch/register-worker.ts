@@ -10,15 +10,15 @@ import {
   type Outline,
   type Problem,
   type SentManifest,
-} from "../../domain/manifests/manifest.ts";
-import { noteText, type Note } from "../../domain/manifests/notes.ts";
+} from "../domain/manifest.ts";
+import { noteText, type Note } from "../domain/notes.ts";
 import { DEFAULT_QUEUE } from "../../jobs/domain/new-job.ts";
 import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
 import {
   manifestIsKnown,
   manifestList,
   manifestsOnQueues,
-} from "../../store/manifests/manifest.ts";
+} from "../store/manifest.ts";
 import { checkManifest, type CheckedManifest } from "./check-manifest.ts";
 import type { Manifests, Settled } from "./manifests.ts";
 import {
@@ -26,7 +26,7 @@ import {
   requireTaskRoom,
   taskDeclarations,
   type TaskParts,
-} from "./task-part.ts";
+} from "./task-section.ts";
 
 const WARNINGS_MAX = 50;
 const SDK_OF_04 = /^(?:baton-sdk-js|batonq)\/0\.4\./;

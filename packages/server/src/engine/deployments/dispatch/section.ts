@@ -1,6 +1,6 @@
 /** What a module hands over so that code can declare its resources. */
 import type { Permission, Scope } from "../../../base/scope.ts";
-import type { Election } from "../../domain/manifests/elect.ts";
+import type { Election } from "../domain/elect.ts";
 import {
   UNNAMED,
   type Declaration,
@@ -13,8 +13,8 @@ import {
   type Part,
   type Problem,
   type SentDeclaration,
-} from "../../domain/manifests/manifest.ts";
-import type { Template } from "../../domain/manifests/templates.ts";
+} from "../domain/manifest.ts";
+import type { Template } from "../domain/templates.ts";
 import type { Db } from "../../../db/db.ts";
 
 export interface Wanted<Definition> extends Declaration {

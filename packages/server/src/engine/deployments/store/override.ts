@@ -8,7 +8,7 @@ import {
   partOf,
   type Named,
   type Override,
-} from "../../domain/manifests/manifest.ts";
+} from "../domain/manifest.ts";
 
 type Place = Pick<Scope, "namespaceId">;
 

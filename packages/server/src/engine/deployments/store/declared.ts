@@ -1,6 +1,6 @@
 /** Statements about what particular workers declare for one task or workflow. Definitions are JSON text. */
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
-import type { Part } from "../../domain/manifests/manifest.ts";
+import type { Part } from "../domain/manifest.ts";
 import type { Labels } from "../../jobs/domain/worker-selector.ts";
 
 interface Subject {

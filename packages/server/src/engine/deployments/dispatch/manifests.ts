@@ -14,15 +14,15 @@ import {
   type Part,
   type Rollout,
   type SentManifest,
-} from "../../domain/manifests/manifest.ts";
-import { datedNotes, notesOf, type Note } from "../../domain/manifests/notes.ts";
+} from "../domain/manifest.ts";
+import { datedNotes, notesOf, type Note } from "../domain/notes.ts";
 import {
   manifestArrive,
   manifestLink,
   releasedWorkers,
   type Arriving,
-} from "../../store/manifests/manifest.ts";
-import { overridePut } from "../../store/manifests/override.ts";
+} from "../store/manifest.ts";
+import { overridePut } from "../store/override.ts";
 import {
   inForceList,
   stampsOf,
@@ -31,9 +31,9 @@ import {
   stateRead,
   stateTakeTurn,
   type Turn,
-} from "../../store/manifests/state.ts";
+} from "../store/state.ts";
 import { checkManifest, type CheckedManifest } from "./check-manifest.ts";
-import type { AuditPart, ManifestParts } from "./part.ts";
+import type { AuditPart, ManifestParts } from "./section.ts";
 import { reconcile, type Reconciled } from "./reconcile.ts";
 
 const TURN_POLL_MS = 25;

@@ -1,6 +1,6 @@
 import { sql, type Db } from "../../../db/sql.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
-import type { Mapping } from "../../domain/manifests/templates.ts";
+import type { Mapping } from "../domain/templates.ts";
 
 /** Stores what the handler of a running attempt gets, with a line in its log. Safe to repeat. */
 export async function jobInputSet(
