@@ -14,7 +14,7 @@ import type { Announcer } from "../engine/dispatch/announcer.ts";
 import type { Lane } from "../engine/queues/dispatch/lane.ts";
 import type { Retention } from "../engine/background/dispatch/pruner.ts";
 import type { ServerAddresses } from "../engine/cluster/dispatch/server-lease.ts";
-import type { WorkerDoor } from "../engine/dispatch/workers/worker-door.ts";
+import type { WorkerDoor } from "../engine/connections/dispatch/worker-endpoint.ts";
 import { STATUS_TASK } from "../engine/jobs/domain/check-spec.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../engine/jobs/domain/new-job.ts";
 import type { Engine } from "../engine/module.ts";

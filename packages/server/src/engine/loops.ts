@@ -25,7 +25,7 @@ import { tidyLeasesOnce } from "./lease/dispatch/lease-tidier.ts";
 import { runListener } from "./cluster/dispatch/notifier.ts";
 import { reapGoneOnce, Reaper, type ReapOptions } from "./cluster/dispatch/reaper.ts";
 import { Vacuumer } from "./background/dispatch/vacuumer.ts";
-import { PolledAttempts } from "./dispatch/workers/polled-attempts.ts";
+import { PolledAttempts } from "./connections/dispatch/polled-attempts.ts";
 import { releaseSchemaJobsOnce } from "./deployments/dispatch/schema-release.ts";
 import { every, unlessIdle, type Loop } from "./server-module.ts";
 import { jobCancelRequested } from "./lease/store/job-lease.ts";

@@ -8,7 +8,7 @@ import { hostname } from "node:os";
 import type { Operations } from "../../app/operations.ts";
 import { cutText } from "../../base/cut-text.ts";
 import { POLLING_LEASE_MS, WORKER_SLOTS_MAX } from "../../base/limits.ts";
-import type { WorkerConnection } from "../../engine/dispatch/workers/worker-connection.ts";
+import type { WorkerConnection } from "../../engine/connections/dispatch/worker-connection.ts";
 import type {
   JobDelivery,
   StopReason,

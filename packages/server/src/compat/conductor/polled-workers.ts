@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
-import type { WorkerConnection } from "../../engine/dispatch/workers/worker-connection.ts";
+import type { WorkerConnection } from "../../engine/connections/dispatch/worker-connection.ts";
 import type { JobDelivery } from "../../engine/workers/dispatch/worker-session.ts";
 import { fenceOf, type AttemptRef, type JobError } from "../../engine/jobs/domain/job.ts";
 import { updatingWorker } from "./domain/reported.ts";

@@ -11,7 +11,7 @@ import type { MethodContext } from "../../api/grpc/methods.ts";
 import type { Operations } from "../../app/operations.ts";
 import type { AttemptOutcome } from "../../engine/outcomes/dispatch/outcomes.ts";
 import { outcomeOfStop } from "../../engine/outcomes/dispatch/stops.ts";
-import type { WorkerConnection } from "../../engine/dispatch/workers/worker-connection.ts";
+import type { WorkerConnection } from "../../engine/connections/dispatch/worker-connection.ts";
 import type { StopReason, WorkerSink } from "../../engine/workers/dispatch/worker-session.ts";
 import type { AttemptRef } from "../../engine/jobs/domain/job.ts";
 import { GIVEN_BACK } from "../../engine/outcomes/domain/outcome.ts";

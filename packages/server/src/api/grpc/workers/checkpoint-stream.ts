@@ -7,7 +7,7 @@ import { AppError } from "../../../base/errors.ts";
 import { heldBytesOf } from "../../../base/json/json-outline.ts";
 import { ENTRIES_PER_MESSAGE_MAX } from "../../../base/limits.ts";
 import { partsOf } from "../../../base/parts.ts";
-import type { WorkerConnection } from "../../../engine/dispatch/workers/worker-connection.ts";
+import type { WorkerConnection } from "../../../engine/connections/dispatch/worker-connection.ts";
 import type {
   Checkpoint,
   CheckpointAck,

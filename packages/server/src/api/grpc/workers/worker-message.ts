@@ -28,7 +28,7 @@ import {
 } from "../../../engine/jobs/domain/job.ts";
 import { LOG_LEVELS } from "../../../engine/jobs/domain/job-view.ts";
 import type { WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
-import type { SentProgress } from "../../../engine/dispatch/workers/worker-connection.ts";
+import type { SentProgress } from "../../../engine/connections/dispatch/worker-connection.ts";
 import { taskDefinitionFromMessage } from "../task-message.ts";
 
 const OUTCOME_BY_NAME: ReadonlyMap<string, Outcome> = new Map(

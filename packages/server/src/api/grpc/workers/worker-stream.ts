@@ -10,7 +10,7 @@ import { Manifest, type ServerMessage, type WorkerMessage } from "@baton/sdk/con
 import { AppError } from "../../../base/errors.ts";
 import { ENTRIES_PER_MESSAGE_MAX, MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
 import { PROCESS_BUDGET, TEXT_FACTOR, type Claim } from "../../../base/memory/memory-budget.ts";
-import type { WorkerConnection } from "../../../engine/dispatch/workers/worker-connection.ts";
+import type { WorkerConnection } from "../../../engine/connections/dispatch/worker-connection.ts";
 import type { AttemptRef } from "../../../engine/jobs/domain/job.ts";
 import { errorStatus, type Logger } from "../error-status.ts";
 import { operationsOf } from "../intake/admitted.ts";

@@ -13,7 +13,7 @@ import {
 } from "../../../base/operation.ts";
 import { read } from "../../../db/read.ts";
 import { withRetry } from "../../../db/retry.ts";
-import type { WorkerWelcome } from "../../dispatch/workers/worker-door.ts";
+import type { WorkerWelcome } from "../../connections/dispatch/worker-endpoint.ts";
 import type { WorkerSink } from "../../workers/dispatch/worker-session.ts";
 import type { NewRefusal, ServerView } from "../domain/server-view.ts";
 import type { RenewalRequest, WorkerHello } from "../../workers/domain/worker-hello.ts";

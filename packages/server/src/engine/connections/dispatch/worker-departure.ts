@@ -6,7 +6,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { ClosedReason, WorkerDoor } from "./worker-door.ts";
+import type { ClosedReason, WorkerDoor } from "./worker-endpoint.ts";
 
 const WAVE_INTERVAL_MS = 250;
 const WAVE_SIZE_MIN = 25;

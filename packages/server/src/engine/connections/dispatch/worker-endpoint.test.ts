@@ -23,7 +23,7 @@ import { jobGet } from "../../jobs/store/job-read.ts";
 import { serverStart, serverStop } from "../../cluster/store/server.ts";
 import { workerList } from "../../workers/store/worker.ts";
 import type { WorkerConnection } from "./worker-connection.ts";
-import type { WorkerDoor } from "./worker-door.ts";
+import type { WorkerDoor } from "./worker-endpoint.ts";
 
 const LEASE_MS = PLAYED_LEASE_MS;
 const IDLE_MS_MAX = 6_000;

@@ -10,7 +10,7 @@ import { withinMs, withRetry } from "../../../db/retry.ts";
 import { BLOCKED_MS_MIN } from "../../risks/domain/risks.ts";
 import { checkRenewal, type RenewalRequest } from "../../workers/domain/worker-hello.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
-import { workerRenew, type RenewedWorker, type WorkerRenewal } from "../../store/worker-renewal.ts";
+import { workerRenew, type RenewedWorker, type WorkerRenewal } from "../store/worker-renewal.ts";
 import type { ServerLease } from "../../cluster/dispatch/server-lease.ts";
 import { batchCalls } from "../../background/dispatch/batch-calls.ts";
 

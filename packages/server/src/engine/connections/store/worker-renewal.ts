@@ -1,8 +1,8 @@
 /** Renewals of workers' leases outside their streams. The lease protocol stands in job-lease.ts. */
-import { integerArray, uuidArray } from "../../db/array-parameter.ts";
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import { isOfOther } from "../workers/store/worker.ts";
+import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import { isOfOther } from "../../workers/store/worker.ts";
 
 export interface WorkerRenewal {
   readonly namespaceId: number;

@@ -13,7 +13,7 @@ import { declarationsOf } from "../../workers/domain/batch-declaration.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../workers/domain/heartbeat.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
 import { SYSTEM_QUEUE } from "../../jobs/domain/new-job.ts";
-import { surplusWorkers } from "../../domain/workers/surplus-workers.ts";
+import { surplusWorkers } from "../domain/surplus-workers.ts";
 import type { Namesake } from "../../workers/domain/namesakes.ts";
 import { withCodeVersions } from "../../jobs/domain/code-versions.ts";
 import { VALUES_LABEL } from "../../jobs/domain/worker-selector.ts";

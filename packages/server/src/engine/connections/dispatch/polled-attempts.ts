@@ -12,7 +12,7 @@ import { jobHeldBy } from "../../lease/store/job-lease.ts";
 import { workerDetachedPolling, workerHolding, type DetachedWorker } from "../../workers/store/worker.ts";
 import { outcomeOfStop } from "../../outcomes/dispatch/stops.ts";
 import type { WorkerConnection } from "./worker-connection.ts";
-import type { WorkerDoor } from "./worker-door.ts";
+import type { WorkerDoor } from "./worker-endpoint.ts";
 import type { WorkerSink } from "../../workers/dispatch/worker-session.ts";
 
 /** Workers that one pass takes over. */
