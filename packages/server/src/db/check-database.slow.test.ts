@@ -13,7 +13,7 @@ import {
 import { suiteCleanup } from "../../test/suite.ts";
 import { until } from "../../test/until.ts";
 import { textFault } from "../app/text-fault.ts";
-import { databaseHealth } from "../engine/store/figures.ts";
+import { databaseHealth } from "../engine/diagnosis/store/metrics.ts";
 import { checkDatabase } from "./check-database.ts";
 import { openDatabase, type Database } from "./db.ts";
 import { migrate } from "./migrate.ts";

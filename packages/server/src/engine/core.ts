@@ -14,7 +14,7 @@ import { errorCode } from "../db/error-code.ts";
 import { asConnectionError, isLockTimeout, isUnavailable } from "../db/errors.ts";
 import { withRetry } from "../db/retry.ts";
 import { Announcer } from "./dispatch/announcer.ts";
-import { HoldReader } from "./dispatch/hold-reader.ts";
+import { HoldReader } from "./diagnosis/dispatch/wait-reason-reader.ts";
 import type { JobSpans } from "./workers/dispatch/job-spans.ts";
 import { Lanes } from "./queues/dispatch/lanes.ts";
 import { Leaser } from "./assignment/dispatch/leaser.ts";

@@ -16,9 +16,9 @@ import { failIfReset, requireUnrestored, type Core, type Dispatch } from "./core
 import { applyLimitsOnce, limitRedrivenBy, promoteFairly } from "./limits/dispatch/apply-limits.ts";
 import { readmittingTicks } from "./changes/transactions/readmit-ticks.ts";
 import { Ageing } from "./queues/dispatch/ageing.ts";
-import { BacklogSampler } from "./dispatch/loops/backlog-sampler.ts";
+import { BacklogSampler } from "./diagnosis/dispatch/backlog-sampler.ts";
 import { changeBulkOnce, type FailedSteps } from "./changes/dispatch/bulk-changer.ts";
-import { writeFlowsOnce } from "./dispatch/loops/flow-writer.ts";
+import { writeFlowsOnce } from "./diagnosis/dispatch/flow-writer.ts";
 import { DueBatches, type DueWork } from "./background/dispatch/due-batches.ts";
 import { expiry, keyOpening, pauseEnding, promotion } from "./dispatch/loops/due-work.ts";
 import { tidyLeasesOnce } from "./lease/dispatch/lease-tidier.ts";

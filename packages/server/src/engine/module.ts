@@ -1,10 +1,10 @@
 /** The engine: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. */
-import { engineRisks } from "./dispatch/risks/engine-risks.ts";
+import { engineRisks } from "./diagnosis/dispatch/engine-risks.ts";
 import { RiskReader } from "./risks/dispatch/risk-reader.ts";
 import { Untidy } from "./jobs/domain/untidy.ts";
 import { LOOP_REPORT_MS, LoopReports } from "./cluster/dispatch/loop-reports.ts";
-import { ERROR_GROUPS } from "./operations/errors.ts";
-import { HEALTH } from "./operations/health.ts";
+import { ERROR_GROUPS } from "./diagnosis/operations/errors.ts";
+import { HEALTH } from "./diagnosis/operations/health.ts";
 import { COUNT_MAX } from "../base/limits.ts";
 import { withRetry } from "../db/retry.ts";
 import {
@@ -18,7 +18,7 @@ import {
 import { pruneJobs } from "./dispatch/loops/prune-jobs.ts";
 import { SharedReads } from "./background/dispatch/shared-reads.ts";
 import { Quotas } from "./submit/dispatch/quotas.ts";
-import { Summaries } from "./dispatch/summaries.ts";
+import { Summaries } from "./diagnosis/dispatch/summaries.ts";
 import { engineLoops, enginePasses, listen } from "./loops.ts";
 import { BULK_CHANGES } from "./changes/operations/bulk-changes.ts";
 import { CLUSTER } from "./cluster/operations/cluster.ts";

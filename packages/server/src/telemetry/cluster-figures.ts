@@ -23,7 +23,7 @@ import {
   type ClusterCounts,
   type DatabaseHealth,
   type QueueFigures,
-} from "../engine/store/figures.ts";
+} from "../engine/diagnosis/store/metrics.ts";
 import { unresolvedStepCount } from "../workflows/store/run-unresolved.ts";
 
 /** Jobs counted of one queue and task, and of each state. */

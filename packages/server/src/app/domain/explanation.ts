@@ -11,14 +11,14 @@ import {
   paceOf,
   type Forecast,
   type Moment,
-} from "../../engine/domain/forecast.ts";
+} from "../../engine/diagnosis/domain/forecast.ts";
 import {
   holdsOf,
   limitHold,
   pauseHold,
   type LaneFacts,
   type LimitFacts,
-} from "../../engine/domain/holds.ts";
+} from "../../engine/diagnosis/domain/wait-reasons.ts";
 import { mayHaveWorked } from "../../engine/jobs/domain/at-most-once.ts";
 import type { Pause } from "../../engine/pauses/domain/pause.ts";
 import type { JobView } from "../../engine/jobs/domain/job-view.ts";

@@ -19,7 +19,7 @@ import {
 } from "../jobs/store/event.ts";
 import { jobGet, jobGlance, jobMatching, type JobGlance } from "../jobs/store/job-read.ts";
 import { Hint, HintListeners } from "../background/dispatch/hint-listeners.ts";
-import { holdsText, isWaiting, type HoldReader } from "./hold-reader.ts";
+import { holdsText, isWaiting, type HoldReader } from "../diagnosis/dispatch/wait-reason-reader.ts";
 import type { Lanes } from "../queues/dispatch/lanes.ts";
 
 /** Least time between two views of one thing. */

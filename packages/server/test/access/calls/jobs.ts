@@ -18,7 +18,7 @@ import {
   WatchRequest,
 } from "@baton/sdk/contract";
 
-import { writeFlowsOnce } from "../../../src/engine/dispatch/loops/flow-writer.ts";
+import { writeFlowsOnce } from "../../../src/engine/diagnosis/dispatch/flow-writer.ts";
 import { MasterServiceService } from "../../../src/compat/gen/conductor/master.ts";
 import { OrchestratorService } from "../../../src/compat/gen/orchestrator/orchestrator.ts";
 import { marker, markerJson } from "../markers.ts";

@@ -7,7 +7,7 @@ import { partitionDrop, partitionEnsure } from "../../jobs/store/event.ts";
 import { bulkChangePrune } from "../../changes/store/bulk-change.ts";
 import { debouncePrune } from "../../submit/store/debounce.ts";
 import { idempotencyPrune } from "../../submit/store/job-enqueue.ts";
-import { jobMinutePrune } from "../../store/jobs/job-minute.ts";
+import { jobMinutePrune } from "../../diagnosis/store/job-minute.ts";
 import { receiptPrune } from "../../jobs/store/receipt.ts";
 import { inactivePrune } from "../../limits/store/inactive-limit.ts";
 import { memberPrune } from "../../limits/store/limit-member.ts";

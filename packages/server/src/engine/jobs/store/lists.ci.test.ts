@@ -10,7 +10,7 @@ import type { Database, Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { makeLanes } from "../../queues/transactions/make-lanes.ts";
 import { makeNamespace } from "../transactions/make-namespace.ts";
-import { errorGroups } from "../../store/jobs/error-group.ts";
+import { errorGroups } from "../../diagnosis/store/error-group.ts";
 import { jobFind } from "./job-change.ts";
 import { jobCount } from "./job-count.ts";
 import { jobInsert } from "../../submit/store/job-insert.ts";

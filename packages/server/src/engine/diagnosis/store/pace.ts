@@ -1,6 +1,6 @@
 /** Statements that find out how many jobs wait in a queue, and how fast they start. */
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
 import type { Moment } from "../domain/forecast.ts";
 
 /** Events that are looked at, the latest first; each is about the jobs of one transaction. */

@@ -1,24 +1,24 @@
 /** Operations on groups of errors. */
-import { cutText } from "../../base/cut-text.ts";
-import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, REASON_CHARACTERS_MAX } from "../../base/limits.ts";
-import { checkText } from "../../base/names.ts";
-import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
-import { checkLimit, refuse, withoutInstants } from "../../base/pages.ts";
-import { read } from "../../db/read.ts";
-import { withRetry } from "../../db/retry.ts";
-import type { SharedRead } from "../background/dispatch/shared-reads.ts";
-import { checkFilter } from "../jobs/domain/check-spec.ts";
-import { isFingerprint } from "../jobs/domain/error-fingerprint.ts";
-import type { JobFilter } from "../jobs/domain/job-filter.ts";
-import type { ErrorGroups } from "../jobs/domain/job-statistics.ts";
+import { cutText } from "../../../base/cut-text.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { checkText } from "../../../base/names.ts";
+import { IN_NAMESPACE, itself, operation } from "../../../base/operation.ts";
+import { checkLimit, refuse, withoutInstants } from "../../../base/pages.ts";
+import { read } from "../../../db/read.ts";
+import { withRetry } from "../../../db/retry.ts";
+import type { SharedRead } from "../../background/dispatch/shared-reads.ts";
+import { checkFilter } from "../../jobs/domain/check-spec.ts";
+import { isFingerprint } from "../../jobs/domain/error-fingerprint.ts";
+import type { JobFilter } from "../../jobs/domain/job-filter.ts";
+import type { ErrorGroups } from "../../jobs/domain/job-statistics.ts";
 import {
   errorGroups,
   GROUPED_JOBS_MAX,
   knownErrorDelete,
   knownErrorPut,
-} from "../store/jobs/error-group.ts";
-import type { EngineContext } from "./context.ts";
-import { OF_FILTER } from "../jobs/operations/job-policy.ts";
+} from "../store/error-group.ts";
+import type { EngineContext } from "../../operations/context.ts";
+import { OF_FILTER } from "../../jobs/operations/job-policy.ts";
 
 const CHANGES = {
   ...IN_NAMESPACE,

@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { SUMMARY_COST_FACTOR, SUMMARY_MS } from "../../base/limits.ts";
-import type { SummaryView } from "../queues/domain/queue-view.ts";
+import { SUMMARY_COST_FACTOR, SUMMARY_MS } from "../../../base/limits.ts";
+import type { SummaryView } from "../../queues/domain/queue-view.ts";
 
 interface Reading {
   readonly summary: Promise<SummaryView>;

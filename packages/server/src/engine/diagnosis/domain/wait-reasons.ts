@@ -1,26 +1,26 @@
 /**
- * Why a job does not run. `engine/dispatch/hold-reader.ts` collects the facts, this file decides what follows from them. A new kind
+ * Why a job does not run. `engine/diagnosis/dispatch/wait-reason-reader.ts` collects the facts, this file decides what follows from them. A new kind
  * of hold is a member of HOLD_KINDS, a fact, and a line here.
  */
-import { commandText, type CommandLine } from "../../base/shell/command-line.ts";
-import { cutText } from "../../base/cut-text.ts";
-import type { JobError, JobState } from "../jobs/domain/job.ts";
-import { blockerRepairs, type Blocker } from "../ordering/domain/blocker.ts";
-import { mayHaveWorked } from "../jobs/domain/at-most-once.ts";
-import { resumeCommand, type Pausable, type Pause } from "../pauses/domain/pause.ts";
-import { RUNNING_QUOTA } from "../limits/domain/running-quota.ts";
-import type { JobLimit } from "../limits/domain/limit-view.ts";
-import type { TaskBatch } from "../queues/domain/task-view.ts";
+import { commandText, type CommandLine } from "../../../base/shell/command-line.ts";
+import { cutText } from "../../../base/cut-text.ts";
+import type { JobError, JobState } from "../../jobs/domain/job.ts";
+import { blockerRepairs, type Blocker } from "../../ordering/domain/blocker.ts";
+import { mayHaveWorked } from "../../jobs/domain/at-most-once.ts";
+import { resumeCommand, type Pausable, type Pause } from "../../pauses/domain/pause.ts";
+import { RUNNING_QUOTA } from "../../limits/domain/running-quota.ts";
+import type { JobLimit } from "../../limits/domain/limit-view.ts";
+import type { TaskBatch } from "../../queues/domain/task-view.ts";
 import {
   MISSING_VERSION_REMEDY,
   missingVersionText,
   splitCodeVersions,
-} from "../jobs/domain/code-versions.ts";
-import { missingTimeText, type TimeNeed, type WorkerTimes } from "../jobs/domain/time-fit.ts";
-import { SCHEMAS_LABEL, VALUES_LABEL, labelsText, type Labels, TEMPLATES_LABEL } from "../jobs/domain/worker-selector.ts";
-import { TICK_AWAITED } from "../jobs/domain/job.ts";
-import { MISMATCH_CODE, RISKS } from "../risks/domain/risks.ts";
-import type { HoldKind, Hold } from "../jobs/domain/wait-reason-view.ts";
+} from "../../jobs/domain/code-versions.ts";
+import { missingTimeText, type TimeNeed, type WorkerTimes } from "../../jobs/domain/time-fit.ts";
+import { SCHEMAS_LABEL, VALUES_LABEL, labelsText, type Labels, TEMPLATES_LABEL } from "../../jobs/domain/worker-selector.ts";
+import { TICK_AWAITED } from "../../jobs/domain/job.ts";
+import { MISMATCH_CODE, RISKS } from "../../risks/domain/risks.ts";
+import type { HoldKind, Hold } from "../../jobs/domain/wait-reason-view.ts";
 
 /** What decides whether jobs of one task in one queue can start. Workers count while they are connected and take jobs. */
 export interface LaneFacts {

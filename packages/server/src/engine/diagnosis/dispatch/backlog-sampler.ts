@@ -1,6 +1,6 @@
 /** Samples how many jobs wait and for how long, for charts. The leader does it for all. */
 import type { Db } from "../../../db/sql.ts";
-import { jobMinuteAdd, laneBacklogs, linePosition } from "../../store/jobs/job-minute.ts";
+import { jobMinuteAdd, laneBacklogs, linePosition } from "../store/job-minute.ts";
 import { LineClock } from "../../queues/dispatch/queue-clock.ts";
 
 /** Of each lane: about 50 ms of PostgreSQL's time. */

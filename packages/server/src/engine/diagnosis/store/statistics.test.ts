@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { aDatabase } from "../../../test/database.ts";
-import { sql } from "../../db/sql.ts";
+import { aDatabase } from "../../../../test/database.ts";
+import { sql } from "../../../db/sql.ts";
 
 /** Of 100, which is usual: a sample has 300 pages for each. */
 const TARGET_MAX = 10;

@@ -1,19 +1,19 @@
 /** What decides whether queued jobs can start, as far as the tables know. */
-import { textArray } from "../../db/array-parameter.ts";
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import type { LaneFacts, LimitFacts } from "../domain/holds.ts";
-import type { Pause } from "../pauses/domain/pause.ts";
-import { ANYWHERE, readWants, type Labels } from "../jobs/domain/worker-selector.ts";
-import { handlerCount } from "../jobs/store/batch-membership.ts";
-import { runsWith } from "../jobs/store/lease-batch.ts";
-import { slotsTaken, type LaneName } from "../queues/store/lane.ts";
-import { isSuspect } from "../lease/store/poison-job.ts";
-import { isWorkerPaused } from "../pauses/store/pause.ts";
-import { keepersOf } from "../limits/store/reservation.ts";
-import { overdueHolderOf } from "../limits/store/overdue-attempt.ts";
-import { blockerOf } from "../ordering/store/dead-ticket.ts";
-import { isOpen } from "../workers/store/worker.ts";
+import { textArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import type { LaneFacts, LimitFacts } from "../domain/wait-reasons.ts";
+import type { Pause } from "../../pauses/domain/pause.ts";
+import { ANYWHERE, readWants, type Labels } from "../../jobs/domain/worker-selector.ts";
+import { handlerCount } from "../../jobs/store/batch-membership.ts";
+import { runsWith } from "../../jobs/store/lease-batch.ts";
+import { slotsTaken, type LaneName } from "../../queues/store/lane.ts";
+import { isSuspect } from "../../lease/store/poison-job.ts";
+import { isWorkerPaused } from "../../pauses/store/pause.ts";
+import { keepersOf } from "../../limits/store/reservation.ts";
+import { overdueHolderOf } from "../../limits/store/overdue-attempt.ts";
+import { blockerOf } from "../../ordering/store/dead-ticket.ts";
+import { isOpen } from "../../workers/store/worker.ts";
 
 /** Facts about jobs of one task in one queue. */
 export interface LaneFactsRow extends LaneName {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { holdsOf, type HeldJob, type LaneFacts } from "./holds.ts";
+import { holdsOf, type HeldJob, type LaneFacts } from "./wait-reasons.ts";
 
 const CREATED = new Date("2026-11-22T10:00:00Z");
 const LATER = new Date("2026-11-22T11:00:00Z");

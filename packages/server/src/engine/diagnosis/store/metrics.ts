@@ -1,7 +1,7 @@
 /** Statements that read figures of the whole cluster for its metrics. Each looks at a bounded number of rows. */
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import { running } from "../jobs/store/lease-batch.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import { running } from "../../jobs/store/lease-batch.ts";
 
 export interface QueueFigures {
   readonly namespace: string;

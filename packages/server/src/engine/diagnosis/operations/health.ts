@@ -1,13 +1,13 @@
 /** Operations that tell whether an installation works. */
-import { GLOBAL, IN_NAMESPACE, operation } from "../../base/operation.ts";
-import { checkDatabase } from "../../db/check-database.ts";
-import { read } from "../../db/read.ts";
-import type { SharedRead } from "../background/dispatch/shared-reads.ts";
-import { riskFindings, riskViews } from "../risks/domain/risk-list.ts";
-import type { DiagnosisView, LoopView } from "../risks/domain/health-view.ts";
-import { RISK_PAYLOADS, type RiskView } from "../risks/domain/risk-view.ts";
-import { setAsideList } from "../background/store/quarantine.ts";
-import type { EngineContext } from "./context.ts";
+import { GLOBAL, IN_NAMESPACE, operation } from "../../../base/operation.ts";
+import { checkDatabase } from "../../../db/check-database.ts";
+import { read } from "../../../db/read.ts";
+import type { SharedRead } from "../../background/dispatch/shared-reads.ts";
+import { riskFindings, riskViews } from "../../risks/domain/risk-list.ts";
+import type { DiagnosisView, LoopView } from "../../risks/domain/health-view.ts";
+import { RISK_PAYLOADS, type RiskView } from "../../risks/domain/risk-view.ts";
+import { setAsideList } from "../../background/store/quarantine.ts";
+import type { EngineContext } from "../../operations/context.ts";
 
 const READS = { ...GLOBAL, permission: "servers:read", object: "none", payloads: "none" } as const;
 

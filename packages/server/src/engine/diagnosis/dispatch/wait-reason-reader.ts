@@ -1,22 +1,22 @@
-/** Says why jobs do not run: reads the facts, a short while at most old, and lets engine/domain/holds.ts decide. */
-import type { Scope } from "../../base/scope.ts";
-import type { Database } from "../../db/db.ts";
-import { holdsOf, limitWithin, type LaneFacts, type LimitFacts } from "../domain/holds.ts";
-import type { JobSpec, SubmitResult } from "../jobs/domain/job-spec.ts";
-import { queueOf } from "../jobs/domain/new-job.ts";
-import { SUSPECT_CRASHES } from "../lease/domain/poison-jobs.ts";
-import type { JobView } from "../jobs/domain/job-view.ts";
-import { ANYWHERE, hasLabels, readWants, wantsText } from "../jobs/domain/worker-selector.ts";
-import type { TimeNeed } from "../jobs/domain/time-fit.ts";
-import { laneFacts, limitFacts, workerOffers, type LaneFactsRow } from "../store/hold.ts";
-import { suspectCrashes } from "../lease/store/poison-job.ts";
-import { jobNeeds } from "../lease/store/time-fit.ts";
-import type { LaneName } from "../queues/store/lane.ts";
-import { laneKey } from "../queues/transactions/make-lanes.ts";
-import type { Lane } from "../queues/dispatch/lane.ts";
-import type { Lanes } from "../queues/dispatch/lanes.ts";
-import type { Workers } from "../workers/dispatch/workers.ts";
-import type { Hold } from "../jobs/domain/wait-reason-view.ts";
+/** Says why jobs do not run: reads the facts, a short while at most old, and lets engine/diagnosis/domain/wait-reasons.ts decide. */
+import type { Scope } from "../../../base/scope.ts";
+import type { Database } from "../../../db/db.ts";
+import { holdsOf, limitWithin, type LaneFacts, type LimitFacts } from "../domain/wait-reasons.ts";
+import type { JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
+import { queueOf } from "../../jobs/domain/new-job.ts";
+import { SUSPECT_CRASHES } from "../../lease/domain/poison-jobs.ts";
+import type { JobView } from "../../jobs/domain/job-view.ts";
+import { ANYWHERE, hasLabels, readWants, wantsText } from "../../jobs/domain/worker-selector.ts";
+import type { TimeNeed } from "../../jobs/domain/time-fit.ts";
+import { laneFacts, limitFacts, workerOffers, type LaneFactsRow } from "../store/wait-facts.ts";
+import { suspectCrashes } from "../../lease/store/poison-job.ts";
+import { jobNeeds } from "../../lease/store/time-fit.ts";
+import type { LaneName } from "../../queues/store/lane.ts";
+import { laneKey } from "../../queues/transactions/make-lanes.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
+import type { Hold } from "../../jobs/domain/wait-reason-view.ts";
 
 export interface HoldReaderOptions {
   /** For reads: with a bound on how long a statement takes. */

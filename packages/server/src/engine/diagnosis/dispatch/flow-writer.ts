@@ -1,6 +1,6 @@
 /** Writes how many jobs came and ended here, for the charts of the dashboard, and which tasks lost attempts. */
 import type { Db } from "../../../db/db.ts";
-import { jobMinuteAdd } from "../../store/jobs/job-minute.ts";
+import { jobMinuteAdd } from "../store/job-minute.ts";
 import { incidentNoteTasks } from "../../risks/store/risk.ts";
 import type { JobTally } from "../../outcomes/dispatch/job-tally.ts";
 

@@ -1,12 +1,12 @@
 /** Statements that find the lanes whose queued jobs may need a person. Their cost does not grow with the backlog. */
-import { PRIORITY_MAX, PRIORITY_MIN } from "../../base/limits.ts";
-import { sql, type Db } from "../../db/sql.ts";
-import { FOUND_MAX, type RiskQuery } from "../risks/domain/risk-list.ts";
-import { BEHIND_MS_MIN } from "../risks/domain/risks.ts";
-import type { Labels } from "../jobs/domain/worker-selector.ts";
-import { CODE_LABEL_PREFIX } from "../jobs/domain/code-versions.ts";
-import { isAsked, isAskedTask, namespaceName } from "../risks/store/risk.ts";
-import { isOpen } from "../workers/store/worker.ts";
+import { PRIORITY_MAX, PRIORITY_MIN } from "../../../base/limits.ts";
+import { sql, type Db } from "../../../db/sql.ts";
+import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
+import { BEHIND_MS_MIN } from "../../risks/domain/risks.ts";
+import type { Labels } from "../../jobs/domain/worker-selector.ts";
+import { CODE_LABEL_PREFIX } from "../../jobs/domain/code-versions.ts";
+import { isAsked, isAskedTask, namespaceName } from "../../risks/store/risk.ts";
+import { isOpen } from "../../workers/store/worker.ts";
 
 const isQueued = sql`job.lane_id = lane.id and job.is_in_line and job.state = 'queued'`;
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { SummaryView } from "../queues/domain/queue-view.ts";
+import type { SummaryView } from "../../queues/domain/queue-view.ts";
 import { Summaries } from "./summaries.ts";
 
 describe("summaries", () => {

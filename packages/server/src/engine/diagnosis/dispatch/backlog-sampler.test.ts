@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { anEngine } from "../../../../test/an-engine.ts";
 import { aDatabase } from "../../../../test/database.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
-import { jobMinuteAdd, laneBacklogs } from "../../store/jobs/job-minute.ts";
+import { jobMinuteAdd, laneBacklogs } from "../store/job-minute.ts";
 import { BacklogSampler } from "./backlog-sampler.ts";
 
 describe("the figures of charts", () => {
