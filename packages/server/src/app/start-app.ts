@@ -10,7 +10,7 @@ import { clockSkip } from "../db/clock.ts";
 import { withRetry } from "../db/retry.ts";
 import type { Core, Dispatch } from "../engine/core.ts";
 import { logFailure } from "../engine/background/dispatch/log-failure.ts";
-import type { Announcer } from "../engine/dispatch/announcer.ts";
+import type { Announcer } from "../engine/watching/dispatch/announcer.ts";
 import type { Lane } from "../engine/queues/dispatch/lane.ts";
 import type { Retention } from "../engine/background/dispatch/pruner.ts";
 import type { ServerAddresses } from "../engine/cluster/dispatch/server-lease.ts";

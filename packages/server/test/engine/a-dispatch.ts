@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 import { LoopTally } from "../../src/base/loop-tally.ts";
 import type { Database, Db } from "../../src/db/db.ts";
-import { Announcer } from "../../src/engine/dispatch/announcer.ts";
+import { Announcer } from "../../src/engine/watching/dispatch/announcer.ts";
 import type { Lane } from "../../src/engine/queues/dispatch/lane.ts";
 import { Lanes } from "../../src/engine/queues/dispatch/lanes.ts";
 import { Leaser } from "../../src/engine/assignment/dispatch/leaser.ts";

@@ -12,7 +12,7 @@ import type { SharedReads } from "../background/dispatch/shared-reads.ts";
 import type { Quotas } from "../submit/dispatch/quotas.ts";
 import type { Submissions } from "../submit/dispatch/submit.ts";
 import type { Summaries } from "../diagnosis/dispatch/summaries.ts";
-import type { Watchers } from "../dispatch/watchers.ts";
+import type { Watchers } from "../watching/dispatch/watchers.ts";
 import type { LeaseRenewals } from "../connections/dispatch/lease-renewals.ts";
 import type { WorkerDoor } from "../connections/dispatch/worker-endpoint.ts";
 import type { AroundSubmit } from "../jobs/domain/job-spec.ts";

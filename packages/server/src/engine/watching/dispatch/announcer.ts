@@ -1,8 +1,8 @@
 /** Acts on what writes caused: the one place that knows who must hear of what. */
-import type { Effects, StopNotice, TaskNames } from "../jobs/transactions/effects.ts";
-import { JobTally } from "../outcomes/dispatch/job-tally.ts";
-import type { Lane } from "../queues/dispatch/lane.ts";
-import type { Lanes } from "../queues/dispatch/lanes.ts";
+import type { Effects, StopNotice, TaskNames } from "../../jobs/transactions/effects.ts";
+import { JobTally } from "../../outcomes/dispatch/job-tally.ts";
+import type { Lane } from "../../queues/dispatch/lane.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 
 /** Who hears of effects. */
 export interface Listeners {

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { before, beforeEach, describe, it } from "node:test";
 
-import { aDatabase } from "../../../test/database.ts";
-import { aTroubledDatabase, type TroubledDatabase } from "../../../test/engine/a-dispatch.ts";
-import { aLane, aQueuedJob, aWorker, leaseFrom, present } from "../../../test/engine/a-job.ts";
-import { suiteCleanup } from "../../../test/suite.ts";
-import { newJobId } from "../../base/job-id.ts";
-import { DEFAULT_SCOPE } from "../../base/scope.ts";
-import { sql } from "../../db/sql.ts";
-import type { JobFilter } from "../jobs/domain/job-filter.ts";
-import type { JobEventView, JobView } from "../jobs/domain/job-view.ts";
-import { jobSucceed } from "../outcomes/store/job-finish.ts";
-import { jobProgress } from "../outcomes/store/job-notes.ts";
-import { Lanes } from "../queues/dispatch/lanes.ts";
+import { aDatabase } from "../../../../test/database.ts";
+import { aTroubledDatabase, type TroubledDatabase } from "../../../../test/engine/a-dispatch.ts";
+import { aLane, aQueuedJob, aWorker, leaseFrom, present } from "../../../../test/engine/a-job.ts";
+import { suiteCleanup } from "../../../../test/suite.ts";
+import { newJobId } from "../../../base/job-id.ts";
+import { DEFAULT_SCOPE } from "../../../base/scope.ts";
+import { sql } from "../../../db/sql.ts";
+import type { JobFilter } from "../../jobs/domain/job-filter.ts";
+import type { JobEventView, JobView } from "../../jobs/domain/job-view.ts";
+import { jobSucceed } from "../../outcomes/store/job-finish.ts";
+import { jobProgress } from "../../outcomes/store/job-notes.ts";
+import { Lanes } from "../../queues/dispatch/lanes.ts";
 import { Watchers } from "./watchers.ts";
 
 /** Longer than any test: a watcher that is told in time was told by a hint. */

@@ -2,25 +2,25 @@
  * Tells watchers what changed. One job is watched by looking at it again after each hint; hints come from this server's
  * own writes and, for those of others, from the event table. A filter is watched by following the event table.
  */
-import { AppError, jobNotFound } from "../../base/errors.ts";
-import { WATCHERS_PER_SERVER_MAX } from "../../base/limits.ts";
-import type { Scope } from "../../base/scope.ts";
-import type { Database } from "../../db/db.ts";
-import { withPatientRetry, withRetry } from "../../db/retry.ts";
-import { isFinal } from "../jobs/domain/job.ts";
-import type { JobFilter } from "../jobs/domain/job-filter.ts";
-import type { EventPosition, JobEventView, JobView } from "../jobs/domain/job-view.ts";
+import { AppError, jobNotFound } from "../../../base/errors.ts";
+import { WATCHERS_PER_SERVER_MAX } from "../../../base/limits.ts";
+import type { Scope } from "../../../base/scope.ts";
+import type { Database } from "../../../db/db.ts";
+import { withPatientRetry, withRetry } from "../../../db/retry.ts";
+import { isFinal } from "../../jobs/domain/job.ts";
+import type { JobFilter } from "../../jobs/domain/job-filter.ts";
+import type { EventPosition, JobEventView, JobView } from "../../jobs/domain/job-view.ts";
 import {
   eventFloor,
   eventHorizon,
   eventList,
   eventPosition,
   type EventRow,
-} from "../jobs/store/event.ts";
-import { jobGet, jobGlance, jobMatching, type JobGlance } from "../jobs/store/job-read.ts";
-import { Hint, HintListeners } from "../background/dispatch/hint-listeners.ts";
-import { holdsText, isWaiting, type HoldReader } from "../diagnosis/dispatch/wait-reason-reader.ts";
-import type { Lanes } from "../queues/dispatch/lanes.ts";
+} from "../../jobs/store/event.ts";
+import { jobGet, jobGlance, jobMatching, type JobGlance } from "../../jobs/store/job-read.ts";
+import { Hint, HintListeners } from "../../background/dispatch/hint-listeners.ts";
+import { holdsText, isWaiting, type HoldReader } from "../../diagnosis/dispatch/wait-reason-reader.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
 
 /** Least time between two views of one thing. */
 const WATCH_PAUSE_MS = 100;
