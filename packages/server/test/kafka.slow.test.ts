@@ -19,7 +19,7 @@ import { sql } from "../src/db/sql.ts";
 import { incidentNote } from "../src/engine/risks/store/risk.ts";
 import { joinInstallations } from "../src/homes/transactions/join.ts";
 import { topicGroup } from "../src/kafka/store/kafka.ts";
-import { pruneJobs } from "../src/engine/dispatch/loops/prune-jobs.ts";
+import { pruneJobs } from "../src/engine/prune-jobs.ts";
 import { openConsumer } from "../src/kafka/connection.ts";
 import { kafkaPlugin } from "../src/kafka/kafka-plugin.ts";
 import { publishersOf } from "../src/plugins/event-queues.ts";

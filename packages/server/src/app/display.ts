@@ -3,7 +3,7 @@
  * on. So code that lists in order to decide reads the primary without having to know of standbys.
  */
 import type { Scope } from "../base/scope.ts";
-import type { EngineParts } from "../engine/operations/context.ts";
+import type { EngineParts } from "../engine/context.ts";
 import type { OperationName, Operations } from "./operations.ts";
 
 /**

@@ -20,7 +20,7 @@ import { BacklogSampler } from "./diagnosis/dispatch/backlog-sampler.ts";
 import { changeBulkOnce, type FailedSteps } from "./changes/dispatch/bulk-changer.ts";
 import { writeFlowsOnce } from "./diagnosis/dispatch/flow-writer.ts";
 import { DueBatches, type DueWork } from "./background/dispatch/due-batches.ts";
-import { expiry, keyOpening, pauseEnding, promotion } from "./dispatch/loops/due-work.ts";
+import { expiry, keyOpening, pauseEnding, promotion } from "./due-work.ts";
 import { tidyLeasesOnce } from "./lease/dispatch/lease-tidier.ts";
 import { runListener } from "./cluster/dispatch/notifier.ts";
 import { reapGoneOnce, Reaper, type ReapOptions } from "./cluster/dispatch/reaper.ts";

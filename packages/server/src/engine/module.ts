@@ -15,14 +15,14 @@ import {
   type Dispatch,
   type EngineOptions,
 } from "./core.ts";
-import { pruneJobs } from "./dispatch/loops/prune-jobs.ts";
+import { pruneJobs } from "./prune-jobs.ts";
 import { SharedReads } from "./background/dispatch/shared-reads.ts";
 import { Quotas } from "./submit/dispatch/quotas.ts";
 import { Summaries } from "./diagnosis/dispatch/summaries.ts";
 import { engineLoops, enginePasses, listen } from "./loops.ts";
 import { BULK_CHANGES } from "./changes/operations/bulk-changes.ts";
 import { CLUSTER } from "./cluster/operations/cluster.ts";
-import type { EngineParts } from "./operations/context.ts";
+import type { EngineParts } from "./context.ts";
 import { JOB_CHANGES } from "./changes/operations/job-changes.ts";
 import { JOB_LISTS } from "./jobs/operations/job-lists.ts";
 import { JOB_READS } from "./jobs/operations/job-reads.ts";

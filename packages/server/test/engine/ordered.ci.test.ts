@@ -5,7 +5,7 @@ import type { Operations } from "../../src/app/operations.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import { pruneJobs } from "../../src/engine/dispatch/loops/prune-jobs.ts";
+import { pruneJobs } from "../../src/engine/prune-jobs.ts";
 import type { JobDelivery } from "../../src/engine/workers/dispatch/worker-session.ts";
 import type { JobSpec } from "../../src/engine/jobs/domain/job-spec.ts";
 import type { JobLimit } from "../../src/engine/limits/domain/limit-view.ts";

@@ -9,7 +9,7 @@ import { GLOBAL, operation } from "../../base/operation.ts";
 import type { Page } from "../../base/page.ts";
 import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import { linkFault, type AuditRecord } from "../domain/audit.ts";
 import {
   auditKeptSince,

@@ -1,5 +1,5 @@
 import type { AppError } from "../../base/errors.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import type { Identities } from "../dispatch/identities.ts";
 
 export type AccessContext = EngineContext & {

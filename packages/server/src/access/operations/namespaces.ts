@@ -5,7 +5,7 @@ import { checkCount } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { NamespaceView } from "../../engine/jobs/domain/namespace-view.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import { putRunningQuota } from "../../engine/limits/operations/limits.ts";
 import { namespaceList, quotaPut, type Quota } from "../../engine/jobs/store/namespace.ts";
 

@@ -14,7 +14,7 @@ import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
 import { checkTags } from "../../engine/jobs/domain/check-spec.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import { requireAppEvents } from "../../engine/jobs/store/old-server.ts";
 import type { EmitParts, Emits } from "../dispatch/emits.ts";
 import { withStarts } from "../dispatch/plan-starts.ts";

@@ -3,7 +3,7 @@ import { AppError } from "../../base/errors.ts";
 import { show } from "../../base/names.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { withRetry } from "../../db/retry.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import type { DeliveryParts } from "../transactions/deliver.ts";
 import { gapSettle } from "../store/gap.ts";
 import { subscriptionList } from "../store/subscription.ts";

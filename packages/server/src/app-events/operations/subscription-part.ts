@@ -16,7 +16,7 @@ import {
   workflowOfTarget,
   type Manifest,
 } from "../../engine/deployments/domain/manifest.ts";
-import type { EngineParts } from "../../engine/operations/context.ts";
+import type { EngineParts } from "../../engine/context.ts";
 import { fullLimitWarning } from "../dispatch/full-limit-warning.ts";
 import type { SubscriptionSpec } from "../domain/app-event.ts";
 import { deactivationOf } from "../domain/gap.ts";

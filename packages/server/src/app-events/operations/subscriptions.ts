@@ -13,7 +13,7 @@ import { omitted } from "../../base/payloads.ts";
 import { isPermittedForAll, type Permission } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import { systemJobNeeds } from "../../engine/jobs/operations/job-policy.ts";
 import { requireStartOptions } from "../../engine/jobs/store/old-server.ts";
 import { fullLimitWarning } from "../dispatch/full-limit-warning.ts";

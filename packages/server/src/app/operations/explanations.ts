@@ -8,7 +8,7 @@ import { setAsideHas } from "../../engine/background/store/quarantine.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
 import type { JobView } from "../../engine/jobs/domain/job-view.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import { OF_JOB, requireJob } from "../../engine/jobs/operations/job-policy.ts";
 import { requireQueue } from "../../engine/queues/operations/queues.ts";
 import { batchesOfJob } from "../../engine/lease/store/batch-history.ts";

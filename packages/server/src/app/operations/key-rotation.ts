@@ -1,6 +1,6 @@
 import { GLOBAL, operation } from "../../base/operation.ts";
 import { withRetry } from "../../db/retry.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import { resealSecrets } from "../../engine/secrets/transactions/secrets.ts";
 import { resealChannels } from "../../notifications/transactions/seal-channels.ts";
 

@@ -12,7 +12,7 @@ import { limitRedrivenBy } from "../../engine/limits/dispatch/apply-limits.ts";
 import type { Workers } from "../../engine/workers/dispatch/workers.ts";
 import { DEFAULT_QUEUE, queueOf } from "../../engine/jobs/domain/new-job.ts";
 import { wantsText } from "../../engine/jobs/domain/worker-selector.ts";
-import type { EngineContext, EngineParts } from "../../engine/operations/context.ts";
+import type { EngineContext, EngineParts } from "../../engine/context.ts";
 import { OF_WORKER } from "../../engine/jobs/operations/job-policy.ts";
 import {
   jobMove,

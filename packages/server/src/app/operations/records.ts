@@ -5,7 +5,7 @@ import { AppError } from "../../base/errors.ts";
 import { DOOR_RECORDS_MAX, NAME_CHARACTERS_MAX } from "../../base/limits.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
 import { withRetry } from "../../db/retry.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import type { DoorRecord, DoorRecordKey } from "../domain/door-record.ts";
 import { doorRecordDelete, doorRecordList, doorRecordPut } from "../store/door-record.ts";
 

@@ -9,7 +9,7 @@ import { isPermitted, isPermittedForAll, type Permission, type Scope } from "../
 import { read } from "../../db/read.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { searchJobs, type Found } from "../../engine/jobs/dispatch/search-jobs.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import { SearchScan } from "../dispatch/search-scan.ts";
 import { readSearchQuery, type SearchTerm } from "../domain/search-query.ts";
 import {

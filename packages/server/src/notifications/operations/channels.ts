@@ -16,7 +16,7 @@ import { zoneWarning } from "../../base/time/time-zone.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { Db } from "../../db/sql.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import { sendStored, type SendParts } from "../dispatch/send-stored.ts";
 import { channelView, type ChannelView } from "../domain/channel.ts";
 import type { NotificationRule } from "../domain/notification-rule.ts";

@@ -4,7 +4,7 @@ import { checkName } from "../../base/names.ts";
 import { nullText, omitted, type Payloads } from "../../base/payloads.ts";
 import { withRetry } from "../../db/retry.ts";
 import { workflowOf } from "../../engine/jobs/domain/job-target.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import type { TickGate } from "../dispatch/tick-gate.ts";
 import { zoneWarnings } from "../domain/check-rule.ts";
 import { compileRule, type CompiledRule } from "../domain/compile-rule.ts";

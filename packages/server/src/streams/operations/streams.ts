@@ -5,7 +5,7 @@ import { checkName } from "../../base/names.ts";
 import { operation, stream, type AllowedTasks } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { withRetry } from "../../db/retry.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import { OF_WORKER, requireOwnJob } from "../../engine/jobs/operations/job-policy.ts";
 import type { Appends } from "../dispatch/appends.ts";
 import type { Readers } from "../dispatch/readers.ts";

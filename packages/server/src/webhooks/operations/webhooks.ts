@@ -8,7 +8,7 @@ import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../ba
 import { commandText } from "../../base/shell/command-line.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import { systemJobNeeds } from "../../engine/jobs/operations/job-policy.ts";
 import { readSecrets } from "../../engine/secrets/transactions/secrets.ts";
 import { permissionsOf } from "../dispatch/call-target.ts";

@@ -1,7 +1,7 @@
 import { IN_NAMESPACE, itself } from "../../base/operation.ts";
 import { isPermitted, type Caller, type Permission } from "../../base/scope.ts";
 import type { InputCheck } from "../../engine/submit/dispatch/input-check.ts";
-import type { EngineContext } from "../../engine/operations/context.ts";
+import type { EngineContext } from "../../engine/context.ts";
 import type { LargeHistories } from "../dispatch/large-histories.ts";
 import type { RunStarts } from "../dispatch/run-starts.ts";
 import type { StepPlaces } from "../dispatch/step-places.ts";

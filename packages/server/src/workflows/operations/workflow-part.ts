@@ -3,7 +3,7 @@ import { isPermitted } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { ManifestPart } from "../../engine/deployments/dispatch/section.ts";
 import { targetOf, type Named, type Manifest } from "../../engine/deployments/domain/manifest.ts";
-import type { EngineParts } from "../../engine/operations/context.ts";
+import type { EngineParts } from "../../engine/context.ts";
 import type { EventRule } from "../domain/program.ts";
 import { readDefinition as readShape } from "../domain/read-definition.ts";
 import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";

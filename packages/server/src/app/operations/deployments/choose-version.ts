@@ -7,7 +7,7 @@ import { refuse } from "../../../base/pages.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { isNamed, NEEDS, UNNAMED } from "../../../engine/deployments/domain/manifest.ts";
 import { isChosen } from "../../../engine/deployments/domain/standing.ts";
-import type { EngineContext } from "../../../engine/operations/context.ts";
+import type { EngineContext } from "../../../engine/context.ts";
 import { choiceDelete, choicePut, versionList } from "../../../engine/deployments/store/choice.ts";
 import { manifestList } from "../../../engine/deployments/store/manifest.ts";
 

@@ -17,7 +17,7 @@ import {
 import { isForeign } from "../../../engine/deployments/domain/notes.ts";
 import { standingOf } from "../../../engine/deployments/domain/standing.ts";
 import type { WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
-import type { EngineContext } from "../../../engine/operations/context.ts";
+import type { EngineContext } from "../../../engine/context.ts";
 import { taskList } from "../../../engine/queues/store/lane.ts";
 import { manifestList } from "../../../engine/deployments/store/manifest.ts";
 import {

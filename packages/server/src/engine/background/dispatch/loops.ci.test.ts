@@ -19,9 +19,9 @@ import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { LoopTally } from "../../../base/loop-tally.ts";
 import { jobPromote } from "../../jobs/store/job-change.ts";
 import { DueBatches, type DueWork, type LoopParts } from "./due-batches.ts";
-import { expiry, promotion } from "../../dispatch/loops/due-work.ts";
+import { expiry, promotion } from "../../due-work.ts";
 import { runApart } from "./run-apart.ts";
-import { pruneJobs } from "../../dispatch/loops/prune-jobs.ts";
+import { pruneJobs } from "../../prune-jobs.ts";
 import { reapGoneOnce, Reaper, type ReapOptions } from "../../cluster/dispatch/reaper.ts";
 import { ServerLease } from "../../cluster/dispatch/server-lease.ts";
 

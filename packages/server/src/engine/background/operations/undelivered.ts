@@ -9,7 +9,7 @@ import { read } from "../../../db/read.ts";
 import { withRetry } from "../../../db/retry.ts";
 import type { UndeliveredView } from "../domain/undelivered-view.ts";
 import { undeliveredList, undeliveredRequest } from "../store/undelivered.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 
 export const UNDELIVERED = {
   /** Newest first. @throws AppError invalid_cursor, invalid_argument */

@@ -18,7 +18,7 @@ import {
   bulkChangeList,
 } from "../store/bulk-change.ts";
 import { statesWithin } from "../transactions/change-jobs.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 import { countQuickly } from "../../jobs/operations/job-lists.ts";
 import { OF_FILTER } from "../../jobs/operations/job-policy.ts";
 

@@ -21,7 +21,7 @@ import {
   settleRequest,
   withRequestId,
 } from "../../submit/transactions/request-ids.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 import { checkJobId, OF_FILTER, OF_JOB, requireJob, systemJobNeeds } from "../../jobs/operations/job-policy.ts";
 import { submitGroup } from "../../submit/operations/submit-group.ts";
 

@@ -21,7 +21,7 @@ import { refusalList, refusalNote } from "../store/refusal.ts";
 import { serverList, writeCheck } from "../store/server.ts";
 import { workerList, workerTasks } from "../../workers/store/worker.ts";
 import { changeLeader, drainServer } from "../transactions/change-cluster.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 
 /** A database that takes longer than this to say anything is not one to send jobs to. */
 const READY_MS_MAX = 2_000;

@@ -17,7 +17,7 @@ import {
   knownErrorDelete,
   knownErrorPut,
 } from "../store/error-group.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 import { OF_FILTER } from "../../jobs/operations/job-policy.ts";
 
 const CHANGES = {

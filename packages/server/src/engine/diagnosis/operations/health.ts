@@ -7,7 +7,7 @@ import { riskFindings, riskViews } from "../../risks/domain/risk-list.ts";
 import type { DiagnosisView, LoopView } from "../../risks/domain/health-view.ts";
 import { RISK_PAYLOADS, type RiskView } from "../../risks/domain/risk-view.ts";
 import { setAsideList } from "../../background/store/quarantine.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 
 const READS = { ...GLOBAL, permission: "servers:read", object: "none", payloads: "none" } as const;
 

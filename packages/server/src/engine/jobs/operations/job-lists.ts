@@ -28,7 +28,7 @@ import {
   jobCounts,
   jobList,
 } from "../store/job-read.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 import { JOB_PAYLOADS, OF_FILTER, withinTasks, withoutRunPayloads } from "./job-policy.ts";
 
 /** Rows of each table that a count for programs looks at: up to seconds of PostgreSQL's time. */

@@ -13,7 +13,7 @@ import { EVENT_TASK, queueOf, SYSTEM_QUEUE } from "../domain/new-job.ts";
 import type { JobFilter } from "../domain/job-filter.ts";
 import type { JobView } from "../domain/job-view.ts";
 import { jobGet } from "../store/job-read.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 
 /** For operations whose first argument is the id of a job. */
 export const OF_JOB = {

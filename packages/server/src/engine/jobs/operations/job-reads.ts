@@ -9,7 +9,7 @@ import { withRetry } from "../../../db/retry.ts";
 import type { JobSpec } from "../domain/job-spec.ts";
 import type { AttemptView, JobView, LogLineView } from "../domain/job-view.ts";
 import { attemptList, jobSpecGet, jobStep, logList } from "../store/job-read.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 import {
   checkJobId,
   isOfFunction,

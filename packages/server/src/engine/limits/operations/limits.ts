@@ -18,7 +18,7 @@ import { limitList, limitPut, limitUse } from "../store/job-limit.ts";
 import { resourceLock } from "../../jobs/store/namespace.ts";
 import { inactiveLimitExists } from "../store/inactive-declaration.ts";
 import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 import { checkJobId, OF_JOB, requireJob } from "../../jobs/operations/job-policy.ts";
 import { skipDeadJob } from "../transactions/wake-ordered-keys.ts";
 

@@ -14,7 +14,7 @@ import type { QueueView } from "../domain/queue-view.ts";
 import { jobMinuteList, type MinutesOf } from "../../diagnosis/store/job-minute.ts";
 import { queueList } from "../store/lane.ts";
 import { beginPause, endPause } from "../../changes/transactions/change-pauses.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 
 const READS = {
   ...IN_NAMESPACE,

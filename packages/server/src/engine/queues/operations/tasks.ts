@@ -13,7 +13,7 @@ import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
 import { checkDefinition } from "../../jobs/domain/check-spec.ts";
 import type { TaskDefinition } from "../domain/task-view.ts";
 import * as laneStore from "../store/lane.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 
 export const TASKS = {
   taskList: operation({

@@ -8,7 +8,7 @@ import { withRetry } from "../../../db/retry.ts";
 import type { SecretView } from "../domain/secret-view.ts";
 import { secretDelete, secretList } from "../store/secret.ts";
 import { writeSecret, type NewSecret } from "../transactions/secrets.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 
 const SHORT =
   `A value of at most ${SHORT_SECRET_CHARACTERS_MAX} characters is redacted only as a whole word, and also where that word ` +

@@ -2,7 +2,7 @@
 import type { JobSpans } from "../../workers/dispatch/job-spans.ts";
 import type { JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
 import { withRequestId } from "../transactions/request-ids.ts";
-import type { EngineContext } from "../../operations/context.ts";
+import type { EngineContext } from "../../context.ts";
 
 type Results = readonly SubmitResult[];
 

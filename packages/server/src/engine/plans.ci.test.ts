@@ -2,21 +2,21 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { ALL } from "../../db/among.ts";
-import { jobExpired } from "../jobs/store/job-change.ts";
-import { aDatabase } from "../../../test/database.ts";
-import { aLane, aNewJob, aShare, aWorker, leaseFrom } from "../../../test/engine/a-job.ts";
-import { nodesOf, pagesOf, plansOf } from "../../../test/plans.ts";
-import { suiteCleanup } from "../../../test/suite.ts";
-import { until } from "../../../test/until.ts";
-import type { Database, Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import { jobLockMany } from "../jobs/store/job-change.ts";
-import { jobInsert } from "../submit/store/job-insert.ts";
-import { attemptOwned, jobFinish, jobReschedule, jobSucceed } from "../outcomes/store/job-finish.ts";
-import { jobInputs, jobLease, jobRunning, laneReady } from "../lease/store/job-lease.ts";
-import { jobProgress } from "../outcomes/store/job-notes.ts";
-import { leaseBatchTidy } from "../jobs/store/lease-batch.ts";
+import { ALL } from "../db/among.ts";
+import { jobExpired } from "./jobs/store/job-change.ts";
+import { aDatabase } from "../../test/database.ts";
+import { aLane, aNewJob, aShare, aWorker, leaseFrom } from "../../test/engine/a-job.ts";
+import { nodesOf, pagesOf, plansOf } from "../../test/plans.ts";
+import { suiteCleanup } from "../../test/suite.ts";
+import { until } from "../../test/until.ts";
+import type { Database, Db } from "../db/db.ts";
+import { sql } from "../db/sql.ts";
+import { jobLockMany } from "./jobs/store/job-change.ts";
+import { jobInsert } from "./submit/store/job-insert.ts";
+import { attemptOwned, jobFinish, jobReschedule, jobSucceed } from "./outcomes/store/job-finish.ts";
+import { jobInputs, jobLease, jobRunning, laneReady } from "./lease/store/job-lease.ts";
+import { jobProgress } from "./outcomes/store/job-notes.ts";
+import { leaseBatchTidy } from "./jobs/store/lease-batch.ts";
 
 const JOBS = 10_000;
 const BATCH = 10;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { anEngine } from "../../../test/an-engine.ts";
-import { aDatabase, aDatabaseConnection } from "../../../test/database.ts";
-import { suiteCleanup } from "../../../test/suite.ts";
-import { openDatabase } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import { anEngine } from "../../test/an-engine.ts";
+import { aDatabase, aDatabaseConnection } from "../../test/database.ts";
+import { suiteCleanup } from "../../test/suite.ts";
+import { openDatabase } from "../db/db.ts";
+import { sql } from "../db/sql.ts";
 
 describe("operations while the database is unreachable", () => {
   const cleanup = suiteCleanup();

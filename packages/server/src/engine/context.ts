@@ -1,0 +1,60 @@
+import type { ReadReplica } from "../db/replica/read-replica.ts";
+import type { LoopReports } from "./cluster/dispatch/loop-reports.ts";
+import type { Page } from "../base/page.ts";
+import type { Scope } from "../base/scope.ts";
+import type { RiskReader } from "./risks/dispatch/risk-reader.ts";
+import type { Untidy } from "./jobs/domain/untidy.ts";
+import type { Database } from "../db/db.ts";
+import type { HoldReader } from "./diagnosis/dispatch/wait-reason-reader.ts";
+import type { JobSpans } from "./workers/dispatch/job-spans.ts";
+import type { Lanes } from "./queues/dispatch/lanes.ts";
+import type { SharedReads } from "./background/dispatch/shared-reads.ts";
+import type { Quotas } from "./submit/dispatch/quotas.ts";
+import type { Submissions } from "./submit/dispatch/submit.ts";
+import type { Summaries } from "./diagnosis/dispatch/summaries.ts";
+import type { Watchers } from "./watching/dispatch/watchers.ts";
+import type { LeaseRenewals } from "./connections/dispatch/lease-renewals.ts";
+import type { WorkerDoor } from "./connections/dispatch/worker-endpoint.ts";
+import type { AroundSubmit } from "./jobs/domain/job-spec.ts";
+import type { ErrorGroups } from "./jobs/domain/job-statistics.ts";
+import type { JobView } from "./jobs/domain/job-view.ts";
+import type { RiskView } from "./risks/domain/risk-view.ts";
+import type { Effects } from "./jobs/transactions/effects.ts";
+import type { JobOwners } from "./jobs/transactions/job-owner.ts";
+import type { SecretKeys } from "./secrets/transactions/secrets.ts";
+import type { Manifests } from "./deployments/dispatch/manifests.ts";
+
+/** What the engine offers to the operations of all modules. */
+export interface EngineParts {
+  readonly db: Database;
+  /** For callers' queries, with a bound on how long a statement takes. */
+  readonly reads: Database;
+  /** Takes the place of `reads` in some calls: see app/display.ts. */
+  readonly replica?: ReadReplica | undefined;
+  readonly lanes: Lanes;
+  readonly manifests: Manifests;
+  readonly submissions: Submissions;
+  readonly aroundSubmit: AroundSubmit | undefined;
+  readonly quotas: Quotas;
+  readonly watchers: Watchers;
+  readonly holds: HoldReader;
+  readonly risks: RiskReader;
+  readonly workerDoor: WorkerDoor;
+  readonly leaseRenewals: LeaseRenewals;
+  readonly owners: JobOwners;
+  readonly databaseConnections: number | undefined;
+  readonly connectionCount?: (() => number) | undefined;
+  readonly loopReports: LoopReports;
+  readonly summaries: Summaries;
+  readonly sharedJobs: SharedReads<Page<JobView>>;
+  readonly sharedErrors: SharedReads<ErrorGroups>;
+  readonly sharedRisks: SharedReads<readonly RiskView[]>;
+  readonly secretKeys: SecretKeys;
+  /** Absent: nothing is traced. */
+  readonly spans: JobSpans | undefined;
+  readonly announce: (effects: Effects) => void;
+  readonly isStopping: () => boolean;
+  readonly untidy: Untidy;
+}
+
+export type EngineContext = EngineParts & Scope;
