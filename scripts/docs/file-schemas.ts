@@ -16,7 +16,7 @@ import {
   CalendarsFile,
   SchedulesFile,
 } from "../../packages/server/src/schedules/domain/schedules-file.ts";
-import { workflowShape } from "../../packages/server/src/workflows/domain/read-definition.ts";
+import { workflowShape } from "../../packages/server/src/workflows/definitions/domain/read-definition.ts";
 
 type Schema = z.core.JSONSchema.BaseSchema;
 

@@ -11,7 +11,7 @@ import {
   MemoryRun,
   type World,
 } from "../../packages/server/test/functions/memory-server.ts";
-import { approvalSignal } from "../../packages/server/src/workflows/domain/approval-signal.ts";
+import { approvalSignal } from "../../packages/server/src/workflows/definitions/domain/approval-signal.ts";
 
 export type NewWorker = () => Pick<Task, "run"> | undefined;
 

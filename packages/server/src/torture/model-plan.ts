@@ -15,7 +15,7 @@ import type {
   StepDefinition,
   StepDefinitions,
   WorkflowDefinition,
-} from "../workflows/domain/definition.ts";
+} from "../workflows/definitions/domain/definition.ts";
 import { jobEnd, type Luck } from "./model-task.ts";
 import { generateWorkflow, MODEL_INPUT, type Choose } from "./model/generate-workflow.ts";
 import { ReferenceWorld } from "./model/reference-world.ts";

@@ -7,7 +7,7 @@ import { Deployments } from "./deployments.ts";
 import type { MemoryRun } from "./memory-server.ts";
 import { MemorySite, type Foreign, type Sdks } from "./memory-site.ts";
 import { storyReport } from "./story-report.ts";
-import { approvalSignal } from "../../src/workflows/domain/approval-signal.ts";
+import { approvalSignal } from "../../src/workflows/definitions/domain/approval-signal.ts";
 
 const TURNS_MAX = 20_000;
 const RETRIES_MAX = 4;

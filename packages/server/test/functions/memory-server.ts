@@ -7,7 +7,7 @@ import { recordFromMessage, recordMessage } from "../../src/api/grpc/workers/che
 import { LOWEST_ID } from "../../src/base/job-id.ts";
 import type { Caller } from "../../src/base/scope.ts";
 import type { Entry } from "../../src/torture/effects/bank.ts";
-import { compileWorkflow } from "../../src/workflows/domain/compile-workflow.ts";
+import { compileWorkflow } from "../../src/workflows/definitions/domain/compile-workflow.ts";
 import * as decision from "../../src/workflows/domain/decision.ts";
 import { admitted, checkRecord } from "../../src/workflows/domain/functions/checkpoint.ts";
 import * as decider from "../../src/workflows/domain/functions/decide-function.ts";

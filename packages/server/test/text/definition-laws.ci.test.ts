@@ -12,8 +12,8 @@ import { PolicyFile } from "../../src/config/policy-file.ts";
 import { checkChannel } from "../../src/notifications/domain/channel.ts";
 import { NotificationRule } from "../../src/notifications/domain/notification-rule.ts";
 import { CalendarsFile, SchedulesFile } from "../../src/schedules/domain/schedules-file.ts";
-import { checkWorkflow } from "../../src/workflows/domain/check-workflow.ts";
-import { readDefinition } from "../../src/workflows/domain/read-definition.ts";
+import { checkWorkflow } from "../../src/workflows/definitions/domain/check-workflow.ts";
+import { readDefinition } from "../../src/workflows/definitions/domain/read-definition.ts";
 import * as samples from "./sample-definitions.ts";
 
 interface Kind {

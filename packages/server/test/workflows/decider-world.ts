@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readJson } from "../../src/base/json/exact-json.ts";
 import type { Move, Sight, World } from "../../src/torture/model/world.ts";
 import { dialectOf } from "../../src/compat/conductor/legacy/dialect.ts";
-import { compileWorkflow } from "../../src/workflows/domain/compile-workflow.ts";
+import { compileWorkflow } from "../../src/workflows/definitions/domain/compile-workflow.ts";
 import { decide } from "../../src/workflows/domain/decide.ts";
 import { hasLeftovers, hasOnlyDoubts } from "../../src/workflows/domain/decider/compensate.ts";
 import { trackKeys } from "../../src/workflows/domain/decider/keys.ts";
@@ -20,8 +20,8 @@ import {
   type StartedRun,
   type ValueRef,
 } from "../../src/workflows/domain/decision.ts";
-import type { WorkflowDefinition } from "../../src/workflows/domain/definition.ts";
-import type { Program } from "../../src/workflows/domain/program.ts";
+import type { WorkflowDefinition } from "../../src/workflows/definitions/domain/definition.ts";
+import type { Program } from "../../src/workflows/definitions/domain/program.ts";
 import {
   initialState,
   readState,

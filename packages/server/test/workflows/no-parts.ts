@@ -5,7 +5,7 @@ import { ApprovalLinks } from "../../src/workflows/transactions/approval-links.t
 import { deciderOf } from "../../src/workflows/transactions/deciders/choose-decider.ts";
 import { HistoryFeed } from "../../src/workflows/transactions/history-feed.ts";
 import { Journals } from "../../src/workflows/transactions/journals.ts";
-import { Programs } from "../../src/workflows/transactions/programs.ts";
+import { Programs } from "../../src/workflows/definitions/transactions/programs.ts";
 import { ValueCache } from "../../src/workflows/transactions/read-values.ts";
 import type { RunParts } from "../../src/workflows/transactions/run-parts.ts";
 

@@ -13,7 +13,7 @@ import {
 } from "../../src/workflows/store/run-limit.ts";
 import { runInsert, runLock, type NewRun } from "../../src/workflows/store/run.ts";
 import { endDeadlocks } from "../../src/workflows/transactions/end-deadlocks.ts";
-import { keepProgram } from "../../src/workflows/transactions/keep-program.ts";
+import { keepProgram } from "../../src/workflows/definitions/transactions/keep-program.ts";
 import { aroundQueries } from "../around-queries.ts";
 import { aDatabase } from "../database.ts";
 import { pagesOf, plansOf } from "../plans.ts";

@@ -7,7 +7,7 @@ import { createClient, createWorker, type Client, type WorkerLogger } from "@bat
 import { builtInTasks } from "@baton/tasks";
 import { parse } from "yaml";
 
-import { checkWorkflow } from "../../src/workflows/domain/check-workflow.ts";
+import { checkWorkflow } from "../../src/workflows/definitions/domain/check-workflow.ts";
 import { aServer } from "../cli.ts";
 import { suiteCleanup } from "../suite.ts";
 

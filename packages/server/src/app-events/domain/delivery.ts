@@ -7,7 +7,7 @@ import { fillKey, passesFilter } from "../../base/expression/trigger.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { REASON_CHARACTERS_MAX } from "../../base/limits.ts";
 import { tagValues } from "../../engine/limits/domain/job-limit.ts";
-import type { EventRule } from "../../workflows/domain/program.ts";
+import type { EventRule } from "../../workflows/definitions/domain/program.ts";
 import type { DeliveryView, NewAppEvent } from "./app-event.ts";
 
 export interface NamedEvent extends NewAppEvent {

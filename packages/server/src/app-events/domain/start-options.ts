@@ -18,7 +18,7 @@ import { readShape } from "../../base/shape/read-shape.ts";
 import { fields } from "../../base/shape/shapes.ts";
 import { checkOptions } from "../../engine/jobs/domain/check-options.ts";
 import { optionShapes } from "../../engine/jobs/domain/option-shapes.ts";
-import { EVENT_NAMES } from "../../workflows/domain/messages/event-rules.ts";
+import { EVENT_NAMES } from "../../workflows/definitions/domain/event-rules.ts";
 import type { SubscriptionSpec } from "./app-event.ts";
 
 /** So that a list of subscriptions fits into one message. */

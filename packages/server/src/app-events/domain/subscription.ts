@@ -7,7 +7,7 @@ import { contentOf } from "../../base/json/fingerprints.ts";
 import { checkName, checkWorkName, problemAt, show, type SpecProblem } from "../../base/names.ts";
 import { workflowOf } from "../../engine/jobs/domain/job-target.ts";
 import { FUNCTION_TASK_PREFIX } from "../../engine/jobs/domain/job.ts";
-import { EVENT_NAMES } from "../../workflows/domain/messages/event-rules.ts";
+import { EVENT_NAMES } from "../../workflows/definitions/domain/event-rules.ts";
 import type { SubscriptionSpec } from "./app-event.ts";
 import { checkStartOptions } from "./start-options.ts";
 import { UNNAMED } from "../../engine/deployments/domain/manifest.ts";

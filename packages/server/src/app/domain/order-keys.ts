@@ -17,9 +17,9 @@ import type { ExpressionContext } from "../../base/expression/evaluate-expressio
 import { fillInput, fillKey, passesFilter } from "../../base/expression/trigger.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import type { PermitsOfJob } from "../../engine/limits/domain/job-limit.ts";
-import { runKeyOf } from "../../workflows/domain/messages/event-rules.ts";
-import type { EventRule, Program } from "../../workflows/domain/program.ts";
-import { limitOfRun } from "../../workflows/domain/run-limit.ts";
+import { runKeyOf } from "../../workflows/definitions/domain/event-rules.ts";
+import type { EventRule, Program } from "../../workflows/definitions/domain/program.ts";
+import { limitOfRun } from "../../workflows/definitions/domain/run-limit.ts";
 import { attempt, debounceIdOf, type Intent, type IntentOf } from "./order-intent.ts";
 import { WHOLE_PAYLOAD } from "../../engine/deployments/domain/templates.ts";
 

@@ -27,7 +27,7 @@ import type { ScheduleContext } from "../../schedules/operations/schedule-views.
 import type { WorkflowContext } from "../../workflows/operations/context.ts";
 import { RUN_CHANGES } from "../../workflows/operations/run-changes.ts";
 import { runGet } from "../../workflows/operations/run-reads.ts";
-import { WORKFLOWS } from "../../workflows/operations/workflows.ts";
+import { WORKFLOWS } from "../../workflows/definitions/operations/workflows.ts";
 
 type HoldContext = ScheduleContext & WorkflowContext;
 

@@ -2,7 +2,7 @@ import type { Client, WorkflowView } from "@baton/sdk";
 import { FUNCTION_STEP } from "@baton/sdk/internal";
 import { Command } from "commander";
 
-import type { WorkflowDefinition } from "../../workflows/domain/definition.ts";
+import type { WorkflowDefinition } from "../../workflows/definitions/domain/definition.ts";
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { parseInteger, parseList } from "../input/option-values.ts";
 import { missingParts } from "../input/workflow-parts.ts";

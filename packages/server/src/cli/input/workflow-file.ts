@@ -1,8 +1,8 @@
 /** Workflows from YAML and JSON files and from modules, with the places of what is wrong with them. */
 import type { SpecProblem } from "../../base/names.ts";
 import { NO_PLACE, problemText, type FileProblem } from "../../config/definition-file.ts";
-import { checkWorkflow } from "../../workflows/domain/check-workflow.ts";
-import type { WorkflowDefinition } from "../../workflows/domain/definition.ts";
+import { checkWorkflow } from "../../workflows/definitions/domain/check-workflow.ts";
+import type { WorkflowDefinition } from "../../workflows/definitions/domain/definition.ts";
 import { warn } from "../output/warnings.ts";
 import { readDefinitionFile } from "./definitions.ts";
 import { isModuleFile } from "./input.ts";

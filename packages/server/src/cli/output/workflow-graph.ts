@@ -1,8 +1,8 @@
 /** The graph of a workflow for people: its steps, what they do and when. */
 import { isNested } from "../../base/json/exact-json.ts";
-import { compileWorkflow } from "../../workflows/domain/compile-workflow.ts";
-import type { WorkflowDefinition } from "../../workflows/domain/definition.ts";
-import type { Program, Step, StepAction } from "../../workflows/domain/program.ts";
+import { compileWorkflow } from "../../workflows/definitions/domain/compile-workflow.ts";
+import type { WorkflowDefinition } from "../../workflows/definitions/domain/definition.ts";
+import type { Program, Step, StepAction } from "../../workflows/definitions/domain/program.ts";
 import { countText } from "../../base/count-text.ts";
 import { stepLines, type GraphStep } from "./step-graph.ts";
 import { stepLinesText, type Cell } from "./step-lines-text.ts";

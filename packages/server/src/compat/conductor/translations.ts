@@ -4,7 +4,7 @@
  */
 import { CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
 import type { Config } from "../../config/config.ts";
-import type { Translations } from "../../workflows/domain/dialect.ts";
+import type { Translations } from "../../workflows/definitions/domain/dialect.ts";
 import type { Interpreter } from "../../workflows/domain/interpreter.ts";
 import { outputOf, plainTasks, type Execution, type ExecutionFacts } from "./domain/execution.ts";
 import { isBranch, outlineOf, translateGiven } from "./domain/given-workflow.ts";

@@ -1,5 +1,5 @@
 /** Names the source of chunks. Attempts with the same source replace each other, also across the jobs of a repair. */
-import { unpackStep, type Program } from "../../workflows/domain/program.ts";
+import { unpackStep, type Program } from "../../workflows/definitions/domain/program.ts";
 import type { RunState } from "../../workflows/domain/run-state.ts";
 
 export interface SourceJob {

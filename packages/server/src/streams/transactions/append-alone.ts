@@ -1,6 +1,6 @@
 /** An append that needs a decision: it is the first of its writer or to its stream, or the statement of its batch has left it out. */
 import type { Transaction } from "../../db/transaction.ts";
-import type { Program } from "../../workflows/domain/program.ts";
+import type { Program } from "../../workflows/definitions/domain/program.ts";
 import { sourceInRun } from "../domain/source.ts";
 import { STREAM_BYTES_MAX, STREAMS_MAX, type Append, type AppendAck } from "../domain/stream.ts";
 import * as store from "../store/stream-write.ts";

@@ -3,7 +3,7 @@ import type {
   StepDefinition,
   StepDefinitions,
   WorkflowDefinition,
-} from "../../workflows/domain/definition.ts";
+} from "../../workflows/definitions/domain/definition.ts";
 
 /** Gives a whole number below `count`. */
 export type Choose = (count: number) => number;

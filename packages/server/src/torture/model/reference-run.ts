@@ -6,7 +6,7 @@ import type {
   StepDefinition,
   StepDefinitions,
   WorkflowDefinition,
-} from "../../workflows/domain/definition.ts";
+} from "../../workflows/definitions/domain/definition.ts";
 import type { StepState } from "../../workflows/domain/run-state.ts";
 import { Memory, type Place } from "./reference-memory.ts";
 import * as steps from "./reference-steps.ts";

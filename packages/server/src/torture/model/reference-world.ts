@@ -1,5 +1,5 @@
 /** A root run of the reference interpreter with its jobs and child runs. Runs tell each other things by messages. */
-import type { WorkflowDefinition } from "../../workflows/domain/definition.ts";
+import type { WorkflowDefinition } from "../../workflows/definitions/domain/definition.ts";
 import * as commands from "./reference-commands.ts";
 import { hasCompensation, ReferenceRun, signalOf, type Node, type Work } from "./reference-run.ts";
 import { shownState } from "./reference-steps.ts";

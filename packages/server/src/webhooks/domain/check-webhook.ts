@@ -3,7 +3,7 @@ import type { Reference } from "../../base/expression/template-input.ts";
 import { checkFilter, checkInput, checkKey } from "../../base/expression/trigger.ts";
 import { checkName, checkWorkName, show } from "../../base/names.ts";
 import { refuse } from "../../base/pages.ts";
-import { checkSignalName } from "../../workflows/domain/messages/event-rules.ts";
+import { checkSignalName } from "../../workflows/definitions/domain/event-rules.ts";
 import { KEY_FIELDS, TEMPLATE_HEADERS } from "./delivery.ts";
 import type { WebhookDefinition } from "./webhook.ts";
 import { ASK_WAIT_MS } from "../../workflows/domain/messages/message.ts";

@@ -7,13 +7,13 @@ import { withRetry } from "../../db/retry.ts";
 import { checkRunOptions } from "../../engine/jobs/domain/check-spec.ts";
 import { delayLeftMs } from "../../engine/jobs/domain/new-job.ts";
 import { opaqueRefusal } from "../domain/opaque-input.ts";
-import { impliedSchemaOf, type Program } from "../domain/program.ts";
+import { impliedSchemaOf, type Program } from "../definitions/domain/program.ts";
 import { runFingerprints } from "../domain/run-fingerprints.ts";
-import { limitOfRun } from "../domain/run-limit.ts";
+import { limitOfRun } from "../definitions/domain/run-limit.ts";
 import type { RunRequest } from "../domain/run-request.ts";
 import type { RunParts, RunStart } from "../transactions/run-parts.ts";
 import type { KeyedRun } from "../transactions/start-keyed-runs.ts";
-import type { WorkflowLookup } from "./workflow-lookup.ts";
+import type { WorkflowLookup } from "../definitions/dispatch/workflow-lookup.ts";
 import { runMapping, type Mapping } from "../../engine/deployments/domain/templates.ts";
 
 export type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;

@@ -3,7 +3,7 @@
  * while a run goes on is remembered: a step of a chain needs none.
  */
 import { isolate } from "../../db/isolate.ts";
-import { unpackStep, type Program } from "../domain/program.ts";
+import { unpackStep, type Program } from "../definitions/domain/program.ts";
 import type { StepPlace } from "../domain/run-view.ts";
 import type { RunPlaceRow } from "../store/run-read.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { dialectOf } from "../../compat/conductor/legacy/dialect.ts";
-import { compileWorkflow } from "./compile-workflow.ts";
+import { compileWorkflow } from "../definitions/domain/compile-workflow.ts";
 import { decide } from "./decide.ts";
 import {
   valueKey,
@@ -11,8 +11,8 @@ import {
   type StartedJob,
   type TimerKind,
 } from "./decision.ts";
-import type { StepDefinitions, WorkflowDefinition } from "./definition.ts";
-import type { Program } from "./program.ts";
+import type { StepDefinitions, WorkflowDefinition } from "../definitions/domain/definition.ts";
+import type { Program } from "../definitions/domain/program.ts";
 import { initialState, type RunState } from "./run-state.ts";
 
 const BUDGET = { characters: Infinity, changes: Infinity };

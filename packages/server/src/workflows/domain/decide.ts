@@ -29,8 +29,8 @@ import {
   type Needs,
   type TimerKind,
 } from "./decision.ts";
-import type { DialectFacts } from "./dialect.ts";
-import type { Program } from "./program.ts";
+import type { DialectFacts } from "../definitions/domain/dialect.ts";
+import type { Program } from "../definitions/domain/program.ts";
 import { breakOff, copyState, type RunState } from "./run-state.ts";
 import { setUnresolved } from "./repairs/unresolved.ts";
 

@@ -3,7 +3,7 @@ import type { SpecProblem } from "../../base/names.ts";
 import type { Caller } from "../../base/scope.ts";
 import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
 import type { FinalState, JobError } from "../../engine/jobs/domain/job.ts";
-import type { TranslatedLater } from "./program.ts";
+import type { TranslatedLater } from "../definitions/domain/program.ts";
 import type { PlannedStep } from "./repairs/retry-plan.ts";
 import type { ApprovalRequest, Repair, RunState, StepState } from "./run-state.ts";
 import type { CheckedRecord, WakeUp } from "./functions/checked-record.ts";

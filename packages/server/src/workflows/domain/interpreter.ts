@@ -7,7 +7,7 @@ import type { JobError, JobState } from "../../engine/jobs/domain/job.ts";
 import type { TaskDefinition } from "../../engine/queues/domain/task-view.ts";
 import type { Ended, Happening, RunEnd, StartedRun } from "./decision.ts";
 import type { Journal, ReadPayloads } from "./journal.ts";
-import type { Program } from "./program.ts";
+import type { Program } from "../definitions/domain/program.ts";
 import type { RunState, StepState } from "./run-state.ts";
 
 export interface Interpreter {

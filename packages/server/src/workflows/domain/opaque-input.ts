@@ -4,8 +4,8 @@ import { AppError } from "../../base/errors.ts";
 import { containsOpaque, OPAQUE_WORDS } from "../../base/json/opaque-json.ts";
 import { OPAQUE_KEY } from "../../engine/limits/domain/job-limit.ts";
 import type { Happening } from "./decision.ts";
-import type { Program } from "./program.ts";
-import { limitOfRun } from "./run-limit.ts";
+import type { Program } from "../definitions/domain/program.ts";
+import { limitOfRun } from "../definitions/domain/run-limit.ts";
 
 /** Why a run cannot start with the opaque values of this input. A function's worker checks its schema itself. */
 export function opaqueRefusal(

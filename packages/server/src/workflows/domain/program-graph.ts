@@ -1,5 +1,5 @@
 /** What follows from a program's steps, computed once for each program. */
-import type { Program } from "./program.ts";
+import type { Program } from "../definitions/domain/program.ts";
 import { hasEnded, TOP, type StepState, type StepStates } from "./run-state.ts";
 import {
   cyclesOf,
@@ -7,7 +7,7 @@ import {
   isInside,
   statedOrder,
   type Dependencies,
-} from "./step-order.ts";
+} from "../definitions/domain/step-order.ts";
 
 /** The block of the steps in `finally`. */
 export const FINALLY = -2;

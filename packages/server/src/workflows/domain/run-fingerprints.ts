@@ -1,6 +1,6 @@
 /** Tells whether two starts with one idempotency key ask for the same run. */
 import { fingerprintsOf, type Fingerprints } from "../../base/json/fingerprints.ts";
-import { RULES, type Program } from "./program.ts";
+import { RULES, type Program } from "../definitions/domain/program.ts";
 import type { RunRequest } from "./run-request.ts";
 
 interface Started {

@@ -4,7 +4,7 @@ import { Type } from "typebox";
 import { instant, jsonText, optional, refTo, resource, type View } from "../../base/schema.ts";
 import { Attempt } from "../../engine/jobs/domain/job-view.ts";
 import type { StepChange } from "./decision.ts";
-import type { Program } from "./program.ts";
+import type { Program } from "../definitions/domain/program.ts";
 import { requestFields, RunStep } from "./run-schemas.ts";
 
 export const RUN_COMMAND_KINDS = [

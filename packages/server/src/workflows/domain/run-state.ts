@@ -1,7 +1,7 @@
 /** What a run knows between two decisions. It is kept as JSON text; only {@link decide} reads and changes it. */
 import { readJson } from "../../base/json/exact-json.ts";
 import type { JobError } from "../../engine/jobs/domain/job.ts";
-import { unpackStep, type Program, type TakenRules } from "./program.ts";
+import { unpackStep, type Program, type TakenRules } from "../definitions/domain/program.ts";
 import type { FunctionState } from "./functions/function-state.ts";
 import type { RepairOptions, Retry, RetryDecision } from "./repairs/retry-plan.ts";
 import type { RunNotices, UnresolvedStep } from "./repairs/unresolved.ts";

@@ -6,7 +6,7 @@ import { isUuid } from "../../base/job-id.ts";
 import { show, type SpecProblem } from "../../base/names.ts";
 import type { Permission } from "../../base/scope.ts";
 import type { Address, KeyAddress } from "./messages/message.ts";
-import { approvedStep } from "./approval-signal.ts";
+import { approvedStep } from "../definitions/domain/approval-signal.ts";
 
 const KINDS = ["streams", "messages", "state"] as const;
 export type GrantKind = (typeof KINDS)[number];

@@ -1,7 +1,7 @@
 /** Workflows and runs as callers see them. */
 import type { View } from "../../base/schema.ts";
-import type { WorkflowDefinition } from "./definition.ts";
-import type { Approvers } from "./program.ts";
+import type { WorkflowDefinition } from "../definitions/domain/definition.ts";
+import type { Approvers } from "../definitions/domain/program.ts";
 import type {
   RetryPlan,
   Run,

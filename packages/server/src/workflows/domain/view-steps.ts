@@ -1,7 +1,7 @@
 /** The steps of a run as people see them: from its program, its state and its history. */
 import type { Decision, StepChange } from "./decision.ts";
 import { graphOf, shownState } from "./program-graph.ts";
-import { approvalOf, isOutputKept, unpackStep, type Program, type Step } from "./program.ts";
+import { approvalOf, isOutputKept, unpackStep, type Program, type Step } from "../definitions/domain/program.ts";
 import {
   requestOf,
   StepStates,

@@ -8,7 +8,7 @@ import { read } from "../../db/read.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import type { ApprovalListView } from "../domain/approvals/approval-view.ts";
 import { decisionText, isApprover } from "../domain/approvals/approvers.ts";
-import { approvalOf } from "../domain/program.ts";
+import { approvalOf } from "../definitions/domain/program.ts";
 import {
   approvalPlaces,
   approvalPrograms,

@@ -5,7 +5,7 @@ import type { EngineContext } from "../../engine/context.ts";
 import type { LargeHistories } from "../dispatch/large-histories.ts";
 import type { RunStarts } from "../dispatch/run-starts.ts";
 import type { StepPlaces } from "../dispatch/step-places.ts";
-import type { WorkflowLookup } from "../dispatch/workflow-lookup.ts";
+import type { WorkflowLookup } from "../definitions/dispatch/workflow-lookup.ts";
 import type { RunParts } from "../transactions/run-parts.ts";
 import type { Checkpoints } from "../dispatch/checkpoints.ts";
 import type { AddressQueues } from "../dispatch/address-queues.ts";

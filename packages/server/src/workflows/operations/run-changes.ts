@@ -42,7 +42,7 @@ import { deciderOf } from "../transactions/deciders/choose-decider.ts";
 import type { LockedRun } from "../transactions/deciders/decider.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { requireRun } from "./run-reads.ts";
-import { approvedStep } from "../domain/approval-signal.ts";
+import { approvedStep } from "../definitions/domain/approval-signal.ts";
 
 export interface Signal {
   readonly name: string;

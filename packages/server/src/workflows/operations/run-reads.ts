@@ -15,7 +15,7 @@ import { OF_WORKER, withoutOutput } from "../../engine/jobs/operations/job-polic
 import { codeVersionQueues } from "../../engine/workers/store/code-version.ts";
 import { SMALL_HISTORY_RECORDS_MAX } from "../dispatch/large-histories.ts";
 import { StepPlaces, type PlacedRun } from "../dispatch/step-places.ts";
-import { keylessWarning } from "../domain/messages/event-rules.ts";
+import { keylessWarning } from "../definitions/domain/event-rules.ts";
 import { readState, startsAtMs } from "../domain/run-state.ts";
 import type {
   RunLogLine,

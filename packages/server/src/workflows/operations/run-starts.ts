@@ -15,13 +15,13 @@ import { numberedSpecs, repeatedKey } from "../../engine/jobs/domain/new-job.ts"
 import { entryIdOf, settleRequest, withRequestId } from "../../engine/submit/transactions/request-ids.ts";
 import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
 import { keyedRun, refuseWorkflow, type RunProgram } from "../dispatch/keyed-run.ts";
-import { checkWorkflow } from "../domain/check-workflow.ts";
-import type { WorkflowDefinition } from "../domain/definition.ts";
+import { checkWorkflow } from "../definitions/domain/check-workflow.ts";
+import type { WorkflowDefinition } from "../definitions/domain/definition.ts";
 import { opaqueRefusal } from "../domain/opaque-input.ts";
-import { RULES_OF_0075 } from "../domain/program.ts";
+import { RULES_OF_0075 } from "../definitions/domain/program.ts";
 import type { RunRequest } from "../domain/run-request.ts";
 import type { StartedRun } from "../domain/run-view.ts";
-import { keepNewProgram } from "../transactions/keep-program.ts";
+import { keepNewProgram } from "../definitions/transactions/keep-program.ts";
 import {
   isBatchable,
   isLimitedBulk,

@@ -2,8 +2,8 @@
 import { isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { bigintArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../db/sql.ts";
-import { ruleId } from "../domain/messages/event-rules.ts";
-import type { EventRule } from "../domain/program.ts";
+import { ruleId } from "../definitions/domain/event-rules.ts";
+import type { EventRule } from "../definitions/domain/program.ts";
 import { RESTART_MS_MAX } from "../../engine/deployments/domain/manifest.ts";
 import type { Templates } from "../../engine/deployments/domain/templates.ts";
 

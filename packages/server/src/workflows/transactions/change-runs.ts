@@ -17,7 +17,7 @@ import { advanceRuns } from "./advance-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
 import type { RunParts } from "./run-parts.ts";
-import { approvedStep } from "../domain/approval-signal.ts";
+import { approvedStep } from "../definitions/domain/approval-signal.ts";
 
 /** The run that a caller changes. */
 export interface ChangedRun {

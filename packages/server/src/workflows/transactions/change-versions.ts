@@ -3,8 +3,8 @@ import { AppError } from "../../base/errors.ts";
 import { show } from "../../base/names.ts";
 import { isPermitted, type Scope } from "../../base/scope.ts";
 import type { Database, Db } from "../../db/db.ts";
-import { ruleId, rulesOf } from "../domain/messages/event-rules.ts";
-import { workflowFind, workflowLock } from "../store/workflow.ts";
+import { ruleId, rulesOf } from "../definitions/domain/event-rules.ts";
+import { workflowFind, workflowLock } from "../definitions/store/workflow.ts";
 
 const PERMISSION = "app_events:change";
 

@@ -11,8 +11,8 @@ import { hasOnlyDoubts } from "../domain/decider/compensate.ts";
 import { trackKeys } from "../domain/decider/keys.ts";
 import type { Ended, RunEnd, StartedRun } from "../domain/decision.ts";
 import { opaqueRefusal } from "../domain/opaque-input.ts";
-import { impliedSchemaOf, type Program } from "../domain/program.ts";
-import { limitOfRun } from "../domain/run-limit.ts";
+import { impliedSchemaOf, type Program } from "../definitions/domain/program.ts";
+import { limitOfRun } from "../definitions/domain/run-limit.ts";
 import { initialState, writeState } from "../domain/run-state.ts";
 import {
   runAdopt,
@@ -26,8 +26,8 @@ import {
 import { runReceivedCopy } from "../store/run-value.ts";
 import * as store from "../store/run.ts";
 import { resumeTimer, timerDeleteCancels } from "../store/timer.ts";
-import { programFind, workflowProgram, type WorkflowProgram } from "../store/workflow.ts";
-import { keepProgram } from "./keep-program.ts";
+import { programFind, workflowProgram, type WorkflowProgram } from "../definitions/store/workflow.ts";
+import { keepProgram } from "../definitions/transactions/keep-program.ts";
 import type { Children, RunParts } from "./run-parts.ts";
 import { resubscribeRuns } from "./messages/subscribe-runs.ts";
 

@@ -17,7 +17,7 @@ import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
 import type { Happening } from "../domain/decision.ts";
 import { isRepair } from "../domain/functions/decide-function.ts";
 import { waitsOf } from "../domain/functions/function-state.ts";
-import { unpackStep, type KeyOnFailure, type Program } from "../domain/program.ts";
+import { unpackStep, type KeyOnFailure, type Program } from "../definitions/domain/program.ts";
 import type { RunState } from "../domain/run-state.ts";
 import type { DecidedRun } from "./run-parts.ts";
 

@@ -16,7 +16,7 @@ import { changeRun, runNotFound } from "./change-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { lockWaitingItem } from "./hand-signals.ts";
 import type { RunParts } from "./run-parts.ts";
-import { approvalSignal } from "../domain/approval-signal.ts";
+import { approvalSignal } from "../definitions/domain/approval-signal.ts";
 
 export type DecidedApproval = Pick<ApprovalView, "namespace" | "runId" | "step"> &
   Pick<Decision, "isApproved">;

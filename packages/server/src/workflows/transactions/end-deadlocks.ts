@@ -6,7 +6,7 @@
  */
 import type { Transaction } from "../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { findDeadlocks } from "../domain/run-limit.ts";
+import { findDeadlocks } from "../definitions/domain/run-limit.ts";
 import * as store from "../store/run-limit.ts";
 import type { RunRow } from "../store/run.ts";
 import { timerInsert } from "../store/timer.ts";

@@ -6,7 +6,7 @@ import { randomUUID } from "node:crypto";
 
 import type { Db } from "../../db/db.ts";
 import { Journal, type EntryHead } from "../domain/journal.ts";
-import type { Program } from "../domain/program.ts";
+import type { Program } from "../definitions/domain/program.ts";
 import { entryList } from "../store/run-entry.ts";
 import type { RunRow } from "../store/run.ts";
 

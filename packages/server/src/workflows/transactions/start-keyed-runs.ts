@@ -21,7 +21,7 @@ import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effec
 import type { RunFingerprints } from "../domain/run-fingerprints.ts";
 import type { StartedRun } from "../domain/run-view.ts";
 import { runOutcome, runsPresent, runStartFacts } from "../store/run.ts";
-import { programOfRun } from "../store/workflow.ts";
+import { programOfRun } from "../definitions/store/workflow.ts";
 import { startRuns } from "./advance-runs.ts";
 import { replaceDebouncedRuns } from "./debounce-runs.ts";
 import type { RunParts, RunStart } from "./run-parts.ts";

@@ -9,7 +9,7 @@ import { runLimited, type LimitKey } from "../store/run-limit.ts";
 import { runInsert } from "../store/run.ts";
 import { timerInsert } from "../store/timer.ts";
 import { ROOT, startRuns } from "./advance-runs.ts";
-import { programOf } from "./programs.ts";
+import { programOf } from "../definitions/transactions/programs.ts";
 import { limitReached, lockLimits, nameOf } from "./run-limits.ts";
 import type { RunParts, RunStart } from "./run-parts.ts";
 import { subscribeRuns } from "./messages/subscribe-runs.ts";

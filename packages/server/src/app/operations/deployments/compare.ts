@@ -29,9 +29,9 @@ import {
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import { scheduleFind, scheduleRead } from "../../../schedules/store/schedule.ts";
 import { calendarsFor } from "../../../schedules/transactions/check-requests.ts";
-import { readDefinition } from "../../../workflows/domain/read-definition.ts";
-import type { DeclaredWorkflow } from "../../../workflows/operations/workflows.ts";
-import { workflowFind } from "../../../workflows/store/workflow.ts";
+import { readDefinition } from "../../../workflows/definitions/domain/read-definition.ts";
+import type { DeclaredWorkflow } from "../../../workflows/definitions/operations/workflows.ts";
+import { workflowFind } from "../../../workflows/definitions/store/workflow.ts";
 import {
   differenceOf,
   type Difference,

@@ -29,7 +29,7 @@ import {
 import { inForceList } from "../../../engine/deployments/store/state.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import type { WorkflowContext } from "../../../workflows/operations/context.ts";
-import { workflowFind } from "../../../workflows/store/workflow.ts";
+import { workflowFind } from "../../../workflows/definitions/store/workflow.ts";
 import { checkDeployment } from "./check-deployment.ts";
 import { listDeployments, overrideViews } from "./list-deployments.ts";
 import { CHANGE_PAYLOADS } from "../../domain/deployments/difference.ts";

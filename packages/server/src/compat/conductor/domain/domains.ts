@@ -2,7 +2,7 @@
 import { isJsonObject } from "../../../base/json/exact-json.ts";
 import { checkName } from "../../../base/names.ts";
 import { DEFAULT_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
-import type { StepDefinition } from "../../../workflows/domain/definition.ts";
+import type { StepDefinition } from "../../../workflows/definitions/domain/definition.ts";
 import { looseText } from "./references.ts";
 
 /** The queue of one domain of a list. */

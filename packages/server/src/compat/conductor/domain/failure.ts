@@ -2,7 +2,7 @@
 import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/check-spec.ts";
 import { EVENT_TASK } from "../../../engine/jobs/domain/new-job.ts";
 import { FATAL_TIMEOUT } from "../../../engine/jobs/domain/retry.ts";
-import type { Extensions } from "../../../workflows/domain/dialect.ts";
+import type { Extensions } from "../../../workflows/definitions/domain/dialect.ts";
 import { looseText, memberOf } from "./references.ts";
 
 /** The member of the output of an execution that names its failure workflow. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { readJson } from "../../../base/json/exact-json.ts";
-import { StepProblem } from "../../../workflows/domain/step-problem.ts";
+import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import { findByPath, parseJsonPath } from "./json-path.ts";
 
 const INPUT = `{

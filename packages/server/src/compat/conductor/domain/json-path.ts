@@ -1,7 +1,7 @@
 /** JSONPath as Conductor evaluates it in references. A path runs while its execution is locked, so its work is bounded. */
 import { isJsonObject, isNested } from "../../../base/json/exact-json.ts";
 import { withinTime } from "../../../base/time/within-time.ts";
-import { StepProblem } from "../../../workflows/domain/step-problem.ts";
+import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import { callFunction } from "./json-path/functions.ts";
 import { OPERATORS } from "./json-path/operators.ts";
 import { PathReader, type Operand, type Selector, type Test } from "./json-path/read-path.ts";

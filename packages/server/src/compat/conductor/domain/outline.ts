@@ -1,6 +1,6 @@
 /** A definition of Conductor as a workflow of Baton. The interpreter runs its `origin`; the steps only show its tasks and their order. */
 import { checkWorkName, type SpecProblem } from "../../../base/names.ts";
-import type { StepDefinition, WorkflowDefinition } from "../../../workflows/domain/definition.ts";
+import type { StepDefinition, WorkflowDefinition } from "../../../workflows/definitions/domain/definition.ts";
 import { checkDefinition, type Templates } from "./check-definition.ts";
 import {
   allTasks,
@@ -9,7 +9,7 @@ import {
   type ConductorTask,
   type ConductorWorkflow,
 } from "./definition.ts";
-import { OUTLINE_CONDITION } from "../../../workflows/domain/program.ts";
+import { OUTLINE_CONDITION } from "../../../workflows/definitions/domain/program.ts";
 
 export type OutlinedWorkflow =
   | { readonly kind: "definition"; readonly definition: WorkflowDefinition }

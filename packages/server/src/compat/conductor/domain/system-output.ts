@@ -1,6 +1,6 @@
 /** What tasks that Conductor runs itself give, made of what Baton's own tasks gave in their place. */
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
-import type { SystemType } from "../../../workflows/domain/program.ts";
+import type { SystemType } from "../../../workflows/definitions/domain/program.ts";
 import type { ConductorTask } from "./definition.ts";
 import { memberOf } from "./references.ts";
 

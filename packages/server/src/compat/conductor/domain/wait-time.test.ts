@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { StepProblem } from "../../../workflows/domain/step-problem.ts";
+import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import { waitEnd } from "./wait-time.ts";
 
 describe("the end of a WAIT", () => {

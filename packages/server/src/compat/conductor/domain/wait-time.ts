@@ -1,5 +1,5 @@
 /** How long WAIT tasks wait. */
-import { StepProblem } from "../../../workflows/domain/step-problem.ts";
+import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import { memberOf } from "./references.ts";
 
 const DURATION =

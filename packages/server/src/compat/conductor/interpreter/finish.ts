@@ -1,7 +1,7 @@
 /** The end of an execution: its output, the tasks that it cancels, and its failure workflow. */
 import { cutText } from "../../../base/cut-text.ts";
 import type { RunEnd } from "../../../workflows/domain/decision.ts";
-import { StepProblem } from "../../../workflows/domain/step-problem.ts";
+import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import { FAILURE_WORKFLOW, fitExecution, followerName } from "../domain/failure.ts";
 import { outputSoFar } from "../domain/reported.ts";
 import { startExecution } from "./children.ts";

@@ -5,8 +5,8 @@
 import { buffer, remember } from "../../../workflows/domain/decider/wait.ts";
 import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/domain/decision.ts";
 import type { RunHost } from "../../../workflows/domain/interpreter.ts";
-import { unpackStep, isOutline } from "../../../workflows/domain/program.ts";
-import { StepProblem } from "../../../workflows/domain/step-problem.ts";
+import { unpackStep, isOutline } from "../../../workflows/definitions/domain/program.ts";
+import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { asObject } from "../domain/system-output.ts";
 import { advance } from "./advance.ts";

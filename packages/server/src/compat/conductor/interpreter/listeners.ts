@@ -2,7 +2,7 @@
 import { cutText } from "../../../base/cut-text.ts";
 import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { StepState } from "../../../workflows/domain/run-state.ts";
-import { StepProblem } from "../../../workflows/domain/step-problem.ts";
+import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import type { ShownExecution } from "../domain/failure.ts";
 import { taskStatusJob, workflowStatusJob, type WorkflowEvent } from "../domain/published.ts";
 import type { SystemJob } from "../domain/system-call.ts";

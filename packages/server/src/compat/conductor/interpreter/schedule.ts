@@ -1,6 +1,6 @@
 /** Makes tasks of their definitions. A fork comes with the first task of each branch and its JOIN, a switch with that of its case. */
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
-import { EXECUTIONS_MAX } from "../../../workflows/domain/program.ts";
+import { EXECUTIONS_MAX } from "../../../workflows/definitions/domain/program.ts";
 import { typeOf, type ConductorTask } from "../domain/definition.ts";
 import { looseText, memberOf } from "../domain/references.ts";
 import { caseOutput } from "../domain/system-output.ts";

@@ -6,7 +6,7 @@ import { DEFAULT_QUEUE, EVENT_TASK } from "../../../engine/jobs/domain/new-job.t
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import { handed } from "../../../workflows/domain/decider/wait.ts";
 import type { Ended } from "../../../workflows/domain/decision.ts";
-import { StepProblem } from "../../../workflows/domain/step-problem.ts";
+import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import type { ConductorTask } from "../domain/definition.ts";
 import { queueOf } from "../domain/domains.ts";
 import { TIMEOUTS } from "../domain/failure.ts";

@@ -1,7 +1,7 @@
 /** What steps compute from their input in the decision that starts them. Programs are kept, so these names stay. */
 import type { Ended } from "../../../workflows/domain/decision.ts";
-import type { ComputationFacts } from "../../../workflows/domain/dialect.ts";
-import type { Computation, SystemType } from "../../../workflows/domain/program.ts";
+import type { ComputationFacts } from "../../../workflows/definitions/domain/dialect.ts";
+import type { Computation, SystemType } from "../../../workflows/definitions/domain/program.ts";
 import { readTask } from "../domain/definition.ts";
 import { CANCELLATIONS, failureInput } from "../domain/failure.ts";
 import { joinForked, planFork } from "./forked-tasks.ts";

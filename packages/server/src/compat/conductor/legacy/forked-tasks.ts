@@ -1,7 +1,7 @@
 /** What a dynamic fork runs, found out while the workflow runs, and what its JOIN makes of the results. */
 import { isJsonObject } from "../../../base/json/exact-json.ts";
-import { SYSTEM_TYPES, type SystemType } from "../../../workflows/domain/program.ts";
-import { StepProblem } from "../../../workflows/domain/step-problem.ts";
+import { SYSTEM_TYPES, type SystemType } from "../../../workflows/definitions/domain/program.ts";
+import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import { allTasks, mapTasks, readTask, typeOf, type ConductorTask } from "../domain/definition.ts";
 import { legacyCall } from "./legacy-call.ts";
 import { literal, rootsIn, type Scope } from "../domain/parameters.ts";

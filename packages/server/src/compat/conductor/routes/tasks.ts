@@ -9,7 +9,7 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { JobDelivery } from "../../../engine/workers/dispatch/worker-session.ts";
-import { unpackStep } from "../../../workflows/domain/program.ts";
+import { unpackStep } from "../../../workflows/definitions/domain/program.ts";
 import { asObject } from "../domain/system-output.ts";
 import { entryTaskId } from "../domain/task-id.ts";
 import { hasEnded, isTask } from "../interpreter/task.ts";

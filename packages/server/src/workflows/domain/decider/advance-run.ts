@@ -3,7 +3,7 @@ import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { FailedStep, RunEnd } from "../decision.ts";
 import { FINALLY } from "../program-graph.ts";
 import { TOP } from "../run-state.ts";
-import { StepProblem } from "../step-problem.ts";
+import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { unresolvedText } from "../repairs/unresolved.ts";
 import { applyDeferred, beginAgain, waitsForFork } from "./commands.ts";
 import {

@@ -2,8 +2,8 @@
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { namesIn } from "../../../base/expression/template-input.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
-import { EXECUTIONS_MAX, isBlock, type InstantAction } from "../program.ts";
-import { StepProblem } from "../step-problem.ts";
+import { EXECUTIONS_MAX, isBlock, type InstantAction } from "../../definitions/domain/program.ts";
+import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { limitAttempt } from "./attempts.ts";
 import { endBlock, startBlock } from "./block.ts";
 import { succeed } from "./compensate.ts";

@@ -1,7 +1,7 @@
 /** Groups and switches, and what loops share with them. */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { canonicalJson } from "../../../base/json/exact-json.ts";
-import type { BlockAction } from "../program.ts";
+import type { BlockAction } from "../../definitions/domain/program.ts";
 import { isDone } from "../run-state.ts";
 import { succeed } from "./compensate.ts";
 import { endIteration, startLoop } from "./loop.ts";

@@ -1,7 +1,7 @@
 /** What operators do to a run: the section "Commands" of docs/workflow-reference.md. */
 import { RefusedChange, UnchangedRun, type Happening } from "../decision.ts";
 import { FINALLY, stepsFrom } from "../program-graph.ts";
-import { approvalOf } from "../program.ts";
+import { approvalOf } from "../../definitions/domain/program.ts";
 import {
   initialState,
   isDone,

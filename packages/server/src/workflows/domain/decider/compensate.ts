@@ -6,9 +6,9 @@ import type { ExpressionContext } from "../../../base/expression/evaluate-expres
 import { readJson } from "../../../base/json/exact-json.ts";
 import { isDoubt } from "../../../engine/jobs/domain/at-most-once.ts";
 import type { Ended } from "../decision.ts";
-import type { JobAction, RunAction } from "../program.ts";
+import type { JobAction, RunAction } from "../../definitions/domain/program.ts";
 import type { Repair, RunState, UndoLog } from "../run-state.ts";
-import { StepProblem } from "../step-problem.ts";
+import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import type { RunNotices } from "../repairs/unresolved.ts";
 import { errorOf } from "./attempts.ts";
 import { doubtChild } from "./doubts.ts";

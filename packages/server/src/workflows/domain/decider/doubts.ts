@@ -1,11 +1,11 @@
 /** Records the steps with compensations that may have had their effect, and have no result. */
 import { cutText } from "../../../base/cut-text.ts";
 import { referenceProblems, type Reference } from "../../../base/expression/template-input.ts";
-import { templatesOf } from "../compile-workflow.ts";
+import { templatesOf } from "../../definitions/domain/compile-workflow.ts";
 import type { Ended } from "../decision.ts";
-import { partInput } from "../part-input.ts";
+import { partInput } from "../../definitions/domain/part-input.ts";
 import type { Doubt, Place } from "../run-state.ts";
-import { StepProblem } from "../step-problem.ts";
+import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { errorOf } from "./attempts.ts";
 import { keyOf, placeOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";

@@ -1,6 +1,6 @@
 /** Describes the steps of a graph as the effects that the rule of repairs judges. */
 import { stepsFrom } from "../program-graph.ts";
-import type { Program } from "../program.ts";
+import type { Program } from "../../definitions/domain/program.ts";
 import type { Effect } from "../repairs/dangers.ts";
 import type { Repair } from "../run-state.ts";
 import { scopeOf } from "./commands.ts";

@@ -1,6 +1,6 @@
 /** Which repairs a run refuses, and why. */
 import { FINALLY } from "../program-graph.ts";
-import { unpackStep } from "../program.ts";
+import { unpackStep } from "../../definitions/domain/program.ts";
 import { TOP, type Repair } from "../run-state.ts";
 import { hasBegun } from "./block.ts";
 import { hasLeftovers, stepWithLeftovers } from "./compensate.ts";

@@ -1,5 +1,5 @@
 /** The one mechanism behind retry, redrive, rerun and skip: "reset" and "continue" of docs/workflow-reference.md. */
-import { isBlock } from "../program.ts";
+import { isBlock } from "../../definitions/domain/program.ts";
 import { hasBegun } from "./block.ts";
 import { prepareDoubt } from "./doubts.ts";
 import { continueFork } from "./fork.ts";

@@ -14,8 +14,8 @@ import type {
   StartedTimer,
   StepChange,
 } from "../decision.ts";
-import type { DialectFacts } from "../dialect.ts";
-import { approvalOf, EXECUTIONS_MAX, isBlock, packStep, type Program } from "../program.ts";
+import type { DialectFacts } from "../../definitions/domain/dialect.ts";
+import { approvalOf, EXECUTIONS_MAX, isBlock, packStep, type Program } from "../../definitions/domain/program.ts";
 import { hasEnded, runningStep, type Ending, type RunState, type StepState } from "../run-state.ts";
 import { GraphRun } from "./graph-run.ts";
 import { RunValues } from "./run-values.ts";

@@ -6,7 +6,7 @@ import { IN_DOUBT, isAtMostOnce, isDoubt } from "../../../engine/jobs/domain/at-
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { Ended } from "../decision.ts";
 import type { Place, RunState } from "../run-state.ts";
-import { StepProblem } from "../step-problem.ts";
+import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { addToRanges, keyAddress, nameOf, placeOf, type Address } from "./keys.ts";
 import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";

@@ -2,8 +2,8 @@
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { RUN_VARIABLES_CHARACTERS_MAX } from "../../../base/limits.ts";
-import { unpackStep } from "../program.ts";
-import { StepProblem } from "../step-problem.ts";
+import { unpackStep } from "../../definitions/domain/program.ts";
+import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asRecord } from "./run-values.ts";
 

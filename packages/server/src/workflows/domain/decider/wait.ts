@@ -5,16 +5,16 @@ import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { readDecision, requireApprover } from "../approvals/approvers.ts";
 import { RefusedChange, type Happening } from "../decision.ts";
-import { approvalOf, type WaitAction } from "../program.ts";
+import { approvalOf, type WaitAction } from "../../definitions/domain/program.ts";
 import { isLinkVoid, requestOf, type ApprovalRequest, type RunState } from "../run-state.ts";
-import { readUntil } from "../read-until.ts";
-import { StepProblem } from "../step-problem.ts";
+import { readUntil } from "../../definitions/domain/read-until.ts";
+import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { failAttempt } from "./attempts.ts";
 import { succeed } from "./compensate.ts";
 import { keepReceived, receivedBefore, type Received } from "./received.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asText } from "./run-values.ts";
-import { approvedStep } from "../approval-signal.ts";
+import { approvedStep } from "../../definitions/domain/approval-signal.ts";
 
 /** Signals of one name that wait for a step, and ids of signals that are remembered. */
 const KEPT_SIGNALS_MAX = 100;

@@ -2,7 +2,7 @@
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { JobRate } from "../../../engine/limits/domain/limit-view.ts";
 import type { NewRecord, RecordHead } from "./history.ts";
-import type { KeyOnFailure } from "../program.ts";
+import type { KeyOnFailure } from "../../definitions/domain/program.ts";
 import type { Outgoing } from "../messages/message.ts";
 
 export interface CheckedRecord {

@@ -1,7 +1,7 @@
 /** How the run of a durable function stops, ends and begins again. */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { Happening, RunEnd } from "../decision.ts";
-import { unpackStep } from "../program.ts";
+import { unpackStep } from "../../definitions/domain/program.ts";
 import { startsAtMs, type Ending } from "../run-state.ts";
 import { setUnresolved } from "../repairs/unresolved.ts";
 import type { Closing, FunctionDraft } from "./function-draft.ts";

@@ -4,7 +4,7 @@ import { formatKey, isShortKey, SHORT_KEYS } from "@baton/sdk/internal";
 import type { NextStep } from "../../../engine/jobs/domain/time-fit.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { RunEnd, RunFacts, StartedJob, StartedRun, StartedTimer } from "../decision.ts";
-import { EXECUTIONS_MAX, packStep, type Program } from "../program.ts";
+import { EXECUTIONS_MAX, packStep, type Program } from "../../definitions/domain/program.ts";
 import type { Pause } from "../repairs/retry-hint.ts";
 import type { PlannedStep } from "../repairs/retry-plan.ts";
 import type { RunState } from "../run-state.ts";

@@ -1,6 +1,6 @@
 /** What the run of a durable function keeps in its state. Finished steps are only in its history. */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { KeyOnFailure } from "../program.ts";
+import type { KeyOnFailure } from "../../definitions/domain/program.ts";
 import type { Retry } from "../repairs/retry-plan.ts";
 import type { UnresolvedStep } from "../repairs/unresolved.ts";
 import type { RecordHead } from "./history.ts";

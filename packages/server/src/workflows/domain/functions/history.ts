@@ -16,7 +16,7 @@ import {
 } from "@baton/sdk/internal";
 
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { Approvers } from "../program.ts";
+import type { Approvers } from "../../definitions/domain/program.ts";
 import { ReplayOrder } from "./replay-order.ts";
 
 /** The limits of one history. A function that needs more continues as new. */

@@ -33,7 +33,7 @@ import {
 import { RepairPlan, type RepairRequest } from "./repair-plan.ts";
 import { accept, questionsOf, recordResult, reset, resetSteps } from "./reset-steps.ts";
 import { holdsForwarded } from "./signals.ts";
-import { FUNCTION_NAME } from "../program.ts";
+import { FUNCTION_NAME } from "../../definitions/domain/program.ts";
 
 /** Only a deployment cures these, and then a retry has nothing to repeat. */
 const CODES_OF_BUGS =

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { checkText } from "../../../base/names.ts";
 import { checkTaskLimits } from "../../../engine/limits/domain/job-limit.ts";
-import { StepProblem } from "../step-problem.ts";
+import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import type { CheckedRecord, StepLimit } from "./checked-record.ts";
 
 const LIMITS = z.array(

@@ -1,7 +1,7 @@
 /** The steps of a durable function as callers see them. */
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { AttemptView } from "../../../engine/jobs/domain/job-view.ts";
-import { unpackStep, FUNCTION_NAME } from "../program.ts";
+import { unpackStep, FUNCTION_NAME } from "../../definitions/domain/program.ts";
 import type { RunHistoryEntryView } from "../run-history.ts";
 import type { StepState } from "../run-state.ts";
 import type { RunSummary, StepKind, StepView } from "../run-view.ts";

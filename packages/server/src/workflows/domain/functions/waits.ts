@@ -4,7 +4,7 @@ import { hash } from "node:crypto";
 import { readDecision, requireApprover } from "../approvals/approvers.ts";
 import { isDuplicate, rejectionOf, remember } from "../decider/wait.ts";
 import { RefusedChange, type Ended, type Happening } from "../decision.ts";
-import { unpackStep } from "../program.ts";
+import { unpackStep } from "../../definitions/domain/program.ts";
 import { warn } from "../repairs/unresolved.ts";
 import type { CheckedRecord, Request } from "./checked-record.ts";
 import type { FunctionDraft } from "./function-draft.ts";
@@ -18,7 +18,7 @@ import {
 import { compensationOf, type RecordedStep, type RecordHead } from "./history.ts";
 import { arrivalsOf, giveBack, handSignal, keepSignal, nextArrival } from "./signals.ts";
 import { posted } from "./publish.ts";
-import { approvedStep } from "../approval-signal.ts";
+import { approvedStep } from "../../definitions/domain/approval-signal.ts";
 
 type Signalled = Extract<Happening, { readonly kind: "signalled" }>;
 

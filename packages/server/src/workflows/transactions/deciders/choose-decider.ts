@@ -1,7 +1,7 @@
 /** The one place that knows which decider a run has. */
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasServerOf010 } from "../../../engine/jobs/store/old-server.ts";
-import { type Program, isOutline } from "../../domain/program.ts";
+import { type Program, isOutline } from "../../definitions/domain/program.ts";
 import type { RunState } from "../../domain/run-state.ts";
 import type { RunParts } from "../run-parts.ts";
 import type { Decider, LockedRun } from "./decider.ts";

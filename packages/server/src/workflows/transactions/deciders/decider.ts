@@ -11,7 +11,7 @@ import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { Approval } from "../../domain/approvals/approval-link.ts";
 import type { ApprovalListView } from "../../domain/approvals/approval-view.ts";
 import type { Happening } from "../../domain/decision.ts";
-import type { Program } from "../../domain/program.ts";
+import type { Program } from "../../definitions/domain/program.ts";
 import type {
   RunHistoryEntryView,
   StepDetailsView,

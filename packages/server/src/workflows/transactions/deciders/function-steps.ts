@@ -7,7 +7,7 @@ import {
   waitingApproval,
 } from "../../domain/functions/function-state.ts";
 import { attemptsIn, incidentsIn, viewFunction } from "../../domain/functions/view-function.ts";
-import { unpackStep, FUNCTION_NAME } from "../../domain/program.ts";
+import { unpackStep, FUNCTION_NAME } from "../../definitions/domain/program.ts";
 import { readState } from "../../domain/run-state.ts";
 import { NO_HISTORY, viewSteps } from "../../domain/view-steps.ts";
 import { recordList, recordsOfStep } from "../../store/function-record.ts";

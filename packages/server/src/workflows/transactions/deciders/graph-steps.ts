@@ -16,7 +16,7 @@ import {
   packStep,
   unpackStep,
   type Program,
-} from "../../domain/program.ts";
+} from "../../definitions/domain/program.ts";
 import { executionsOf } from "../../domain/run-history.ts";
 import { isLinkVoid, readState, requestOf, StepStates } from "../../domain/run-state.ts";
 import type { StepView } from "../../domain/run-view.ts";

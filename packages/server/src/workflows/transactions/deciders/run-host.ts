@@ -16,14 +16,14 @@ import type {
   WorkPlace,
 } from "../../domain/interpreter.ts";
 import type { Journal, ReadPayloads } from "../../domain/journal.ts";
-import { packStep, type Program } from "../../domain/program.ts";
+import { packStep, type Program } from "../../definitions/domain/program.ts";
 import { StepStates, type RunState, type StepState } from "../../domain/run-state.ts";
-import { StepProblem } from "../../domain/step-problem.ts";
+import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { entryPayloads, isTaskServed, jobEndRead, jobProgress } from "../../store/run-entry.ts";
 import { runFull } from "../../store/run-read.ts";
 import { runInput, runStartSet, type RunRow } from "../../store/run.ts";
 import { resumeTimer, timerDeleteCancels } from "../../store/timer.ts";
-import { workflowProgram } from "../../store/workflow.ts";
+import { workflowProgram } from "../../definitions/store/workflow.ts";
 import { startChildren } from "../child-runs.ts";
 import type { Children, RunParts } from "../run-parts.ts";
 import { hasTranslatedParent } from "./translated-parent.ts";

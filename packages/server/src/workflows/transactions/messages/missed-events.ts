@@ -12,7 +12,7 @@ import { runSubscriptionSetEnded } from "../../store/run-subscription.ts";
 import type { LockedRun } from "../deciders/decider.ts";
 import type { RunParts } from "../run-parts.ts";
 import { takeRules } from "./take-rules.ts";
-import type { EventRule } from "../../domain/program.ts";
+import type { EventRule } from "../../definitions/domain/program.ts";
 
 /** Lets events reach a run that goes on, beginning with the signals that it has missed. @returns why it must not go on */
 export async function resumeEvents(

@@ -7,7 +7,7 @@ import type { CheckedRecord, ReceivedSignal } from "../../domain/functions/check
 import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
 import { arrivalsOf, dropSignals, giveBack } from "../../domain/functions/signals.ts";
 import { doubtedMessages } from "../../domain/functions/unread-messages.ts";
-import type { Program } from "../../domain/program.ts";
+import type { Program } from "../../definitions/domain/program.ts";
 import { warn } from "../../domain/repairs/unresolved.ts";
 import { StepStates, type RunState } from "../../domain/run-state.ts";
 import {

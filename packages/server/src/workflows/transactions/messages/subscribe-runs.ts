@@ -1,9 +1,9 @@
 /** Keeps the keys by which app events find runs. Whatever creates or revives a run, or changes its input, calls one of these. */
 import type { Transaction } from "../../../db/transaction.ts";
-import { ruleId, keysOfRun, rulesOfRun } from "../../domain/messages/event-rules.ts";
+import { ruleId, keysOfRun, rulesOfRun } from "../../definitions/domain/event-rules.ts";
 import { nameLock, passedEventsQueue } from "../../store/missed-event.ts";
 import * as store from "../../store/run-subscription.ts";
-import { programOf } from "../programs.ts";
+import { programOf } from "../../definitions/transactions/programs.ts";
 import type { DecidedRun, RunParts, RunStart } from "../run-parts.ts";
 import type { RunState } from "../../domain/run-state.ts";
 

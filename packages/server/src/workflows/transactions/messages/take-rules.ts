@@ -15,14 +15,14 @@ import {
   rulesOfRun,
   keysOfRun,
   usableRule,
-} from "../../domain/messages/event-rules.ts";
-import type { EventRule } from "../../domain/program.ts";
-import { readDefinition } from "../../domain/read-definition.ts";
+} from "../../definitions/domain/event-rules.ts";
+import type { EventRule } from "../../definitions/domain/program.ts";
+import { readDefinition } from "../../definitions/domain/read-definition.ts";
 import { missedEventsQueue, nameLock } from "../../store/missed-event.ts";
 import * as store from "../../store/rule-change.ts";
 import { runSubscriptionReplace } from "../../store/run-subscription.ts";
 import { runInput, runLock, type RunRow } from "../../store/run.ts";
-import type { WorkflowRow } from "../../store/workflow.ts";
+import type { WorkflowRow } from "../../definitions/store/workflow.ts";
 import type { RunParts } from "../run-parts.ts";
 import {
   currentMapping,

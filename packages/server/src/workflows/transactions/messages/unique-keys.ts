@@ -7,10 +7,10 @@ import type { Db } from "../../../db/sql.ts";
 import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import { keyHashOf, type KeyAddress, type KeyedStart } from "../../domain/messages/message.ts";
 import { opaqueRefusal } from "../../domain/opaque-input.ts";
-import { limitOfRun } from "../../domain/run-limit.ts";
+import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { keyClaim, requireNewServers } from "../../store/run-key.ts";
 import type { RunRow } from "../../store/run.ts";
-import { workflowProgram } from "../../store/workflow.ts";
+import { workflowProgram } from "../../definitions/store/workflow.ts";
 import type { RunParts, RunStart } from "../run-parts.ts";
 
 /** Of runs with one key, the first claims it. @returns by the id of each run that must not start, the run that holds its key */

@@ -2,14 +2,14 @@
 import type { Db } from "../../../db/db.ts";
 import { requireApprover, type Approver } from "../../domain/approvals/approvers.ts";
 import { graphOf, stepsFrom } from "../../domain/program-graph.ts";
-import { approvalOf, childOf, unpackStep, type Program, type Step } from "../../domain/program.ts";
+import { approvalOf, childOf, unpackStep, type Program, type Step } from "../../definitions/domain/program.ts";
 import { storedStepStates, type Repair, type StepState } from "../../domain/run-state.ts";
 import { runFull } from "../../store/run-read.ts";
 import { runProgramsBelow } from "../../store/run-tree.ts";
 import type { RunRow } from "../../store/run.ts";
-import { programFind, workflowProgram } from "../../store/workflow.ts";
+import { programFind, workflowProgram } from "../../definitions/store/workflow.ts";
 import { deciderOf } from "../deciders/choose-decider.ts";
-import type { Programs } from "../programs.ts";
+import type { Programs } from "../../definitions/transactions/programs.ts";
 import { recordedApprovals } from "../../store/function-record.ts";
 
 interface Guard {

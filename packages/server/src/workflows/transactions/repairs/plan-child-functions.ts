@@ -3,7 +3,7 @@ import type { Transaction } from "../../../db/transaction.ts";
 import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
 import type { PlannedStep } from "../../domain/repairs/retry-plan.ts";
 import { warnOfRepair } from "../../domain/repairs/dangers.ts";
-import { unpackStep } from "../../domain/program.ts";
+import { unpackStep } from "../../definitions/domain/program.ts";
 import { storedStepStates, type Repair } from "../../domain/run-state.ts";
 import { runIsSuperseded } from "../../store/run-command.ts";
 import { runFull } from "../../store/run-read.ts";

@@ -12,7 +12,7 @@ import { leftoversOf } from "../../domain/functions/repairs.ts";
 import { namesOwnStep } from "../../domain/repairs/decisions.ts";
 import type { PlannedStep, Retry } from "../../domain/repairs/retry-plan.ts";
 import { warnOfRepair } from "../../domain/repairs/dangers.ts";
-import { unpackStep } from "../../domain/program.ts";
+import { unpackStep } from "../../definitions/domain/program.ts";
 import { storedStepStates, type Repair } from "../../domain/run-state.ts";
 import { areEffectsGuarded } from "../../store/function-record.ts";
 import type { FailedBelow } from "../../store/run-tree.ts";

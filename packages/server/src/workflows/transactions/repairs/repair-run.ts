@@ -26,7 +26,7 @@ import {
   type Command,
   type Happening,
 } from "../../domain/decision.ts";
-import type { Program } from "../../domain/program.ts";
+import type { Program } from "../../definitions/domain/program.ts";
 import { StepStates, type Repair } from "../../domain/run-state.ts";
 import { decisionsText, UndecidedRepair } from "../../domain/repairs/decisions.ts";
 import { isAsListed, type ListedStep } from "../../domain/repairs/dismissal.ts";

@@ -1,11 +1,11 @@
 /** The rules in which a workflow that was translated from another system differs from Baton's own. */
-import type { SpecProblem } from "../../base/names.ts";
-import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
-import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
-import type { JobError } from "../../engine/jobs/domain/job.ts";
-import type { Ended, RunEnd, RunFacts } from "./decision.ts";
+import type { SpecProblem } from "../../../base/names.ts";
+import type { JobSpec } from "../../../engine/jobs/domain/job-spec.ts";
+import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
+import type { Ended, RunEnd, RunFacts } from "../../domain/decision.ts";
 import type { WorkflowDefinition } from "./definition.ts";
-import type { Interpreter } from "./interpreter.ts";
+import type { Interpreter } from "../../domain/interpreter.ts";
 import type { Computation, Program, Step } from "./program.ts";
 import { StepProblem } from "./step-problem.ts";
 

@@ -1,15 +1,15 @@
 /** Programs of definitions: compiled once, and never changed. */
-import { AppError, invalidWorkflow } from "../../base/errors.ts";
-import type { Db } from "../../db/db.ts";
+import { AppError, invalidWorkflow } from "../../../base/errors.ts";
+import type { Db } from "../../../db/db.ts";
 import {
   hasServerOf010,
   hasServerWithoutPins,
   requireAppEvents,
   upgradeUnfinished,
-} from "../../engine/jobs/store/old-server.ts";
+} from "../../../engine/jobs/store/old-server.ts";
 import { compileWorkflow, hashOf } from "../domain/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
-import { rulesOf } from "../domain/messages/event-rules.ts";
+import { rulesOf } from "../domain/event-rules.ts";
 import { type Program, isOutline } from "../domain/program.ts";
 import { programInsert } from "../store/workflow.ts";
 

@@ -2,9 +2,9 @@
  * Statements about programs, and about the names and versions that they are known by. A version that a caller names is compared
  * as `numeric`, so that one beyond `integer` is not found, and does not fail the transaction.
  */
-import { integerArray } from "../../db/array-parameter.ts";
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import { integerArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import type { Program } from "../domain/program.ts";
 

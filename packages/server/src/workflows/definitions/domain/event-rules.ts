@@ -10,12 +10,12 @@ import {
 import { hashedId } from "../../../base/hash-text.ts";
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { checkText, problemAt, show, type SpecProblem } from "../../../base/names.ts";
-import type { StepDefinitions, WorkflowDefinition } from "../definition.ts";
-import type { EventRule, Program } from "../program.ts";
-import type { RunState } from "../run-state.ts";
+import type { StepDefinitions, WorkflowDefinition } from "./definition.ts";
+import type { EventRule, Program } from "./program.ts";
+import type { RunState } from "../../domain/run-state.ts";
 import { currentMapping } from "../../../engine/deployments/domain/templates.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
-import { approvedStep } from "../approval-signal.ts";
+import { approvedStep } from "./approval-signal.ts";
 
 export const EVENT_NAMES: TemplateNames = {
   example: "payload.id",

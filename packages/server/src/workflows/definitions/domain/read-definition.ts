@@ -2,10 +2,10 @@
 import { optionsAt } from "@baton/sdk/internal";
 import { z } from "zod";
 
-import { isJsonObject } from "../../base/json/exact-json.ts";
-import { problemAt, type SpecProblem } from "../../base/names.ts";
-import { readShape } from "../../base/shape/read-shape.ts";
-import { fields, needsOneOf, optional, record, refuseAt } from "../../base/shape/shapes.ts";
+import { isJsonObject } from "../../../base/json/exact-json.ts";
+import { problemAt, type SpecProblem } from "../../../base/names.ts";
+import { readShape } from "../../../base/shape/read-shape.ts";
+import { fields, needsOneOf, optional, record, refuseAt } from "../../../base/shape/shapes.ts";
 import {
   STEP_FIELDS,
   translated,

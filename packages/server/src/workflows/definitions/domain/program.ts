@@ -2,10 +2,10 @@
  * What a run executes: a workflow definition, compiled once and never changed. All steps stand in one list, those of a block
  * right behind it, so that a step is a number and a block is a range.
  */
-import { STEP_NUMBERS } from "../../base/limits.ts";
-import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
-import type { RetryPolicy } from "../../engine/jobs/domain/retry.ts";
-import type { WhenFull } from "../../engine/limits/domain/when-full.ts";
+import { STEP_NUMBERS } from "../../../base/limits.ts";
+import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
+import type { RetryPolicy } from "../../../engine/jobs/domain/retry.ts";
+import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 
 /** When a step runs after the steps that it needs have ended. */
 export const STEP_CONDITIONS = ["succeeded", "ended", "failed"] as const;

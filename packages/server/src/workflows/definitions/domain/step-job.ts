@@ -1,8 +1,8 @@
 /** The job that a step's definition describes. */
 import { optionsAt, pickOptions } from "@baton/sdk/internal";
 
-import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
-import { SYSTEM_QUEUE } from "../../engine/jobs/domain/new-job.ts";
+import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
+import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { StepDefinition } from "./definition.ts";
 
 /** Without the delay, which belongs to the step. */

@@ -1,11 +1,11 @@
 /** The limit that a workflow brings for its own runs. */
-import { cutText } from "../../base/cut-text.ts";
-import { hashText } from "../../base/hash-text.ts";
-import { readJson } from "../../base/json/exact-json.ts";
-import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
-import { checkName, checkText } from "../../base/names.ts";
-import { textOf } from "../../engine/limits/domain/job-limit.ts";
-import type { WhenFull } from "../../engine/limits/domain/when-full.ts";
+import { cutText } from "../../../base/cut-text.ts";
+import { hashText } from "../../../base/hash-text.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
+import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { checkName, checkText } from "../../../base/names.ts";
+import { textOf } from "../../../engine/limits/domain/job-limit.ts";
+import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import type { Program } from "./program.ts";
 
 export interface LimitOfRun {

@@ -1,5 +1,5 @@
 /** The end of a `wait` step. */
-import { readInstant } from "../../base/time/instant.ts";
+import { readInstant } from "../../../base/time/instant.ts";
 
 export type ReadUntil =
   /** @param warning follows the name of the field */

@@ -1,18 +1,18 @@
 /** Operations on the definitions of workflows. */
-import { isJsonObject } from "../../base/json/exact-json.ts";
-import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
-import { checkWorkName } from "../../base/names.ts";
-import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
-import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
-import type { Precondition } from "../../base/precondition.ts";
-import { read } from "../../db/read.ts";
-import { withRetry } from "../../db/retry.ts";
+import { isJsonObject } from "../../../base/json/exact-json.ts";
+import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
+import { checkWorkName } from "../../../base/names.ts";
+import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../../base/operation.ts";
+import { checkLimit, page, positionOf, type PageOptions } from "../../../base/pages.ts";
+import type { Precondition } from "../../../base/precondition.ts";
+import { read } from "../../../db/read.ts";
+import { withRetry } from "../../../db/retry.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
 import { compileWorkflow } from "../domain/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
-import { initialState } from "../domain/run-state.ts";
-import type { WorkflowDetails, WorkflowView } from "../domain/run-view.ts";
-import { NO_HISTORY, viewSteps } from "../domain/view-steps.ts";
+import { initialState } from "../../domain/run-state.ts";
+import type { WorkflowDetails, WorkflowView } from "../../domain/run-view.ts";
+import { NO_HISTORY, viewSteps } from "../../domain/view-steps.ts";
 import {
   workflowDelete,
   workflowFind,
@@ -20,14 +20,14 @@ import {
   workflowVersionList,
   type WorkflowRow,
 } from "../store/workflow.ts";
-import { changeVersions } from "../transactions/change-versions.ts";
-import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
-import { wakeForNewCode } from "../transactions/wake-for-code.ts";
-import type { WorkflowContext } from "./context.ts";
-import { refuseWorkflow } from "../dispatch/keyed-run.ts";
-import { readDefinition } from "./run-starts.ts";
-import type { Permission } from "../../base/scope.ts";
-import { targetOf } from "../../engine/deployments/domain/manifest.ts";
+import { changeVersions } from "../../transactions/change-versions.ts";
+import { putWorkflow, storedBefore } from "../../transactions/put-workflow.ts";
+import { wakeForNewCode } from "../../transactions/wake-for-code.ts";
+import type { WorkflowContext } from "../../operations/context.ts";
+import { refuseWorkflow } from "../../dispatch/keyed-run.ts";
+import { readDefinition } from "../../operations/run-starts.ts";
+import type { Permission } from "../../../base/scope.ts";
+import { targetOf } from "../../../engine/deployments/domain/manifest.ts";
 
 export interface PutOptions extends Precondition {
   /** A definition that any version had changes nothing, for programs that send it each time they start. */

@@ -1,8 +1,8 @@
-import { checkWorkName, type SpecProblem } from "../../base/names.ts";
+import { checkWorkName, type SpecProblem } from "../../../base/names.ts";
 import { compileWorkflow } from "./compile-workflow.ts";
 import type { WorkflowDefinition } from "./definition.ts";
 import { readDefinition } from "./read-definition.ts";
-import { ruleProblems } from "./messages/event-rules.ts";
+import { ruleProblems } from "./event-rules.ts";
 
 export type CheckedWorkflow =
   | {

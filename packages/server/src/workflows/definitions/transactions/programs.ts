@@ -1,5 +1,5 @@
 /** Programs by id, remembered: a run needs its own at each decision, and they never change. */
-import type { Db } from "../../db/db.ts";
+import type { Db } from "../../../db/db.ts";
 import type { Program } from "../domain/program.ts";
 import { programRead } from "../store/workflow.ts";
 

@@ -1,7 +1,7 @@
 /** Makes a program of a definition, or tells everything that is wrong with it. */
 import { createHash } from "node:crypto";
 
-import { ExpressionError, parseExpression } from "../../base/expression/parse-expression.ts";
+import { ExpressionError, parseExpression } from "../../../base/expression/parse-expression.ts";
 import {
   addNames,
   checkTemplate,
@@ -9,11 +9,11 @@ import {
   referenceProblems,
   referencesIn,
   type Reference,
-} from "../../base/expression/template-input.ts";
-import { readJson } from "../../base/json/exact-json.ts";
-import { RUN_VARIABLES_CHARACTERS_MAX, STEP_NUMBERS } from "../../base/limits.ts";
-import type { SpecProblem } from "../../base/names.ts";
-import { nearestName } from "../../base/nearest-name.ts";
+} from "../../../base/expression/template-input.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
+import { RUN_VARIABLES_CHARACTERS_MAX, STEP_NUMBERS } from "../../../base/limits.ts";
+import type { SpecProblem } from "../../../base/names.ts";
+import { nearestName } from "../../../base/nearest-name.ts";
 import { orderProblems } from "./check-order.ts";
 import type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./definition.ts";
 import { partInput } from "./part-input.ts";
@@ -32,7 +32,7 @@ import {
 import { readUntil } from "./read-until.ts";
 import { jobOf } from "./step-job.ts";
 import { dependenciesOf, isInside, type Dependencies } from "./step-order.ts";
-import { rulesOf } from "./messages/event-rules.ts";
+import { rulesOf } from "./event-rules.ts";
 import { approvalSignal } from "./approval-signal.ts";
 
 const ITERATIONS_MAX_DEFAULT = 1_000;

@@ -1,5 +1,5 @@
 /** The input of a part: only what its templates name of the program around it. */
-import type { Reference } from "../../base/expression/template-input.ts";
+import type { Reference } from "../../../base/expression/template-input.ts";
 
 /** Longer paths are cut, and get the whole value there. */
 const PATH_LENGTH_MAX = 10;

@@ -5,13 +5,13 @@
 import { JOB_OPTIONS, optionsAt } from "@baton/sdk/internal";
 import { z } from "zod";
 
-import * as limits from "../../base/limits.ts";
-import { checkWorkName } from "../../base/names.ts";
-import { mustBe } from "../../base/shape/read-shape.ts";
-import * as shape from "../../base/shape/shapes.ts";
-import { INSTANT_EXAMPLES } from "../../base/time/instant.ts";
-import { optionShapes } from "../../engine/jobs/domain/option-shapes.ts";
-import { WHEN_FULL } from "../../engine/limits/domain/when-full.ts";
+import * as limits from "../../../base/limits.ts";
+import { checkWorkName } from "../../../base/names.ts";
+import { mustBe } from "../../../base/shape/read-shape.ts";
+import * as shape from "../../../base/shape/shapes.ts";
+import { INSTANT_EXAMPLES } from "../../../base/time/instant.ts";
+import { optionShapes } from "../../../engine/jobs/domain/option-shapes.ts";
+import { WHEN_FULL } from "../../../engine/limits/domain/when-full.ts";
 import { COMPUTATION_NAMES, KEY_ON_FAILURE, STEP_CONDITIONS, SYSTEM_TYPES } from "./program.ts";
 import { readUntil } from "./read-until.ts";
 
