@@ -5,7 +5,7 @@ import { LeaseLost, type Fatal, type HandlerContext, type Task } from "@baton/sd
 import type { NewStepRecord } from "@baton/sdk/contract";
 
 import { ACTIVATION, type Activation } from "../../packages/sdk/src/worker/checkpoints.ts";
-import type { StartedJob } from "../../packages/server/src/workflows/domain/decision.ts";
+import type { StartedJob } from "../../packages/server/src/workflows/runs/domain/decision.ts";
 import {
   BYTES_MAX,
   MemoryRun,

@@ -6,11 +6,11 @@ import { extrasOf } from "../../packages/sdk/src/workflows/workflow-builder.ts";
 import type { Teller } from "../../packages/server/src/torture/effects/order-function.ts";
 import { oneOf, type Draw } from "../../packages/server/src/torture/effects/order-plan.ts";
 import { randomOf } from "../../packages/server/src/torture/random.ts";
-import { RefusedChange } from "../../packages/server/src/workflows/domain/decision.ts";
+import { RefusedChange } from "../../packages/server/src/workflows/runs/domain/decision.ts";
 import type {
   PlannedStep,
   RetryDecision,
-} from "../../packages/server/src/workflows/domain/repairs/retry-plan.ts";
+} from "../../packages/server/src/workflows/runs/domain/retry-plan.ts";
 import { MemorySite } from "../../packages/server/test/functions/memory-site.ts";
 import { SEED } from "../../packages/server/test/seed.ts";
 import { Business } from "./business.ts";

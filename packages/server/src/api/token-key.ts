@@ -3,7 +3,7 @@ import { escapeOpaque } from "@baton/sdk/internal";
 
 import { AppError } from "../base/errors.ts";
 import { checkJsonText } from "../base/json/json-text.ts";
-import type { KeyAddress } from "../workflows/domain/messages/message.ts";
+import type { KeyAddress } from "../workflows/runs/domain/message.ts";
 
 interface GivenKey extends Pick<KeyAddress, "workflow" | "key"> {
   readonly startInput?: string | undefined;

@@ -1,5 +1,5 @@
 /** A {@link ProxyPlan} as a file for HAProxy. */
-import { tokenStartOf } from "../workflows/domain/run-token.ts";
+import { tokenStartOf } from "../workflows/runs/domain/run-token.ts";
 import { HEADING, hostOf, type Listener, type ProxyPlan } from "./proxy-plan.ts";
 
 const DEFAULTS = [

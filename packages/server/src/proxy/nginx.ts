@@ -1,5 +1,5 @@
 /** A {@link ProxyPlan} for nginx's `http` block. */
-import { tokenStartOf } from "../workflows/domain/run-token.ts";
+import { tokenStartOf } from "../workflows/runs/domain/run-token.ts";
 import { HEADING, hostOf, type Listener, type ProxyPlan } from "./proxy-plan.ts";
 
 /** The first word of a list of variables, some of which are empty. */

@@ -3,7 +3,7 @@ import type { RunAddress, SendMessageRequest } from "@baton/sdk/contract";
 import { RUN_OPTIONS } from "@baton/sdk/internal";
 
 import { checkJsonText, parseJsonText } from "../base/json/json-text.ts";
-import { oneAddress, type Address, type Message } from "../workflows/domain/messages/message.ts";
+import { oneAddress, type Address, type Message } from "../workflows/runs/domain/message.ts";
 import { readOptions } from "./read-options.ts";
 import { presentText, requireJson } from "./present.ts";
 

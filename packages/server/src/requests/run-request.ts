@@ -5,7 +5,7 @@ import { readJson } from "../base/json/exact-json.ts";
 import { checkJsonText } from "../base/json/json-text.ts";
 import { asData } from "../base/json/opaque-json.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
-import type { RunRequest } from "../workflows/domain/run-request.ts";
+import type { RunRequest } from "../workflows/runs/domain/run-request.ts";
 import { presentText, requireJson } from "./present.ts";
 import { readOptions } from "./read-options.ts";
 import { runTargetOf } from "./run-target.ts";

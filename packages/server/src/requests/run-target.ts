@@ -1,5 +1,5 @@
 import { AppError } from "../base/errors.ts";
-import type { RunTarget } from "../workflows/domain/run-request.ts";
+import type { RunTarget } from "../workflows/runs/domain/run-request.ts";
 
 /**
  * What a request wants to run: a workflow by its name, or a definition that it brings along.

@@ -24,7 +24,7 @@ import {
   type DatabaseHealth,
   type QueueFigures,
 } from "../engine/diagnosis/store/metrics.ts";
-import { unresolvedStepCount } from "../workflows/store/run-unresolved.ts";
+import { unresolvedStepCount } from "../workflows/runs/store/run-unresolved.ts";
 
 /** Jobs counted of one queue and task, and of each state. */
 const JOBS_COUNTED_MAX = 100_000;

@@ -10,11 +10,11 @@ import { unlessIdle, provide, type Module } from "../engine/server-module.ts";
 import type { OwnedWork } from "../engine/jobs/transactions/job-owner.ts";
 import { RunStarts } from "./dispatch/run-starts.ts";
 import { DueBatches } from "../engine/background/dispatch/due-batches.ts";
-import { RUN_HISTORIES } from "./operations/run-histories.ts";
-import { runRisks } from "./operations/run-risks.ts";
-import { STEP_READS } from "./operations/step-reads.ts";
+import { RUN_HISTORIES } from "./runs/operations/run-histories.ts";
+import { runRisks } from "./runs/operations/run-risks.ts";
+import { STEP_READS } from "./runs/operations/step-reads.ts";
 import { RUN_JOURNALS } from "./operations/run-journals.ts";
-import { RUN_LISTS } from "./operations/run-lists.ts";
+import { RUN_LISTS } from "./runs/operations/run-lists.ts";
 import { RUN_MOVES } from "./operations/run-moves.ts";
 import {
   orphanPrune,
@@ -22,12 +22,12 @@ import {
   runChildrenRenew,
   runHistoryRenew,
   runUnresolvedRenew,
-} from "./store/run-retention.ts";
-import { unresolvedPrune } from "./store/run-unresolved.ts";
-import { LargeHistories } from "./dispatch/large-histories.ts";
+} from "./runs/store/run-retention.ts";
+import { unresolvedPrune } from "./runs/store/run-unresolved.ts";
+import { LargeHistories } from "./runs/dispatch/large-histories.ts";
 import { StepLines } from "./dispatch/step-lines.ts";
 import { claimPrune, stepKeyPrune } from "./store/step-claim.ts";
-import { timerNextDue } from "./store/timer.ts";
+import { timerNextDue } from "./runs/store/timer.ts";
 import { deciderOf } from "./transactions/deciders/choose-decider.ts";
 import { failWaking, fireDueTimers } from "./transactions/fire-timers.ts";
 import { WorkflowLookup } from "./definitions/dispatch/workflow-lookup.ts";
@@ -35,20 +35,20 @@ import { NO_TRANSLATIONS, type Translations } from "./definitions/domain/dialect
 import { APPROVALS } from "./operations/approvals.ts";
 import type { WorkflowParts } from "./operations/context.ts";
 import { RUN_CHANGES } from "./operations/run-changes.ts";
-import { RUN_READS } from "./operations/run-reads.ts";
+import { RUN_READS } from "./runs/operations/run-reads.ts";
 import { RUN_STARTS } from "./operations/run-starts.ts";
-import { RUN_TOKENS } from "./operations/run-tokens.ts";
+import { RUN_TOKENS } from "./runs/operations/run-tokens.ts";
 import { UNRESOLVED_STEPS } from "./operations/unresolved-steps.ts";
 import { WORKFLOWS } from "./definitions/operations/workflows.ts";
 import { linkKey } from "./store/link-key.ts";
-import { runTreePrune } from "./store/run-tree.ts";
+import { runTreePrune } from "./runs/store/run-tree.ts";
 import { ApprovalLinks } from "./transactions/approval-links.ts";
 import { HistoryFeed } from "./transactions/history-feed.ts";
 import { Journals } from "./transactions/journals.ts";
 import { Programs } from "./definitions/transactions/programs.ts";
-import { ValueCache } from "./transactions/read-values.ts";
+import { ValueCache } from "./runs/transactions/read-values.ts";
 import { runOwner } from "./transactions/run-owner.ts";
-import type { ReadEnvironment, RunParts } from "./transactions/run-parts.ts";
+import type { ReadEnvironment, RunParts } from "./runs/transactions/run-dependencies.ts";
 import { withScheduledRuns } from "./transactions/start-scheduled-runs.ts";
 import { runApart } from "../engine/background/dispatch/run-apart.ts";
 import { keyDeadlockSteps } from "./transactions/end-key-deadlocks.ts";

@@ -1,7 +1,7 @@
 /** One generated story: a function, and the commands, kills and deployments that hit it. The bank audits each of its ends. */
 import { audit, auditAnswers, decideByBooks } from "../../src/torture/effects/bank.ts";
 import * as plans from "../../src/torture/effects/order-plan.ts";
-import { RefusedChange } from "../../src/workflows/domain/decision.ts";
+import { RefusedChange } from "../../src/workflows/runs/domain/decision.ts";
 import { nameInChild } from "../../src/workflows/domain/repairs/decisions.ts";
 import { Deployments } from "./deployments.ts";
 import type { MemoryRun } from "./memory-server.ts";

@@ -7,7 +7,7 @@ import { workflow } from "@baton/sdk";
 import type { Caller, Permission } from "../../src/base/scope.ts";
 import type { Statement } from "../../src/db/sql.ts";
 import { checkRecord } from "../../src/workflows/domain/functions/checkpoint.ts";
-import { recordPrune } from "../../src/workflows/store/run-retention.ts";
+import { recordPrune } from "../../src/workflows/runs/store/run-retention.ts";
 import { TestedBaton } from "./a-baton.ts";
 
 describe("the runs of a durable function", () => {

@@ -8,7 +8,7 @@ import { LOWEST_ID } from "../../src/base/job-id.ts";
 import type { Caller } from "../../src/base/scope.ts";
 import type { Entry } from "../../src/torture/effects/bank.ts";
 import { compileWorkflow } from "../../src/workflows/definitions/domain/compile-workflow.ts";
-import * as decision from "../../src/workflows/domain/decision.ts";
+import * as decision from "../../src/workflows/runs/domain/decision.ts";
 import { admitted, checkRecord } from "../../src/workflows/domain/functions/checkpoint.ts";
 import * as decider from "../../src/workflows/domain/functions/decide-function.ts";
 import { FunctionDraft } from "../../src/workflows/domain/functions/function-draft.ts";
@@ -17,7 +17,7 @@ import * as history from "../../src/workflows/domain/functions/history.ts";
 import { account } from "../../src/workflows/domain/functions/ledger.ts";
 import { answerTo } from "../../src/workflows/domain/functions/step-limit.ts";
 import { turnsCame } from "../../src/workflows/domain/functions/waits.ts";
-import { copyState, initialState } from "../../src/workflows/domain/run-state.ts";
+import { copyState, initialState } from "../../src/workflows/runs/domain/run-state.ts";
 
 export const BYTES_MAX = 1024 * 1024;
 const WORKER: Caller = {

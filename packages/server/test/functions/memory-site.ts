@@ -19,7 +19,7 @@ import { extrasOf } from "../../../sdk/src/workflows/workflow-builder.ts";
 import type { Entry } from "../../src/torture/effects/bank.ts";
 import * as order from "../../src/torture/effects/order-function.ts";
 import type { Draw, OrderPlan } from "../../src/torture/effects/order-plan.ts";
-import type { Ended, StartedJob } from "../../src/workflows/domain/decision.ts";
+import type { Ended, StartedJob } from "../../src/workflows/runs/domain/decision.ts";
 import { StreamJudge } from "../streams/stream-judge.ts";
 import { BYTES_MAX, MemoryRun, type World } from "./memory-server.ts";
 

@@ -19,7 +19,7 @@ import { freePort } from "../../src/local-cluster/free-ports.ts";
 import { PROXY_PROGRAMS } from "../../src/local-cluster/local-proxy.ts";
 import { planProxy, type ProxyPlan } from "../../src/proxy/proxy-plan.ts";
 import { randomOf } from "../../src/torture/random.ts";
-import { sealToken } from "../../src/workflows/domain/run-token.ts";
+import { sealToken } from "../../src/workflows/runs/domain/run-token.ts";
 import { installPackage } from "../install-package.ts";
 import { logger } from "../outbox/an-outbox.ts";
 import { testCleanup } from "../suite.ts";

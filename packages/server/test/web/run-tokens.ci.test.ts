@@ -6,7 +6,7 @@ import { createClient, type RunTokenOptions } from "@baton/sdk";
 import type * as Browser from "@baton/sdk/browser";
 
 import { openApproval, sealApproval } from "../../src/workflows/domain/approvals/approval-link.ts";
-import { openToken, sealToken } from "../../src/workflows/domain/run-token.ts";
+import { openToken, sealToken } from "../../src/workflows/runs/domain/run-token.ts";
 import { aServer } from "../cli.ts";
 import { testCleanup, suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";

@@ -2,7 +2,7 @@
 import { before } from "node:test";
 
 import type { Database } from "../../src/db/db.ts";
-import type { RunView } from "../../src/workflows/domain/run-view.ts";
+import type { RunView } from "../../src/workflows/runs/domain/run-view.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";

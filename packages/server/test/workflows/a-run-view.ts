@@ -2,7 +2,7 @@ import type {
   RunView,
   WorkflowDetails,
   WorkflowView,
-} from "../../src/workflows/domain/run-view.ts";
+} from "../../src/workflows/runs/domain/run-view.ts";
 
 const AT = new Date("2026-11-22T10:00:00.000Z");
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 import type { StepDefinition, WorkflowDefinition } from "../../src/workflows/definitions/domain/definition.ts";
-import type { UnresolvedStep } from "../../src/workflows/domain/repairs/unresolved.ts";
+import type { UnresolvedStep } from "../../src/workflows/runs/domain/unresolved.ts";
 import type { DeciderWorld } from "./decider-world.ts";
 
 interface Order {

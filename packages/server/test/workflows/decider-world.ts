@@ -19,7 +19,7 @@ import {
   type RunEnd,
   type StartedRun,
   type ValueRef,
-} from "../../src/workflows/domain/decision.ts";
+} from "../../src/workflows/runs/domain/decision.ts";
 import type { WorkflowDefinition } from "../../src/workflows/definitions/domain/definition.ts";
 import type { Program } from "../../src/workflows/definitions/domain/program.ts";
 import {
@@ -28,7 +28,7 @@ import {
   runningStep,
   StepStates,
   writeState,
-} from "../../src/workflows/domain/run-state.ts";
+} from "../../src/workflows/runs/domain/run-state.ts";
 import { NO_HISTORY, stepNumber, viewSteps } from "../../src/workflows/domain/view-steps.ts";
 
 interface Place {

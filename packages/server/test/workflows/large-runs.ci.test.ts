@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 
 import { workflow } from "@baton/sdk";
 
-import { LargeHistories } from "../../src/workflows/dispatch/large-histories.ts";
+import { LargeHistories } from "../../src/workflows/runs/dispatch/large-histories.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 
 describe("a run with a large history", () => {

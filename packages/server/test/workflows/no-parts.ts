@@ -6,8 +6,8 @@ import { deciderOf } from "../../src/workflows/transactions/deciders/choose-deci
 import { HistoryFeed } from "../../src/workflows/transactions/history-feed.ts";
 import { Journals } from "../../src/workflows/transactions/journals.ts";
 import { Programs } from "../../src/workflows/definitions/transactions/programs.ts";
-import { ValueCache } from "../../src/workflows/transactions/read-values.ts";
-import type { RunParts } from "../../src/workflows/transactions/run-parts.ts";
+import { ValueCache } from "../../src/workflows/runs/transactions/read-values.ts";
+import type { RunParts } from "../../src/workflows/runs/transactions/run-dependencies.ts";
 
 /** For transactions that start and end nothing. */
 export const NO_PARTS: RunParts = {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { sql } from "../../src/db/sql.ts";
-import { timerDueRuns } from "../../src/workflows/store/timer.ts";
+import { timerDueRuns } from "../../src/workflows/runs/store/timer.ts";
 import { job, RunBench } from "./a-run-bench.ts";
 
 const numbers = (length: number) => Array.from({ length }, (_, index) => index);

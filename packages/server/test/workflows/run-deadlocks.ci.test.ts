@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import type { RunView } from "../../src/workflows/domain/run-view.ts";
+import type { RunView } from "../../src/workflows/runs/domain/run-view.ts";
 import { anEngine, aPlayedWorker, type PlayedWorker, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 
 import type { Operations } from "../../src/app/operations.ts";
-import type { RunView } from "../../src/workflows/domain/run-view.ts";
+import type { RunView } from "../../src/workflows/runs/domain/run-view.ts";
 
 /** Far above what any run of a test takes on a busy machine. */
 const RUN_MS_MAX = 120_000;

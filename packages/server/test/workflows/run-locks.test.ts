@@ -8,7 +8,7 @@ import { sql } from "../../src/db/sql.ts";
 import { locksOf } from "../../src/engine/limits/transactions/key-locks.ts";
 import { scheduleLock } from "../../src/schedules/store/schedule.ts";
 import { runLimitLock } from "../../src/workflows/store/run-limit.ts";
-import { runLock } from "../../src/workflows/store/run.ts";
+import { runLock } from "../../src/workflows/runs/store/run.ts";
 import { nameOf } from "../../src/workflows/transactions/run-limits.ts";
 import { anEngine, aPlayedWorker, type PlayedWorker, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";

@@ -11,7 +11,7 @@ import {
   runLimitUse,
   runsHoldingUp,
 } from "../../src/workflows/store/run-limit.ts";
-import { runInsert, runLock, type NewRun } from "../../src/workflows/store/run.ts";
+import { runInsert, runLock, type NewRun } from "../../src/workflows/runs/store/run.ts";
 import { endDeadlocks } from "../../src/workflows/transactions/end-deadlocks.ts";
 import { keepProgram } from "../../src/workflows/definitions/transactions/keep-program.ts";
 import { aroundQueries } from "../around-queries.ts";

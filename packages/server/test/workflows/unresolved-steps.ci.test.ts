@@ -7,7 +7,7 @@ import { task, workflow } from "@baton/sdk";
 import { openDatabase } from "../../src/db/db.ts";
 import { runApart } from "../../src/engine/background/dispatch/run-apart.ts";
 import { pruneRuns } from "../../src/workflows/module.ts";
-import { unresolvedStepCount } from "../../src/workflows/store/run-unresolved.ts";
+import { unresolvedStepCount } from "../../src/workflows/runs/store/run-unresolved.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 import { aReceiver } from "../notifications/a-receiver.ts";
 import { until } from "../until.ts";

@@ -5,7 +5,7 @@ import { before, describe, it } from "node:test";
 import { createHttpApp } from "../../src/api/http/http.ts";
 import { AppError } from "../../src/base/errors.ts";
 import { COMPATIBILITY_APIS } from "../../src/compat/apis.ts";
-import type { RunView } from "../../src/workflows/domain/run-view.ts";
+import type { RunView } from "../../src/workflows/runs/domain/run-view.ts";
 import { anEngine, aPlayedWorker, type PlayedWorker, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";

@@ -46,10 +46,10 @@ import {
   EmittedAppEvent,
 } from "../../app-events/domain/app-event.ts";
 import { WaitingApproval } from "../../workflows/domain/approvals/approval-view.ts";
-import { Dismissals, UnresolvedPage } from "../../workflows/domain/repairs/dismissal.ts";
-import { RunChanges, RunCounts, RunFilterSchema } from "../../workflows/domain/run-filter.ts";
-import { RunHistory, StepDetails } from "../../workflows/domain/run-history.ts";
-import { RetryPlan, Run, Workflow } from "../../workflows/domain/run-schemas.ts";
+import { Dismissals, UnresolvedPage } from "../../workflows/runs/domain/dismissal.ts";
+import { RunChanges, RunCounts, RunFilterSchema } from "../../workflows/runs/domain/run-filter.ts";
+import { RunHistory, StepDetails } from "../../workflows/runs/domain/run-history.ts";
+import { RetryPlan, Run, Workflow } from "../../workflows/runs/domain/run-schemas.ts";
 import { Delivery } from "../rest/channels.ts";
 import { CalendarEntry } from "../rest/schedules/schedule-json.ts";
 

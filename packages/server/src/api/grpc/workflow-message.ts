@@ -10,7 +10,7 @@ import type {
   RunSummary,
   RunView,
   WorkflowView,
-} from "../../workflows/domain/run-view.ts";
+} from "../../workflows/runs/domain/run-view.ts";
 import { toMessage } from "./serve.ts";
 
 export function workflowMessage(workflow: WorkflowView): WorkflowMessage {

@@ -20,14 +20,14 @@ import { AppError } from "../../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { memberOf } from "../../base/pages.ts";
 import type { GivenDecision } from "../../workflows/domain/repairs/decisions.ts";
-import { ListedStep } from "../../workflows/domain/repairs/dismissal.ts";
-import { REPAIR_KINDS } from "../../workflows/domain/repairs/retry-plan.ts";
-import { UNRESOLVED_REASONS } from "../../workflows/domain/repairs/unresolved.ts";
+import { ListedStep } from "../../workflows/runs/domain/dismissal.ts";
+import { REPAIR_KINDS } from "../../workflows/runs/domain/retry-plan.ts";
+import { UNRESOLVED_REASONS } from "../../workflows/runs/domain/unresolved.ts";
 import {
   RUN_CHANGE_KINDS,
   RunFilterSchema,
   type RunChangesView,
-} from "../../workflows/domain/run-filter.ts";
+} from "../../workflows/runs/domain/run-filter.ts";
 import { readEach } from "../../requests/read-each.ts";
 import { decodeMessage } from "./decode.ts";
 import { type IncomingCall, requestIdOf } from "./entrance-request.ts";

@@ -6,7 +6,7 @@ import type { Entrance } from "../../app/entrance.ts";
 import { AppError, ERRORS } from "../../base/errors.ts";
 import { isJsonObject, readJson } from "../../base/json/exact-json.ts";
 import { ANONYMOUS_AUTHORIZATION, LOCAL_ADMINISTRATOR, type Caller } from "../../base/scope.ts";
-import type { ApprovalView } from "../../workflows/domain/run-view.ts";
+import type { ApprovalView } from "../../workflows/runs/domain/run-view.ts";
 import type { HttpApp } from "./app.ts";
 import { factsOf } from "./enter.ts";
 

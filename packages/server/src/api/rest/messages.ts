@@ -5,7 +5,7 @@ import { Type, type Static } from "@fastify/type-provider-typebox";
 import { exactJson } from "../../base/json/exact-json.ts";
 import { jsonText, optional } from "../../base/schema.ts";
 import { optionSchemas } from "../../engine/jobs/domain/option-schemas.ts";
-import { ASK_WAIT_MS, oneAddress, type Message } from "../../workflows/domain/messages/message.ts";
+import { ASK_WAIT_MS, oneAddress, type Message } from "../../workflows/runs/domain/message.ts";
 import type { HttpApp } from "../http/app.ts";
 import { memberOf } from "../http/json-body.ts";
 import type { RouteOptions } from "../http/routes.ts";

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { resource } from "../../base/schema.ts";
-import { Run } from "../../workflows/domain/run-schemas.ts";
-import type { RunView } from "../../workflows/domain/run-view.ts";
+import { Run } from "../../workflows/runs/domain/run-schemas.ts";
+import type { RunView } from "../../workflows/runs/domain/run-view.ts";
 import { viewJson } from "../http/view-json.ts";
 
 /** Few turns, so that one run is written before the next ones are read. */

@@ -8,14 +8,14 @@ import {
   ListedStep,
   UnresolvedPage,
   UnresolvedReason,
-} from "../../workflows/domain/repairs/dismissal.ts";
+} from "../../workflows/runs/domain/dismissal.ts";
 import {
   RUN_CHANGE_KINDS,
   RunChanges,
   RunCounts,
   RunFilterSchema,
-} from "../../workflows/domain/run-filter.ts";
-import { RunActivity, RunPage, RunState } from "../../workflows/domain/run-schemas.ts";
+} from "../../workflows/runs/domain/run-filter.ts";
+import { RunActivity, RunPage, RunState } from "../../workflows/runs/domain/run-schemas.ts";
 import type { HttpApp } from "../http/app.ts";
 import { viewOf, withoutNulls } from "../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../../requests/instant.ts";

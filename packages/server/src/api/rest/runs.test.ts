@@ -3,8 +3,8 @@ import { it } from "node:test";
 
 import { anHttpApp, problemLine, send } from "../../../test/http-app.ts";
 import { refuseBadJobs } from "../../base/errors.ts";
-import type { RunRequest } from "../../workflows/domain/run-request.ts";
-import { RunStep } from "../../workflows/domain/run-schemas.ts";
+import type { RunRequest } from "../../workflows/runs/domain/run-request.ts";
+import { RunStep } from "../../workflows/runs/domain/run-schemas.ts";
 import { viewJson } from "../http/view-json.ts";
 
 const RUN_ID = "01a20136-0000-7000-8000-000000000001";

@@ -10,10 +10,10 @@ import {
 } from "../../base/limits.ts";
 import { optional } from "../../base/schema.ts";
 import { optionSchemas } from "../../engine/jobs/domain/option-schemas.ts";
-import { RunHistory, StepDetails, StepExecutionPage } from "../../workflows/domain/run-history.ts";
-import type { RunRequest } from "../../workflows/domain/run-request.ts";
-import { RetryPlan, Run, RunLogPage } from "../../workflows/domain/run-schemas.ts";
-import type { RunView } from "../../workflows/domain/run-view.ts";
+import { RunHistory, StepDetails, StepExecutionPage } from "../../workflows/runs/domain/run-history.ts";
+import type { RunRequest } from "../../workflows/runs/domain/run-request.ts";
+import { RetryPlan, Run, RunLogPage } from "../../workflows/runs/domain/run-schemas.ts";
+import type { RunView } from "../../workflows/runs/domain/run-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { acceptJson, memberOf, memberText } from "../http/json-body.ts";
 import type { RouteOptions } from "../http/routes.ts";
@@ -32,7 +32,7 @@ import { changeOnce, requestId, writeOnce } from "./jobs/receipts.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 import { runJson } from "./run-json.ts";
-import { REPAIR_KINDS } from "../../workflows/domain/repairs/retry-plan.ts";
+import { REPAIR_KINDS } from "../../workflows/runs/domain/retry-plan.ts";
 import { decisions, decisionsOf } from "./repairs/decisions.ts";
 
 const Started = Type.Object({

@@ -36,9 +36,9 @@ import { UndeliveredItem } from "../../engine/background/domain/undelivered-view
 import { Worker } from "../../engine/workers/domain/worker-view.ts";
 import { TickEntry } from "../../schedules/domain/schedule-view.ts";
 import { ApprovalList } from "../../workflows/domain/approvals/approval-view.ts";
-import { Dismissals, UnresolvedPage } from "../../workflows/domain/repairs/dismissal.ts";
-import { RunChanges, RunCounts } from "../../workflows/domain/run-filter.ts";
-import { RunHistory, StepDetails, StepExecutionPage } from "../../workflows/domain/run-history.ts";
+import { Dismissals, UnresolvedPage } from "../../workflows/runs/domain/dismissal.ts";
+import { RunChanges, RunCounts } from "../../workflows/runs/domain/run-filter.ts";
+import { RunHistory, StepDetails, StepExecutionPage } from "../../workflows/runs/domain/run-history.ts";
 import {
   RetryPlan,
   Run,
@@ -51,7 +51,7 @@ import {
   WorkflowCheck,
   WorkflowPage,
   WorkflowWithSteps,
-} from "../../workflows/domain/run-schemas.ts";
+} from "../../workflows/runs/domain/run-schemas.ts";
 import { Problem } from "../http/problem.ts";
 import { StreamInfo } from "../../streams/domain/stream.ts";
 import { Webhook, WebhookDelivery } from "../../webhooks/domain/webhook.ts";

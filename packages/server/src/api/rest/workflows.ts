@@ -12,7 +12,7 @@ import {
   WorkflowCheck,
   WorkflowPage,
   WorkflowWithSteps,
-} from "../../workflows/domain/run-schemas.ts";
+} from "../../workflows/runs/domain/run-schemas.ts";
 import type { HttpApp } from "../http/app.ts";
 import { viewOf } from "../http/view-json.ts";
 import { conditionally, preconditionOf, setTag } from "./precondition.ts";

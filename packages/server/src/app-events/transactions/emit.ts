@@ -13,9 +13,9 @@ import { show } from "../../base/names.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { isHeld, receiptInsert } from "../../engine/jobs/store/receipt.ts";
 import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
-import { isOtherPayload } from "../../workflows/domain/messages/message.ts";
+import { isOtherPayload } from "../../workflows/runs/domain/message.ts";
 import { nameLock } from "../../workflows/store/missed-event.ts";
-import { runLock } from "../../workflows/store/run.ts";
+import { runLock } from "../../workflows/runs/store/run.ts";
 import { lockForEnds } from "../../workflows/transactions/run-limits.ts";
 import type { Emitted } from "../domain/app-event.ts";
 import {

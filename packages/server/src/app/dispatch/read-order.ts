@@ -11,7 +11,7 @@ import { withRetry } from "../../db/retry.ts";
 import type { Lanes } from "../../engine/queues/dispatch/lanes.ts";
 import type { AroundSubmit } from "../../engine/jobs/domain/job-spec.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
-import { keyHashOf } from "../../workflows/domain/messages/message.ts";
+import { keyHashOf } from "../../workflows/runs/domain/message.ts";
 import { attempt, type Intent, type IntentOf } from "../domain/order-intent.ts";
 import { orderKeysOf, type OrderFacts } from "../domain/order-keys.ts";
 import { eventFactsRead, reachedRunList, ruleKeysInUse } from "../store/order-facts.ts";

@@ -4,7 +4,7 @@ import { jobIdsFrom } from "../../base/job-id.ts";
 import { inTime } from "../../db/read.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { Found, Stretch } from "../../engine/jobs/dispatch/search-jobs.ts";
-import { lookUpByIndex } from "../../workflows/store/run-list.ts";
+import { lookUpByIndex } from "../../workflows/runs/store/run-list.ts";
 import { probesOf } from "../domain/search-filter.ts";
 import type { SearchTerm } from "../domain/search-query.ts";
 import type { SearchHitView } from "../domain/search-view.ts";

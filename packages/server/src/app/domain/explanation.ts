@@ -23,7 +23,7 @@ import { mayHaveWorked } from "../../engine/jobs/domain/at-most-once.ts";
 import type { Pause } from "../../engine/pauses/domain/pause.ts";
 import type { JobView } from "../../engine/jobs/domain/job-view.ts";
 import { RiskSchema } from "../../engine/risks/domain/risk-view.ts";
-import type { RunView, StepView } from "../../workflows/domain/run-view.ts";
+import type { RunView, StepView } from "../../workflows/runs/domain/run-view.ts";
 import { HoldSchema, type Hold } from "../../engine/jobs/domain/wait-reason-view.ts";
 
 export const EXPLAINED_KINDS = ["job", "run", "queue"] as const;

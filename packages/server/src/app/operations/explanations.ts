@@ -17,7 +17,7 @@ import { jobsAhead, queueMoments, queueWaiting } from "../../engine/diagnosis/st
 import { pauseFind } from "../../engine/pauses/store/pause.ts";
 import { laneKey } from "../../engine/queues/transactions/make-lanes.ts";
 import type { WorkflowContext } from "../../workflows/operations/context.ts";
-import { runGet } from "../../workflows/operations/run-reads.ts";
+import { runGet } from "../../workflows/runs/operations/run-reads.ts";
 import {
   explainJob,
   explainQueue,

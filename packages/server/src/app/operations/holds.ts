@@ -26,7 +26,7 @@ import { SCHEDULE_CHANGES } from "../../schedules/operations/schedule-changes.ts
 import type { ScheduleContext } from "../../schedules/operations/schedule-views.ts";
 import type { WorkflowContext } from "../../workflows/operations/context.ts";
 import { RUN_CHANGES } from "../../workflows/operations/run-changes.ts";
-import { runGet } from "../../workflows/operations/run-reads.ts";
+import { runGet } from "../../workflows/runs/operations/run-reads.ts";
 import { WORKFLOWS } from "../../workflows/definitions/operations/workflows.ts";
 
 type HoldContext = ScheduleContext & WorkflowContext;

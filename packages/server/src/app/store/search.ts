@@ -6,7 +6,7 @@ import { joined, queryViews, readableJson, sql, type Db, type Statement } from "
 import { FUNCTION_TASK_PREFIX, type JobError } from "../../engine/jobs/domain/job.ts";
 import { errorText, FUNCTION_LANES } from "../../engine/jobs/store/error-fingerprint.ts";
 import { isIndexedFor } from "../../engine/jobs/store/namespace.ts";
-import { activityOfRun } from "../../workflows/store/run-read.ts";
+import { activityOfRun } from "../../workflows/runs/store/run-read.ts";
 import type { SearchPath, SearchTerm } from "../domain/search-query.ts";
 import type { MatchedField, SearchHitView, SearchKind } from "../domain/search-view.ts";
 import type { Span } from "./search-index.ts";

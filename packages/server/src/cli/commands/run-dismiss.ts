@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import type { Client, Dismissal, ListedStep, UnresolvedFilter } from "@baton/sdk";
 import { Command, Option } from "commander";
 
-import { UNRESOLVED_REASONS } from "../../workflows/domain/repairs/unresolved.ts";
+import { UNRESOLVED_REASONS } from "../../workflows/runs/domain/unresolved.ts";
 import { useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { countText } from "../../base/count-text.ts";

@@ -2,7 +2,7 @@
 import type { RunChange, RunCounts, RunHistory, WaitingApproval } from "@baton/sdk";
 import { Argument, Command } from "commander";
 
-import { RUN_ACTIVITIES, RUN_STATES } from "../../workflows/domain/run-schemas.ts";
+import { RUN_ACTIVITIES, RUN_STATES } from "../../workflows/runs/domain/run-schemas.ts";
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { decisionsOf, withDecisionOptions, type DecisionFlags } from "../input/decision-options.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";

@@ -1,7 +1,7 @@
 /** A job as the task that a worker polls. */
 import { readJson } from "../../base/json/exact-json.ts";
 import type { JobDelivery } from "../../engine/workers/dispatch/worker-session.ts";
-import type { StepPlace } from "../../workflows/domain/run-view.ts";
+import type { StepPlace } from "../../workflows/runs/domain/run-view.ts";
 import type { EntryPlace } from "../../workflows/operations/run-journals.ts";
 import { knownDefinition } from "./domain/known-definition.ts";
 import { outputSoFar } from "./domain/reported.ts";

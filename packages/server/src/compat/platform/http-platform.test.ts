@@ -7,7 +7,7 @@ import { aRunView } from "../../../test/workflows/a-run-view.ts";
 import { AppError } from "../../base/errors.ts";
 import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
 import type { ScheduleRequest } from "../../schedules/domain/schedule-spec.ts";
-import type { RunRequest } from "../../workflows/domain/run-request.ts";
+import type { RunRequest } from "../../workflows/runs/domain/run-request.ts";
 
 describe("POST /api/jobs", () => {
   it("submits a one-time job", async () => {

@@ -19,7 +19,7 @@ import { exactJson } from "../../base/json/exact-json.ts";
 import { optional, orNull } from "../../base/schema.ts";
 import type { JobState } from "../../engine/jobs/domain/job.ts";
 import type { JobView } from "../../engine/jobs/domain/job-view.ts";
-import type { RunView } from "../../workflows/domain/run-view.ts";
+import type { RunView } from "../../workflows/runs/domain/run-view.ts";
 import { submitDefining } from "../submit-defining.ts";
 import { putCron } from "./platform-cron.ts";
 import { DagJobs, dagStatusJson, keepDag, startDag, type PlatformStatus } from "./platform-dag.ts";

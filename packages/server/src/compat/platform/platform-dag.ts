@@ -5,9 +5,9 @@ import { withJsonMembers } from "../../api/rest/jobs/job-json.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { optional } from "../../base/schema.ts";
-import type { RunRequest } from "../../workflows/domain/run-request.ts";
-import type { StepState } from "../../workflows/domain/run-state.ts";
-import type { RunOutcome, RunView } from "../../workflows/domain/run-view.ts";
+import type { RunRequest } from "../../workflows/runs/domain/run-request.ts";
+import type { StepState } from "../../workflows/runs/domain/run-state.ts";
+import type { RunOutcome, RunView } from "../../workflows/runs/domain/run-view.ts";
 import { withHash } from "./platform-cron.ts";
 
 export type PlatformStatus = "Pending" | "In-Progress" | "Completed" | "Failed";

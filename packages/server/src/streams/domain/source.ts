@@ -1,6 +1,6 @@
 /** Names the source of chunks. Attempts with the same source replace each other, also across the jobs of a repair. */
 import { unpackStep, type Program } from "../../workflows/definitions/domain/program.ts";
-import type { RunState } from "../../workflows/domain/run-state.ts";
+import type { RunState } from "../../workflows/runs/domain/run-state.ts";
 
 export interface SourceJob {
   readonly id: string;

@@ -2,7 +2,7 @@
 import { bigintArray, integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
-import type { RunState } from "../../workflows/domain/run-state.ts";
+import type { RunState } from "../../workflows/runs/domain/run-state.ts";
 import type { SourceJob } from "../domain/source.ts";
 import { STREAM_BYTES_MAX, STREAMS_MAX, type Append } from "../domain/stream.ts";
 

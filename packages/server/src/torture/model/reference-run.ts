@@ -7,7 +7,7 @@ import type {
   StepDefinitions,
   WorkflowDefinition,
 } from "../../workflows/definitions/domain/definition.ts";
-import type { StepState } from "../../workflows/domain/run-state.ts";
+import type { StepState } from "../../workflows/runs/domain/run-state.ts";
 import { Memory, type Place } from "./reference-memory.ts";
 import * as steps from "./reference-steps.ts";
 import { asText, fill, Invalid, isTrue, type Scope } from "./reference-values.ts";

@@ -1,5 +1,5 @@
 /** What can be done to a run and seen of it. The reference interpreter and the engine both offer this, and must agree. */
-import type { StepState } from "../../workflows/domain/run-state.ts";
+import type { StepState } from "../../workflows/runs/domain/run-state.ts";
 
 export type Move =
   /** Jobs are named by their inputs, which are unique; of equal ones, the oldest is meant. */

@@ -10,13 +10,13 @@ import { withRetry } from "../../db/retry.ts";
 import type { JobSpec, SubmitResult } from "../../engine/jobs/domain/job-spec.ts";
 import { idempotencyHeld } from "../../engine/submit/store/job-enqueue.ts";
 import { jobGet } from "../../engine/jobs/store/job-read.ts";
-import type { RunRequest } from "../../workflows/domain/run-request.ts";
-import type { StartedRun } from "../../workflows/domain/run-view.ts";
-import { runFull } from "../../workflows/store/run-read.ts";
+import type { RunRequest } from "../../workflows/runs/domain/run-request.ts";
+import type { StartedRun } from "../../workflows/runs/domain/run-view.ts";
+import { runFull } from "../../workflows/runs/store/run-read.ts";
 import { inputOf, runKeysOf, type Delivery, type RunKeys } from "../domain/delivery.ts";
 import { callerNameOf, type WebhookDefinition } from "../domain/webhook.ts";
 import { runsCorrelated } from "../store/webhook.ts";
-import type { Asked, AskOptions, Message, Sent } from "../../workflows/domain/messages/message.ts";
+import type { Asked, AskOptions, Message, Sent } from "../../workflows/runs/domain/message.ts";
 
 /** The operations that webhooks call. */
 interface Targets {

@@ -6,7 +6,7 @@ import { refuse } from "../../base/pages.ts";
 import { checkSignalName } from "../../workflows/definitions/domain/event-rules.ts";
 import { KEY_FIELDS, TEMPLATE_HEADERS } from "./delivery.ts";
 import type { WebhookDefinition } from "./webhook.ts";
-import { ASK_WAIT_MS } from "../../workflows/domain/messages/message.ts";
+import { ASK_WAIT_MS } from "../../workflows/runs/domain/message.ts";
 
 /** Each costs one HMAC of every request. */
 const SECRETS_MAX = 5;

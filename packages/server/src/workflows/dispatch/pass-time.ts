@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Db } from "../../db/sql.ts";
-import { runActivity } from "../store/run-activity.ts";
+import { runActivity } from "../runs/store/run-activity.ts";
 
 /** A run that is busy for longer is taken to wait for the test, or for a worker that it lacks. */
 const BUSY_MS_MAX = 5_000;

@@ -11,8 +11,8 @@ import {
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { Effects } from "../../engine/jobs/transactions/effects.ts";
-import type { StartedRun } from "../domain/run-view.ts";
-import type { RunParts } from "../transactions/run-parts.ts";
+import type { StartedRun } from "../runs/domain/run-view.ts";
+import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 import { startSingleRuns, type SingleStart } from "../transactions/start-keyed-runs.ts";
 
 export interface RunBatchOptions {

@@ -4,8 +4,8 @@
  */
 import { isolate } from "../../db/isolate.ts";
 import { unpackStep, type Program } from "../definitions/domain/program.ts";
-import type { StepPlace } from "../domain/run-view.ts";
-import type { RunPlaceRow } from "../store/run-read.ts";
+import type { StepPlace } from "../runs/domain/run-view.ts";
+import type { RunPlaceRow } from "../runs/store/run-read.ts";
 
 export interface PlacedRun {
   readonly row: RunPlaceRow;

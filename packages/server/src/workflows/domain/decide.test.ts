@@ -10,10 +10,10 @@ import {
   type Happening,
   type StartedJob,
   type TimerKind,
-} from "./decision.ts";
+} from "../runs/domain/decision.ts";
 import type { StepDefinitions, WorkflowDefinition } from "../definitions/domain/definition.ts";
 import type { Program } from "../definitions/domain/program.ts";
-import { initialState, type RunState } from "./run-state.ts";
+import { initialState, type RunState } from "../runs/domain/run-state.ts";
 
 const BUDGET = { characters: Infinity, changes: Infinity };
 

@@ -28,11 +28,11 @@ import {
   type KnownValues,
   type Needs,
   type TimerKind,
-} from "./decision.ts";
+} from "../runs/domain/decision.ts";
 import type { DialectFacts } from "../definitions/domain/dialect.ts";
 import type { Program } from "../definitions/domain/program.ts";
-import { breakOff, copyState, type RunState } from "./run-state.ts";
-import { setUnresolved } from "./repairs/unresolved.ts";
+import { breakOff, copyState, type RunState } from "../runs/domain/run-state.ts";
+import { setUnresolved } from "../runs/domain/unresolved.ts";
 
 /** Happenings that are not commands. */
 const EVENTS: ReadonlySet<Happening["kind"]> = new Set([

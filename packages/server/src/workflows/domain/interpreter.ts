@@ -5,10 +5,10 @@
 import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
 import type { JobError, JobState } from "../../engine/jobs/domain/job.ts";
 import type { TaskDefinition } from "../../engine/queues/domain/task-view.ts";
-import type { Ended, Happening, RunEnd, StartedRun } from "./decision.ts";
+import type { Ended, Happening, RunEnd, StartedRun } from "../runs/domain/decision.ts";
 import type { Journal, ReadPayloads } from "./journal.ts";
 import type { Program } from "../definitions/domain/program.ts";
-import type { RunState, StepState } from "./run-state.ts";
+import type { RunState, StepState } from "../runs/domain/run-state.ts";
 
 export interface Interpreter {
   /** Of the inputs and outputs of its runs. @default the server's */

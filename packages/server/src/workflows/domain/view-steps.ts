@@ -1,6 +1,6 @@
 /** The steps of a run as people see them: from its program, its state and its history. */
-import type { Decision, StepChange } from "./decision.ts";
-import { graphOf, shownState } from "./program-graph.ts";
+import type { Decision, StepChange } from "../runs/domain/decision.ts";
+import { graphOf, shownState } from "../runs/domain/program-graph.ts";
 import { approvalOf, isOutputKept, unpackStep, type Program, type Step } from "../definitions/domain/program.ts";
 import {
   requestOf,
@@ -9,8 +9,8 @@ import {
   type KeptValue,
   type RunState,
   type StepState,
-} from "./run-state.ts";
-import type { BranchFailure, StepKind, StepView } from "./run-view.ts";
+} from "../runs/domain/run-state.ts";
+import type { BranchFailure, StepKind, StepView } from "../runs/domain/run-view.ts";
 
 export interface StepWork {
   readonly id: string;

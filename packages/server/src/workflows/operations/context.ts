@@ -2,11 +2,11 @@ import { IN_NAMESPACE, itself } from "../../base/operation.ts";
 import { isPermitted, type Caller, type Permission } from "../../base/scope.ts";
 import type { InputCheck } from "../../engine/submit/dispatch/input-check.ts";
 import type { EngineContext } from "../../engine/context.ts";
-import type { LargeHistories } from "../dispatch/large-histories.ts";
+import type { LargeHistories } from "../runs/dispatch/large-histories.ts";
 import type { RunStarts } from "../dispatch/run-starts.ts";
 import type { StepPlaces } from "../dispatch/step-places.ts";
 import type { WorkflowLookup } from "../definitions/dispatch/workflow-lookup.ts";
-import type { RunParts } from "../transactions/run-parts.ts";
+import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 import type { Checkpoints } from "../dispatch/checkpoints.ts";
 import type { AddressQueues } from "../dispatch/address-queues.ts";
 

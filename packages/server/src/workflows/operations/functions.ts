@@ -15,12 +15,12 @@ import {
 } from "../domain/functions/checkpoint.ts";
 import { compensationOf, planOf } from "../domain/functions/history.ts";
 import { recordList, recordPages } from "../store/function-record.ts";
-import { runFull } from "../store/run-read.ts";
-import { runStartRead } from "../store/run-tree.ts";
+import { runFull } from "../runs/store/run-read.ts";
+import { runStartRead } from "../runs/store/run-tree.ts";
 import { claimUse } from "../store/step-claim.ts";
 import { wakeFunction } from "../transactions/write-checkpoints.ts";
 import type { WorkflowContext } from "./context.ts";
-import { requireRun } from "./run-reads.ts";
+import { requireRun } from "../runs/operations/run-reads.ts";
 import { replayInput, type ReplayInput, type SentTemplate } from "./replay-input.ts";
 
 /** A limit can have a key for each customer. */

@@ -25,10 +25,10 @@ import {
   type AskOptions,
   type Message,
   type Sent,
-} from "../domain/messages/message.ts";
+} from "../runs/domain/message.ts";
 import { runIdFind } from "../store/run-key.ts";
 import { messageFind, publishedList, type MessageRow } from "../store/run-message.ts";
-import { runOutcome } from "../store/run.ts";
+import { runOutcome } from "../runs/store/run.ts";
 import {
   atAddress,
   missingReply,

@@ -9,7 +9,7 @@ import {
   templateHash,
   WHOLE_PAYLOAD,
 } from "../../engine/deployments/domain/templates.ts";
-import type { RunFullRow } from "../store/run-read.ts";
+import type { RunFullRow } from "../runs/store/run-read.ts";
 import type { WorkflowContext } from "./context.ts";
 
 export interface SentTemplate {

@@ -15,12 +15,12 @@ import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import { withRequestId } from "../../engine/submit/transactions/request-ids.ts";
 import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
 import { decisionText } from "../domain/approvals/approvers.ts";
-import type { RetryPlanView } from "../domain/run-view.ts";
+import type { RetryPlanView } from "../runs/domain/run-view.ts";
 import { readDecisions, type GivenDecision } from "../domain/repairs/decisions.ts";
-import type { RepairKind, RepairOptions, Retry } from "../domain/repairs/retry-plan.ts";
-import { unresolvedText } from "../domain/repairs/unresolved.ts";
-import type { Repair } from "../domain/run-state.ts";
-import { runRemove } from "../store/run-remove.ts";
+import type { RepairKind, RepairOptions, Retry } from "../runs/domain/retry-plan.ts";
+import { unresolvedText } from "../runs/domain/unresolved.ts";
+import type { Repair } from "../runs/domain/run-state.ts";
+import { runRemove } from "../runs/store/run-remove.ts";
 import {
   changeRun,
   pauseRun,
@@ -41,7 +41,7 @@ import { restartRun } from "../transactions/repairs/restart-run.ts";
 import { deciderOf } from "../transactions/deciders/choose-decider.ts";
 import type { LockedRun } from "../transactions/deciders/decider.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
-import { requireRun } from "./run-reads.ts";
+import { requireRun } from "../runs/operations/run-reads.ts";
 import { approvedStep } from "../definitions/domain/approval-signal.ts";
 
 export interface Signal {

@@ -7,12 +7,12 @@ import { OF_WORKER, withoutOutput } from "../../engine/jobs/operations/job-polic
 import { placeOfRun } from "../dispatch/step-places.ts";
 import type { JobProgress } from "../domain/interpreter.ts";
 import type { Entry, EntryHead } from "../domain/journal.ts";
-import type { RunSummary, StepPlace } from "../domain/run-view.ts";
+import type { RunSummary, StepPlace } from "../runs/domain/run-view.ts";
 import { entryFind, entryListWhole, entryNote, jobProgress } from "../store/run-entry.ts";
-import { runFull, toSummary } from "../store/run-read.ts";
+import { runFull, toSummary } from "../runs/store/run-read.ts";
 import { deciderOf } from "../transactions/deciders/choose-decider.ts";
 import type { WorkflowContext } from "./context.ts";
-import { requireRun } from "./run-reads.ts";
+import { requireRun } from "../runs/operations/run-reads.ts";
 
 export interface JournalView extends RunSummary {
   readonly origin: unknown;

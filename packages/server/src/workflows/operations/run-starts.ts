@@ -17,10 +17,10 @@ import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
 import { keyedRun, refuseWorkflow, type RunProgram } from "../dispatch/keyed-run.ts";
 import { checkWorkflow } from "../definitions/domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../definitions/domain/definition.ts";
-import { opaqueRefusal } from "../domain/opaque-input.ts";
+import { opaqueRefusal } from "../runs/domain/opaque-input.ts";
 import { RULES_OF_0075 } from "../definitions/domain/program.ts";
-import type { RunRequest } from "../domain/run-request.ts";
-import type { StartedRun } from "../domain/run-view.ts";
+import type { RunRequest } from "../runs/domain/run-request.ts";
+import type { StartedRun } from "../runs/domain/run-view.ts";
 import { keepNewProgram } from "../definitions/transactions/keep-program.ts";
 import {
   isBatchable,

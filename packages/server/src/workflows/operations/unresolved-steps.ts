@@ -6,13 +6,13 @@ import type {
   DismissalsView,
   ListedStep,
   UnresolvedPageView,
-} from "../domain/repairs/dismissal.ts";
-import { checkNoneEmpty, type RunFilter } from "../domain/run-filter.ts";
-import { unresolvedRead } from "../store/run-unresolved.ts";
+} from "../runs/domain/dismissal.ts";
+import { checkNoneEmpty, type RunFilter } from "../runs/domain/run-filter.ts";
+import { unresolvedRead } from "../runs/store/run-unresolved.ts";
 import { resolveStep } from "../transactions/repairs/repair-run.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { apply } from "./run-changes.ts";
-import { CHANGED_MAX, listRuns, refusalText } from "./run-lists.ts";
+import { CHANGED_MAX, listRuns, refusalText } from "../runs/operations/run-lists.ts";
 
 export interface UnresolvedListOptions extends PageOptions {
   readonly filter: RunFilter;

@@ -15,8 +15,8 @@ import {
   type RecordHead,
   type StepRecord,
 } from "../domain/functions/history.ts";
-import { ALL_RUNS } from "./run-tree.ts";
-import { isRunPaused, withAdvanced, type AdvancedRun } from "./run.ts";
+import { ALL_RUNS } from "../runs/store/run-tree.ts";
+import { isRunPaused, withAdvanced, type AdvancedRun } from "../runs/store/run.ts";
 
 export interface NewRecords {
   readonly runId: string;

@@ -2,7 +2,7 @@
 import { textArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../db/sql.ts";
 import { hasServerWithoutMessages, upgradeUnfinished } from "../../engine/jobs/store/old-server.ts";
-import { keyHashOf, type Address } from "../domain/messages/message.ts";
+import { keyHashOf, type Address } from "../runs/domain/message.ts";
 
 /** @throws AppError unavailable */
 export async function requireNewServers(db: Db): Promise<void> {

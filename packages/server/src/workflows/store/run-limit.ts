@@ -4,7 +4,7 @@ import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 import { KEY_LOCK } from "../../engine/limits/store/permit.ts";
 import type { WaitingRun } from "../domain/admit-runs.ts";
-import type { RunLimit } from "./run.ts";
+import type { RunLimit } from "../runs/store/run.ts";
 import { TICK_AWAITED } from "../../engine/jobs/domain/job.ts";
 import { awaitsTick } from "../../engine/jobs/store/awaited-tick.ts";
 

@@ -9,10 +9,10 @@ import {
   type Address,
   type KeyedStart,
   type Message,
-} from "../domain/messages/message.ts";
+} from "../runs/domain/message.ts";
 import { runIdAt } from "./run-key.ts";
 import { hasOtherKey, type RunSubscription } from "./run-subscription.ts";
-import type { RunRow } from "./run.ts";
+import type { RunRow } from "../runs/store/run.ts";
 
 export interface MessageRow {
   readonly run_id: string;

@@ -2,7 +2,7 @@
 import { STEP_NUMBERS } from "../../base/limits.ts";
 import { integerArray, uuidArray } from "../../db/array-parameter.ts";
 import { readableJson, sql, type Db } from "../../db/sql.ts";
-import type { RunState } from "../domain/run-state.ts";
+import type { RunState } from "../runs/domain/run-state.ts";
 
 /** The programs with an approval that live runs have. */
 export async function approvalPrograms(db: Db, namespaceId: number): Promise<readonly number[]> {

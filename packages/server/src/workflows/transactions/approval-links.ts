@@ -11,7 +11,7 @@ import {
   sealApproval,
   type Approval,
 } from "../domain/approvals/approval-link.ts";
-import { runAncestors } from "../store/run-tree.ts";
+import { runAncestors } from "../runs/store/run-tree.ts";
 
 /** `[approval-link:…]` is the whole link. `[approval-signature:…]` is its secret part, in a text that a worker made from it. */
 const PLACEHOLDER = /\[approval-(?:link|signature):([\w-]+\.[\w-]+)\]/g;

@@ -9,11 +9,11 @@ import type { Transaction } from "../../db/transaction.ts";
 import type { JobError } from "../../engine/jobs/domain/job.ts";
 import { hasOnlyDoubts } from "../domain/decider/compensate.ts";
 import { trackKeys } from "../domain/decider/keys.ts";
-import type { Ended, RunEnd, StartedRun } from "../domain/decision.ts";
-import { opaqueRefusal } from "../domain/opaque-input.ts";
+import type { Ended, RunEnd, StartedRun } from "../runs/domain/decision.ts";
+import { opaqueRefusal } from "../runs/domain/opaque-input.ts";
 import { impliedSchemaOf, type Program } from "../definitions/domain/program.ts";
 import { limitOfRun } from "../definitions/domain/run-limit.ts";
-import { initialState, writeState } from "../domain/run-state.ts";
+import { initialState, writeState } from "../runs/domain/run-state.ts";
 import {
   runAdopt,
   runChildrenOfPlaces,
@@ -22,13 +22,13 @@ import {
   runRequeue,
   runStartRead,
   type PlacedChildRow,
-} from "../store/run-tree.ts";
-import { runReceivedCopy } from "../store/run-value.ts";
-import * as store from "../store/run.ts";
-import { resumeTimer, timerDeleteCancels } from "../store/timer.ts";
+} from "../runs/store/run-tree.ts";
+import { runReceivedCopy } from "../runs/store/run-value.ts";
+import * as store from "../runs/store/run.ts";
+import { resumeTimer, timerDeleteCancels } from "../runs/store/timer.ts";
 import { programFind, workflowProgram, type WorkflowProgram } from "../definitions/store/workflow.ts";
 import { keepProgram } from "../definitions/transactions/keep-program.ts";
-import type { Children, RunParts } from "./run-parts.ts";
+import type { Children, RunParts } from "../runs/transactions/run-dependencies.ts";
 import { resubscribeRuns } from "./messages/subscribe-runs.ts";
 
 interface Problem {

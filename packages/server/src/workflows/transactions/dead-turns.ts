@@ -14,12 +14,12 @@ import {
 } from "../../engine/ordering/store/dead-ticket.ts";
 import { NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
-import type { Happening } from "../domain/decision.ts";
+import type { Happening } from "../runs/domain/decision.ts";
 import { isRepair } from "../domain/functions/decide-function.ts";
 import { waitsOf } from "../domain/functions/function-state.ts";
 import { unpackStep, type KeyOnFailure, type Program } from "../definitions/domain/program.ts";
-import type { RunState } from "../domain/run-state.ts";
-import type { DecidedRun } from "./run-parts.ts";
+import type { RunState } from "../runs/domain/run-state.ts";
+import type { DecidedRun } from "../runs/transactions/run-dependencies.ts";
 
 interface UndecidedRun {
   readonly id: string;

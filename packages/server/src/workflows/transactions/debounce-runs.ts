@@ -7,10 +7,10 @@ import {
   idempotencyRedirect,
 } from "../../engine/submit/store/debounce.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { startsAtMs, type RunDelay } from "../domain/run-state.ts";
-import { runLock, runOutcome, runReplace, type RunRow } from "../store/run.ts";
-import { resumeTimer, timerInsert } from "../store/timer.ts";
-import type { RunStart } from "./run-parts.ts";
+import { startsAtMs, type RunDelay } from "../runs/domain/run-state.ts";
+import { runLock, runOutcome, runReplace, type RunRow } from "../runs/store/run.ts";
+import { resumeTimer, timerInsert } from "../runs/store/timer.ts";
+import type { RunStart } from "../runs/transactions/run-dependencies.ts";
 
 export interface DebouncedRun {
   readonly start: RunStart;

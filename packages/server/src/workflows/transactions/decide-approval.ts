@@ -8,14 +8,14 @@ import { namespaceNames } from "../../engine/jobs/store/namespace.ts";
 import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { Approval } from "../domain/approvals/approval-link.ts";
 import { readDecision } from "../domain/approvals/approvers.ts";
-import type { Decision } from "../domain/decision.ts";
-import type { ApprovalView } from "../domain/run-view.ts";
-import { runFull } from "../store/run-read.ts";
-import { runRead, type RunRow } from "../store/run.ts";
+import type { Decision } from "../runs/domain/decision.ts";
+import type { ApprovalView } from "../runs/domain/run-view.ts";
+import { runFull } from "../runs/store/run-read.ts";
+import { runRead, type RunRow } from "../runs/store/run.ts";
 import { changeRun, runNotFound } from "./change-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { lockWaitingItem } from "./hand-signals.ts";
-import type { RunParts } from "./run-parts.ts";
+import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 import { approvalSignal } from "../definitions/domain/approval-signal.ts";
 
 export type DecidedApproval = Pick<ApprovalView, "namespace" | "runId" | "step"> &

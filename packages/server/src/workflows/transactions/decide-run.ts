@@ -2,12 +2,12 @@
 import { RUN_STATE_CHARACTERS_MAX } from "../../base/limits.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../domain/decision.ts";
-import { writeState } from "../domain/run-state.ts";
-import { runChildFailure } from "../store/run-tree.ts";
+import type { Happening } from "../runs/domain/decision.ts";
+import { writeState } from "../runs/domain/run-state.ts";
+import { runChildFailure } from "../runs/store/run-tree.ts";
 import { chooseDecider } from "./deciders/choose-decider.ts";
 import { RUN_BUDGET_MIN, type LockedRun } from "./deciders/decider.ts";
-import type { BatchBudget, DecidedRun, RunParts } from "./run-parts.ts";
+import type { BatchBudget, DecidedRun, RunParts } from "../runs/transactions/run-dependencies.ts";
 import { closeMailbox } from "./messages/settle-messages.ts";
 
 /** What the runs of one transaction share. */

@@ -8,10 +8,10 @@ import type { Transaction } from "../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { findDeadlocks } from "../definitions/domain/run-limit.ts";
 import * as store from "../store/run-limit.ts";
-import type { RunRow } from "../store/run.ts";
-import { timerInsert } from "../store/timer.ts";
+import type { RunRow } from "../runs/store/run.ts";
+import { timerInsert } from "../runs/store/timer.ts";
 import { breakRuns } from "./advance-runs.ts";
-import type { RunParts } from "./run-parts.ts";
+import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 
 /** @param waiting locked runs that were woken and found no room */
 export async function endDeadlocks(

@@ -16,10 +16,10 @@ import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transa
 import { locksOf } from "../../engine/limits/transactions/key-locks.ts";
 import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
 import { waitsToPass } from "../domain/key-deadlocks.ts";
-import { warn } from "../domain/repairs/unresolved.ts";
-import { runLock } from "../store/run.ts";
+import { warn } from "../runs/domain/unresolved.ts";
+import { runLock } from "../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
-import type { RunParts } from "./run-parts.ts";
+import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 
 type Wait = Awaited<ReturnType<typeof deadTurnWaits>>[number];
 

@@ -5,13 +5,13 @@
 import type { Db } from "../../db/db.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../domain/decision.ts";
-import { runningStep, StepStates } from "../domain/run-state.ts";
+import type { Happening } from "../runs/domain/decision.ts";
+import { runningStep, StepStates } from "../runs/domain/run-state.ts";
 import { mailboxSet, messagesUnread } from "../store/run-message.ts";
-import { signalWaitDelete, signalWaitFirst } from "../store/run-tree.ts";
-import { runLock, type RunRow } from "../store/run.ts";
+import { signalWaitDelete, signalWaitFirst } from "../runs/store/run-tree.ts";
+import { runLock, type RunRow } from "../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
-import type { RunParts } from "./run-parts.ts";
+import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 import { takeMessage } from "./messages/read-messages.ts";
 
 /** Hands the buffered signals of a locked run to the items that wait for them. */

@@ -5,9 +5,9 @@
  */
 import type { Checkpoint, HistoryPage } from "../domain/functions/checkpoint.ts";
 import type { NewRecord } from "../domain/functions/history.ts";
-import type { RunState } from "../domain/run-state.ts";
+import type { RunState } from "../runs/domain/run-state.ts";
 import { PAGE_BYTES } from "../store/function-record.ts";
-import type { RunRow } from "../store/run.ts";
+import type { RunRow } from "../runs/store/run.ts";
 
 /** A committed decision. */
 interface Revision {

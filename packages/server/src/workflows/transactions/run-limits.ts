@@ -10,8 +10,8 @@ import { lockOwners, type JobOwners } from "../../engine/jobs/transactions/job-o
 import { locksOf } from "../../engine/limits/transactions/key-locks.ts";
 import { runsWithRoom } from "../domain/admit-runs.ts";
 import * as store from "../store/run-limit.ts";
-import type { RunRow } from "../store/run.ts";
-import { timerInsert } from "../store/timer.ts";
+import type { RunRow } from "../runs/store/run.ts";
+import { timerInsert } from "../runs/store/timer.ts";
 
 /** Locks what changes when these locked runs end: first their schedules, then the keys of their limits. @param others are locked with those */
 export async function lockForEnds(

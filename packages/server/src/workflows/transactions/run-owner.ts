@@ -6,11 +6,11 @@ import { isRefusal } from "../../engine/jobs/domain/at-most-once.ts";
 import { attemptsFailed } from "../../engine/jobs/store/job-change.ts";
 import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { EndedJob, JobOwner } from "../../engine/jobs/transactions/job-owner.ts";
-import { runHold, runLock, type RunRow } from "../store/run.ts";
-import { attemptsTimedOut } from "../store/step-attempt.ts";
+import { runHold, runLock, type RunRow } from "../runs/store/run.ts";
+import { attemptsTimedOut } from "../runs/store/step-attempt.ts";
 import { advanceRuns, failRuns } from "./advance-runs.ts";
 import { redriveStep } from "./repairs/redrive-step.ts";
-import type { RunParts } from "./run-parts.ts";
+import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 
 export function runOwner(parts: RunParts): JobOwner {
   const advance = async (

@@ -18,13 +18,13 @@ import {
 } from "../../engine/submit/store/job-enqueue.ts";
 import { receiptInsert, type ReceiptItem } from "../../engine/jobs/store/receipt.ts";
 import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import type { RunFingerprints } from "../domain/run-fingerprints.ts";
-import type { StartedRun } from "../domain/run-view.ts";
-import { runOutcome, runsPresent, runStartFacts } from "../store/run.ts";
+import type { RunFingerprints } from "../runs/domain/run-fingerprints.ts";
+import type { StartedRun } from "../runs/domain/run-view.ts";
+import { runOutcome, runsPresent, runStartFacts } from "../runs/store/run.ts";
 import { programOfRun } from "../definitions/store/workflow.ts";
 import { startRuns } from "./advance-runs.ts";
 import { replaceDebouncedRuns } from "./debounce-runs.ts";
-import type { RunParts, RunStart } from "./run-parts.ts";
+import type { RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
 import { claimUniqueKeys } from "./messages/unique-keys.ts";
 import { subscribeRuns } from "./messages/subscribe-runs.ts";

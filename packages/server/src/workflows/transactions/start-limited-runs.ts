@@ -4,14 +4,14 @@ import type { WhenFull } from "../../engine/limits/domain/when-full.ts";
 import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { lockOwners } from "../../engine/jobs/transactions/job-owner.ts";
 import { admitRuns, liveRunsNeeded, type NewLimitedRun } from "../domain/admit-runs.ts";
-import { initialState, writeState } from "../domain/run-state.ts";
+import { initialState, writeState } from "../runs/domain/run-state.ts";
 import { runLimited, type LimitKey } from "../store/run-limit.ts";
-import { runInsert } from "../store/run.ts";
-import { timerInsert } from "../store/timer.ts";
+import { runInsert } from "../runs/store/run.ts";
+import { timerInsert } from "../runs/store/timer.ts";
 import { ROOT, startRuns } from "./advance-runs.ts";
 import { programOf } from "../definitions/transactions/programs.ts";
 import { limitReached, lockLimits, nameOf } from "./run-limits.ts";
-import type { RunParts, RunStart } from "./run-parts.ts";
+import type { RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
 import { subscribeRuns } from "./messages/subscribe-runs.ts";
 
 export interface LimitedStart {

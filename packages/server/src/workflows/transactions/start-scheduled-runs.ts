@@ -4,12 +4,12 @@ import type { Transaction } from "../../db/transaction.ts";
 import { workflowOf } from "../../engine/jobs/domain/job-target.ts";
 import { mergeEffects } from "../../engine/jobs/transactions/effects.ts";
 import type { OwnedJob, OwnedWork } from "../../engine/jobs/transactions/job-owner.ts";
-import { opaqueRefusal } from "../domain/opaque-input.ts";
+import { opaqueRefusal } from "../runs/domain/opaque-input.ts";
 import { impliedSchemaOf } from "../definitions/domain/program.ts";
 import { limitOfRun } from "../definitions/domain/run-limit.ts";
-import { resumeTimer, timerInsert } from "../store/timer.ts";
+import { resumeTimer, timerInsert } from "../runs/store/timer.ts";
 import { workflowFind } from "../definitions/store/workflow.ts";
-import type { RunParts, RunStart } from "./run-parts.ts";
+import type { RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
 import { runMapping } from "../../engine/deployments/domain/templates.ts";
 

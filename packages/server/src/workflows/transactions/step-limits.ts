@@ -17,7 +17,7 @@ import { answerTo, keyOf } from "../domain/functions/step-limit.ts";
 import { decideTurns, type Claim } from "../domain/functions/step-turns.ts";
 import type { HeldCheckpoint } from "../store/function-record.ts";
 import * as store from "../store/step-claim.ts";
-import { resumeTimer, timerInsert } from "../store/timer.ts";
+import { resumeTimer, timerInsert } from "../runs/store/timer.ts";
 
 /** Steps of one line that a transaction looks at. */
 const LINE_MAX = 100;

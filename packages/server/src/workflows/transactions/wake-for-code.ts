@@ -7,7 +7,7 @@ import type { Database, Db } from "../../db/db.ts";
 import { NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { runsMismatched, runsWaitingIn } from "../store/function-record.ts";
 import { rolloutPut, rolloutTakeEnded, type Rollout } from "../store/function-rollout.ts";
-import { resumeTimer, timerInsert } from "../store/timer.ts";
+import { resumeTimer, timerInsert } from "../runs/store/timer.ts";
 
 /** Called when a worker registers a function. */
 export async function wakeForNewCode(db: Db, rollout: Rollout): Promise<Effects> {

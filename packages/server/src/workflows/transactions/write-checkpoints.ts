@@ -2,7 +2,7 @@
 import type { Caller } from "../../base/scope.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../domain/decision.ts";
+import type { Happening } from "../runs/domain/decision.ts";
 import type { CheckedRecord, WakeUp } from "../domain/functions/checked-record.ts";
 import { admitted, isLimited } from "../domain/functions/checkpoint.ts";
 import { TOO_LARGE } from "../domain/functions/history.ts";
@@ -12,9 +12,9 @@ import {
   type FenceRow,
   type HeldCheckpoint,
 } from "../store/function-record.ts";
-import { runLock } from "../store/run.ts";
+import { runLock } from "../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
-import type { RunParts } from "./run-parts.ts";
+import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 import { exchangePermits, type LimitedCheckpoint } from "./step-limits.ts";
 
 /** May be repeated when its answer was lost. @param checkpoints of different runs @returns the fences that held, as they were before */

@@ -6,7 +6,7 @@ import { valuesOwn, type Owned } from "../../engine/jobs/store/value-owner.ts";
 import { cancelJobsIn } from "../../engine/changes/transactions/change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { reactToEnds, type EndedJob, type OwnedJob } from "../../engine/jobs/transactions/job-owner.ts";
-import type { JobDefaults, RunState } from "../domain/run-state.ts";
+import type { JobDefaults, RunState } from "../runs/domain/run-state.ts";
 import { recordInsert } from "../store/function-record.ts";
 import { entryWrite } from "../store/run-entry.ts";
 import {
@@ -14,11 +14,11 @@ import {
   runDescendantsAdd,
   signalWaitInsert,
   type SignalWait,
-} from "../store/run-tree.ts";
-import { runsFailedNote } from "../store/run-risk.ts";
-import { unresolvedPut } from "../store/run-unresolved.ts";
-import { runValueSave } from "../store/run-value.ts";
-import * as store from "../store/run.ts";
+} from "../runs/store/run-tree.ts";
+import { runsFailedNote } from "../runs/store/run-risk.ts";
+import { unresolvedPut } from "../runs/store/run-unresolved.ts";
+import { runValueSave } from "../runs/store/run-value.ts";
+import * as store from "../runs/store/run.ts";
 import {
   CANCELLED_AGAIN,
   FORCED,
@@ -26,11 +26,11 @@ import {
   timerDelete,
   timerInsert,
   type NewTimer,
-} from "../store/timer.ts";
+} from "../runs/store/timer.ts";
 import { rootOf } from "./child-runs.ts";
 import { passDeadTurns } from "./dead-turns.ts";
 import { lockForEnds, wakeWaiting } from "./run-limits.ts";
-import type { DecidedRun, RunParts } from "./run-parts.ts";
+import type { DecidedRun, RunParts } from "../runs/transactions/run-dependencies.ts";
 import { subscribeRuns, unsubscribeRuns } from "./messages/subscribe-runs.ts";
 
 /** @param options `isNew`: the caller inserts the runs with their states */

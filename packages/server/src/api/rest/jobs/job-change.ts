@@ -6,7 +6,7 @@ import {
   REASON_CHARACTERS_MAX,
 } from "../../../base/limits.ts";
 import { optional } from "../../../base/schema.ts";
-import { RetryPlan } from "../../../workflows/domain/run-schemas.ts";
+import { RetryPlan } from "../../../workflows/runs/domain/run-schemas.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { viewOf } from "../../http/view-json.ts";
 import { refusals } from "../refusals.ts";

@@ -13,7 +13,7 @@ import {
   tokenExpired,
   type GrantKind,
   type RunGrant,
-} from "../../../workflows/domain/run-token.ts";
+} from "../../../workflows/runs/domain/run-token.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { memberOf } from "../../http/json-body.ts";
 import { grantedBytes } from "../../values/body-payloads.ts";

@@ -1,4 +1,4 @@
-import type { RunView } from "../../../workflows/domain/run-view.ts";
+import type { RunView } from "../../../workflows/runs/domain/run-view.ts";
 import type { ConductorTask } from "./definition.ts";
 import { knownDefinition } from "./known-definition.ts";
 

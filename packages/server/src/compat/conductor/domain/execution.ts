@@ -3,7 +3,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import type { JobState } from "../../../engine/jobs/domain/job.ts";
 import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { AttemptView, JobView } from "../../../engine/jobs/domain/job-view.ts";
-import type { RunSummary, RunView, StepWorkView } from "../../../workflows/domain/run-view.ts";
+import type { RunSummary, RunView, StepWorkView } from "../../../workflows/runs/domain/run-view.ts";
 import type { ConductorTask } from "./definition.ts";
 import { CANCELLATIONS, TIMEOUTS } from "./failure.ts";
 import { asObject, parseJson } from "./system-output.ts";

@@ -1,5 +1,5 @@
 /** What Conductor's API asks of an execution beyond Baton's own repairs. */
-import { RefusedChange, UnchangedRun } from "../../../workflows/domain/decision.ts";
+import { RefusedChange, UnchangedRun } from "../../../workflows/runs/domain/decision.ts";
 import type { Execution } from "./execution.ts";
 import { finish } from "./finish.ts";
 import { expectChild, reopen, rerun, restart } from "./repairs.ts";

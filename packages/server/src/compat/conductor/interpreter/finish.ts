@@ -1,6 +1,6 @@
 /** The end of an execution: its output, the tasks that it cancels, and its failure workflow. */
 import { cutText } from "../../../base/cut-text.ts";
-import type { RunEnd } from "../../../workflows/domain/decision.ts";
+import type { RunEnd } from "../../../workflows/runs/domain/decision.ts";
 import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import { FAILURE_WORKFLOW, fitExecution, followerName } from "../domain/failure.ts";
 import { outputSoFar } from "../domain/reported.ts";

@@ -3,7 +3,7 @@
  * finds what follows. Tasks of workers are jobs. test/compat/conductor/differential compares it with the real server.
  */
 import { buffer, remember } from "../../../workflows/domain/decider/wait.ts";
-import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/domain/decision.ts";
+import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/runs/domain/decision.ts";
 import type { RunHost } from "../../../workflows/domain/interpreter.ts";
 import { unpackStep, isOutline } from "../../../workflows/definitions/domain/program.ts";
 import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";

@@ -1,7 +1,7 @@
 /** What others learn of a decision: status listeners, and Baton's own view of the run. */
 import { cutText } from "../../../base/cut-text.ts";
 import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
-import type { StepState } from "../../../workflows/domain/run-state.ts";
+import type { StepState } from "../../../workflows/runs/domain/run-state.ts";
 import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import type { ShownExecution } from "../domain/failure.ts";
 import { taskStatusJob, workflowStatusJob, type WorkflowEvent } from "../domain/published.ts";

@@ -1,7 +1,7 @@
 /** What people do to executions: retry, rerun and restart. All functions throw RefusedChange. */
 import { isUuid } from "../../../base/job-id.ts";
-import { RefusedChange } from "../../../workflows/domain/decision.ts";
-import type { ChildEnd } from "../../../workflows/domain/run-state.ts";
+import { RefusedChange } from "../../../workflows/runs/domain/decision.ts";
+import type { ChildEnd } from "../../../workflows/runs/domain/run-state.ts";
 import { FAILURE_WORKFLOW } from "../domain/failure.ts";
 import { childEnded } from "./children.ts";
 import type { Execution } from "./execution.ts";

@@ -1,5 +1,5 @@
 /** Skips of tasks. All functions throw RefusedChange. */
-import { RefusedChange, UnchangedRun } from "../../../workflows/domain/decision.ts";
+import { RefusedChange, UnchangedRun } from "../../../workflows/runs/domain/decision.ts";
 import { allTasks, typeOf } from "../domain/definition.ts";
 import type { Execution } from "./execution.ts";
 import { failedTasks, isKeptInPlace, reopen, retry } from "./repairs.ts";

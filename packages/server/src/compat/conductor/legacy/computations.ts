@@ -1,5 +1,5 @@
 /** What steps compute from their input in the decision that starts them. Programs are kept, so these names stay. */
-import type { Ended } from "../../../workflows/domain/decision.ts";
+import type { Ended } from "../../../workflows/runs/domain/decision.ts";
 import type { ComputationFacts } from "../../../workflows/definitions/domain/dialect.ts";
 import type { Computation, SystemType } from "../../../workflows/definitions/domain/program.ts";
 import { readTask } from "../domain/definition.ts";

@@ -1,8 +1,8 @@
 /** Rebuilds the tasks of a translated execution from its steps, jobs and child runs. */
 import { canonicalJson, readJson } from "../../../base/json/exact-json.ts";
 import type { SystemType } from "../../../workflows/definitions/domain/program.ts";
-import type { StepState } from "../../../workflows/domain/run-state.ts";
-import type { RunView, StepView, StepWorkView } from "../../../workflows/domain/run-view.ts";
+import type { StepState } from "../../../workflows/runs/domain/run-state.ts";
+import type { RunView, StepView, StepWorkView } from "../../../workflows/runs/domain/run-view.ts";
 import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import { isAsync, typeOf, type ConductorTask } from "../domain/definition.ts";
 import {

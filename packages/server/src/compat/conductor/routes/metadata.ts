@@ -14,7 +14,7 @@ import {
 import type { SpecProblem } from "../../../base/names.ts";
 import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
 import type { WorkflowDefinition } from "../../../workflows/definitions/domain/definition.ts";
-import type { WorkflowView } from "../../../workflows/domain/run-view.ts";
+import type { WorkflowView } from "../../../workflows/runs/domain/run-view.ts";
 import type { Templates } from "../domain/check-definition.ts";
 import {
   allTasks,

@@ -4,7 +4,7 @@ import { AppError, ignoring } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import type { AttemptView, JobView } from "../../../engine/jobs/domain/job-view.ts";
-import type { RunView } from "../../../workflows/domain/run-view.ts";
+import type { RunView } from "../../../workflows/runs/domain/run-view.ts";
 import { allTasks, readTask as readDefinedTask } from "../domain/definition.ts";
 import {
   outputOf,

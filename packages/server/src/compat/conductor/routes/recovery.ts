@@ -6,7 +6,7 @@ import { AppError } from "../../../base/errors.ts";
 import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import { refuse } from "../../../base/pages.ts";
 import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
-import type { RunView } from "../../../workflows/domain/run-view.ts";
+import type { RunView } from "../../../workflows/runs/domain/run-view.ts";
 import { workflowStatus } from "../domain/execution.ts";
 import { Payload } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";

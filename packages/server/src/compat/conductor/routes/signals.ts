@@ -5,7 +5,7 @@ import type { HttpApp } from "../../../api/http/app.ts";
 import type { LongRequests } from "../../../api/http/long-requests.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
-import type { RunView } from "../../../workflows/domain/run-view.ts";
+import type { RunView } from "../../../workflows/runs/domain/run-view.ts";
 import { blockedTask } from "../domain/blocked-task.ts";
 import { Payload } from "../domain/json-schemas.ts";
 import { memberOf } from "../domain/references.ts";

@@ -1,6 +1,6 @@
 import type { Operations } from "../../../app/operations.ts";
-import type { StepState } from "../../../workflows/domain/run-state.ts";
-import type { RunView } from "../../../workflows/domain/run-view.ts";
+import type { StepState } from "../../../workflows/runs/domain/run-state.ts";
+import type { RunView } from "../../../workflows/runs/domain/run-view.ts";
 import { blockedTask } from "../domain/blocked-task.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { readMemo } from "../interpreter/execution.ts";

@@ -3,7 +3,7 @@ import type { SpecProblem } from "../../../base/names.ts";
 import type { JobSpec } from "../../../engine/jobs/domain/job-spec.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { Ended, RunEnd, RunFacts } from "../../domain/decision.ts";
+import type { Ended, RunEnd, RunFacts } from "../../runs/domain/decision.ts";
 import type { WorkflowDefinition } from "./definition.ts";
 import type { Interpreter } from "../../domain/interpreter.ts";
 import type { Computation, Program, Step } from "./program.ts";

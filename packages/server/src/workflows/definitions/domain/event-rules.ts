@@ -12,7 +12,7 @@ import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { checkText, problemAt, show, type SpecProblem } from "../../../base/names.ts";
 import type { StepDefinitions, WorkflowDefinition } from "./definition.ts";
 import type { EventRule, Program } from "./program.ts";
-import type { RunState } from "../../domain/run-state.ts";
+import type { RunState } from "../../runs/domain/run-state.ts";
 import { currentMapping } from "../../../engine/deployments/domain/templates.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { approvedStep } from "./approval-signal.ts";

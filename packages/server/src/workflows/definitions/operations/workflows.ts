@@ -10,8 +10,8 @@ import { withRetry } from "../../../db/retry.ts";
 import { checkWorkflow } from "../domain/check-workflow.ts";
 import { compileWorkflow } from "../domain/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
-import { initialState } from "../../domain/run-state.ts";
-import type { WorkflowDetails, WorkflowView } from "../../domain/run-view.ts";
+import { initialState } from "../../runs/domain/run-state.ts";
+import type { WorkflowDetails, WorkflowView } from "../../runs/domain/run-view.ts";
 import { NO_HISTORY, viewSteps } from "../../domain/view-steps.ts";
 import {
   workflowDelete,

@@ -2,7 +2,7 @@
 import { Type } from "typebox";
 
 import { instant, optional, resource, type View } from "../../../base/schema.ts";
-import { requestFields, StepApprovers } from "../run-schemas.ts";
+import { requestFields, StepApprovers } from "../../runs/domain/run-schemas.ts";
 
 export const WaitingApproval = resource({
   runId: Type.String({ format: "uuid", description: "In an `each`, the run of the item." }),

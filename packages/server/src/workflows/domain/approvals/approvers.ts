@@ -3,7 +3,7 @@ import { cutText } from "../../../base/cut-text.ts";
 import { isJsonObject } from "../../../base/json/exact-json.ts";
 import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { Caller } from "../../../base/scope.ts";
-import { ForbiddenChange, RefusedChange, type Decision } from "../decision.ts";
+import { ForbiddenChange, RefusedChange, type Decision } from "../../runs/domain/decision.ts";
 import type { Approvers } from "../../definitions/domain/program.ts";
 
 export type Approver = Pick<Caller, "name" | "roles">;

@@ -1,10 +1,10 @@
 /** What a run does when no step can go on: deferred commands, compensations, `finally`, and its end. */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { FailedStep, RunEnd } from "../decision.ts";
-import { FINALLY } from "../program-graph.ts";
-import { TOP } from "../run-state.ts";
+import type { FailedStep, RunEnd } from "../../runs/domain/decision.ts";
+import { FINALLY } from "../../runs/domain/program-graph.ts";
+import { TOP } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
-import { unresolvedText } from "../repairs/unresolved.ts";
+import { unresolvedText } from "../../runs/domain/unresolved.ts";
 import { applyDeferred, beginAgain, waitsForFork } from "./commands.ts";
 import {
   compensateNext,

@@ -1,7 +1,7 @@
 /** Retries and time limits of steps that are no jobs: see `StepAttempts`. */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { retryDelayMs } from "../../../engine/jobs/domain/retry.ts";
-import type { Ended } from "../decision.ts";
+import type { Ended } from "../../runs/domain/decision.ts";
 import type { RunDraft } from "./run-draft.ts";
 
 export function limitAttempt(run: RunDraft, step: number): void {

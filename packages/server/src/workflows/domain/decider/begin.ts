@@ -1,5 +1,5 @@
-import { RefusedChange, type Happening, type RunFacts, type StartedTimer } from "../decision.ts";
-import { startsAtMs, type RunState } from "../run-state.ts";
+import { RefusedChange, type Happening, type RunFacts, type StartedTimer } from "../../runs/domain/decision.ts";
+import { startsAtMs, type RunState } from "../../runs/domain/run-state.ts";
 
 export interface UnstartedRun {
   readonly state: RunState;

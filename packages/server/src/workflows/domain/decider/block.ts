@@ -2,7 +2,7 @@
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { canonicalJson } from "../../../base/json/exact-json.ts";
 import type { BlockAction } from "../../definitions/domain/program.ts";
-import { isDone } from "../run-state.ts";
+import { isDone } from "../../runs/domain/run-state.ts";
 import { succeed } from "./compensate.ts";
 import { endIteration, startLoop } from "./loop.ts";
 import { isOver, passedState } from "./readiness.ts";

@@ -1,6 +1,6 @@
 /** What operators do to a run: the section "Commands" of docs/workflow-reference.md. */
-import { RefusedChange, UnchangedRun, type Happening } from "../decision.ts";
-import { FINALLY, stepsFrom } from "../program-graph.ts";
+import { RefusedChange, UnchangedRun, type Happening } from "../../runs/domain/decision.ts";
+import { FINALLY, stepsFrom } from "../../runs/domain/program-graph.ts";
 import { approvalOf } from "../../definitions/domain/program.ts";
 import {
   initialState,
@@ -9,7 +9,7 @@ import {
   TOP,
   type Repair,
   type StepState,
-} from "../run-state.ts";
+} from "../../runs/domain/run-state.ts";
 import { forgetUndone, hasLeftovers, retryCompensations, skipCompensation } from "./compensate.ts";
 import { placeOf, renew, trackKeys } from "./keys.ts";
 import { isOver } from "./readiness.ts";

@@ -5,11 +5,11 @@
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { isDoubt } from "../../../engine/jobs/domain/at-most-once.ts";
-import type { Ended } from "../decision.ts";
+import type { Ended } from "../../runs/domain/decision.ts";
 import type { JobAction, RunAction } from "../../definitions/domain/program.ts";
-import type { Repair, RunState, UndoLog } from "../run-state.ts";
+import type { Repair, RunState, UndoLog } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
-import type { RunNotices } from "../repairs/unresolved.ts";
+import type { RunNotices } from "../../runs/domain/unresolved.ts";
 import { errorOf } from "./attempts.ts";
 import { doubtChild } from "./doubts.ts";
 import { compensationKey, keyOf, placeOf, renew } from "./keys.ts";

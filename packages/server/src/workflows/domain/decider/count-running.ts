@@ -1,5 +1,5 @@
 /** What servers of 0.1.0 need in the state of a run, which they may advance during a rolling upgrade. */
-import { hasEnded, TOP, type RunState } from "../run-state.ts";
+import { hasEnded, TOP, type RunState } from "../../runs/domain/run-state.ts";
 import type { RunDraft } from "./run-draft.ts";
 
 /**

@@ -1,8 +1,8 @@
 /** Applies the rule of repairs to a graph: finds its questions, and carries the answers out. */
 import type { Answer, Danger } from "@baton/sdk/internal";
 
-import { RefusedChange, UnchangedRun } from "../decision.ts";
-import { stepsFrom } from "../program-graph.ts";
+import { RefusedChange, UnchangedRun } from "../../runs/domain/decision.ts";
+import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import {
   dangerOf,
   needsNewKey,
@@ -12,8 +12,8 @@ import {
   warnOfRepair,
 } from "../repairs/dangers.ts";
 import { decisionsOf, namesOwnStep, UndecidedRepair } from "../repairs/decisions.ts";
-import type { PlannedStep, RetryDecision } from "../repairs/retry-plan.ts";
-import type { Repair } from "../run-state.ts";
+import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";
 import { hasLeftovers } from "./compensate.ts";
 import { effectsOf, type GraphEffect } from "./graph-effects.ts";

@@ -2,9 +2,9 @@
 import { cutText } from "../../../base/cut-text.ts";
 import { referenceProblems, type Reference } from "../../../base/expression/template-input.ts";
 import { templatesOf } from "../../definitions/domain/compile-workflow.ts";
-import type { Ended } from "../decision.ts";
+import type { Ended } from "../../runs/domain/decision.ts";
 import { partInput } from "../../definitions/domain/part-input.ts";
-import type { Doubt, Place } from "../run-state.ts";
+import type { Doubt, Place } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { errorOf } from "./attempts.ts";
 import { keyOf, placeOf } from "./keys.ts";

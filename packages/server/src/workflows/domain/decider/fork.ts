@@ -3,9 +3,9 @@ import type { ExpressionContext } from "../../../base/expression/evaluate-expres
 import { readJson } from "../../../base/json/exact-json.ts";
 import { IN_DOUBT } from "../../../engine/jobs/domain/at-most-once.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { Ended } from "../decision.ts";
+import type { Ended } from "../../runs/domain/decision.ts";
 import type { EachAction } from "../../definitions/domain/program.ts";
-import type { Fork } from "../run-state.ts";
+import type { Fork } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { errorOf } from "./attempts.ts";
 import { remember, rememberChild, stopForLeftovers } from "./compensate.ts";

@@ -1,8 +1,8 @@
 /** Describes the steps of a graph as the effects that the rule of repairs judges. */
-import { stepsFrom } from "../program-graph.ts";
+import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import type { Effect } from "../repairs/dangers.ts";
-import type { Repair } from "../run-state.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
 import { keyOf, placeOf } from "./keys.ts";
 import { isEnding } from "./refusals.ts";

@@ -1,8 +1,8 @@
 /** The steps of a graph's run and their states. The plan of a repair reads only this. A decision needs more, and has a `RunDraft`. */
 import type { DialectFacts } from "../../definitions/domain/dialect.ts";
-import { graphOf, type ProgramGraph } from "../program-graph.ts";
+import { graphOf, type ProgramGraph } from "../../runs/domain/program-graph.ts";
 import type { Program, Step } from "../../definitions/domain/program.ts";
-import { StepStates, type RunState } from "../run-state.ts";
+import { StepStates, type RunState } from "../../runs/domain/run-state.ts";
 
 type PlanFacts = Pick<DialectFacts, "id" | "dialect">;
 

@@ -4,7 +4,7 @@
  */
 import { hash } from "node:crypto";
 
-import type { Keys, Place, Renewals, RunState } from "../run-state.ts";
+import type { Keys, Place, Renewals, RunState } from "../../runs/domain/run-state.ts";
 import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 

@@ -3,7 +3,7 @@ import type { ExpressionContext } from "../../../base/expression/evaluate-expres
 import { namesIn } from "../../../base/expression/template-input.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { BlockAction } from "../../definitions/domain/program.ts";
-import type { KeptIteration, Loop } from "../run-state.ts";
+import type { KeptIteration, Loop } from "../../runs/domain/run-state.ts";
 import { succeed } from "./compensate.ts";
 import { takeList } from "./fork.ts";
 import type { RunDraft } from "./run-draft.ts";

@@ -1,6 +1,6 @@
 /** Says what a repair does, by comparing the run before and after it. */
-import type { PlannedStep } from "../repairs/retry-plan.ts";
-import { StepStates } from "../run-state.ts";
+import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
+import { StepStates } from "../../runs/domain/run-state.ts";
 import { hasLeftovers } from "./compensate.ts";
 import { compensationKey, keyOf, nameOf, placeOf } from "./keys.ts";
 import { openEntries } from "./resolve.ts";

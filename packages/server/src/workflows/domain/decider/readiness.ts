@@ -1,6 +1,6 @@
 /** What the dependencies of a step say about it. */
-import { shownState } from "../program-graph.ts";
-import { hasEnded, type StepState } from "../run-state.ts";
+import { shownState } from "../../runs/domain/program-graph.ts";
+import { hasEnded, type StepState } from "../../runs/domain/run-state.ts";
 import type { RunDraft } from "./run-draft.ts";
 
 export type Readiness = "ready" | "pending" | "skipped" | "blocked";

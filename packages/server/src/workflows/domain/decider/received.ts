@@ -1,6 +1,6 @@
 /** Keeps the signal or approval that each wait has received, so that the wait gets it again when a retry resets it. */
-import type { Decision, SavedValue } from "../decision.ts";
-import type { ApprovalRequest, Place } from "../run-state.ts";
+import type { Decision, SavedValue } from "../../runs/domain/decision.ts";
+import type { ApprovalRequest, Place } from "../../runs/domain/run-state.ts";
 import { placeId, placeOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asRecord } from "./run-values.ts";

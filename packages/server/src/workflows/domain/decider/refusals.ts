@@ -1,7 +1,7 @@
 /** Which repairs a run refuses, and why. */
-import { FINALLY } from "../program-graph.ts";
+import { FINALLY } from "../../runs/domain/program-graph.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
-import { TOP, type Repair } from "../run-state.ts";
+import { TOP, type Repair } from "../../runs/domain/run-state.ts";
 import { hasBegun } from "./block.ts";
 import { hasLeftovers, stepWithLeftovers } from "./compensate.ts";
 import { isUnchosen } from "./reset-steps.ts";

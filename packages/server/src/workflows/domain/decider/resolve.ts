@@ -1,6 +1,6 @@
 /** Lists the unresolved steps of a run, and lets operators undo or dismiss them. */
-import { RefusedChange, UnchangedRun, type Happening } from "../decision.ts";
-import { setUnresolved, type UnresolvedStep } from "../repairs/unresolved.ts";
+import { RefusedChange, UnchangedRun, type Happening } from "../../runs/domain/decision.ts";
+import { setUnresolved, type UnresolvedStep } from "../../runs/domain/unresolved.ts";
 import { closeEntry, startEntry, withdrawEntry } from "./compensate.ts";
 import { nameOf } from "./keys.ts";
 import { willSucceed } from "./refusals.ts";

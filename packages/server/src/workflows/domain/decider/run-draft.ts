@@ -13,10 +13,10 @@ import type {
   StartedRun,
   StartedTimer,
   StepChange,
-} from "../decision.ts";
+} from "../../runs/domain/decision.ts";
 import type { DialectFacts } from "../../definitions/domain/dialect.ts";
 import { approvalOf, EXECUTIONS_MAX, isBlock, packStep, type Program } from "../../definitions/domain/program.ts";
-import { hasEnded, runningStep, type Ending, type RunState, type StepState } from "../run-state.ts";
+import { hasEnded, runningStep, type Ending, type RunState, type StepState } from "../../runs/domain/run-state.ts";
 import { GraphRun } from "./graph-run.ts";
 import { RunValues } from "./run-values.ts";
 

@@ -4,8 +4,8 @@
  */
 import { IN_DOUBT, isAtMostOnce, isDoubt } from "../../../engine/jobs/domain/at-most-once.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
-import type { Ended } from "../decision.ts";
-import type { Place, RunState } from "../run-state.ts";
+import type { Ended } from "../../runs/domain/decision.ts";
+import type { Place, RunState } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { addToRanges, keyAddress, nameOf, placeOf, type Address } from "./keys.ts";
 import type { GraphRun } from "./graph-run.ts";

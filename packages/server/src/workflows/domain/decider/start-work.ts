@@ -3,7 +3,7 @@ import type { ExpressionContext } from "../../../base/expression/evaluate-expres
 import { readJson, rounded } from "../../../base/json/exact-json.ts";
 import { checkWorkName, type SpecProblem } from "../../../base/names.ts";
 import { checkTags } from "../../../engine/jobs/domain/check-spec.ts";
-import type { EarlierChild, Ended, StartedJob, StartedRun } from "../decision.ts";
+import type { EarlierChild, Ended, StartedJob, StartedRun } from "../../runs/domain/decision.ts";
 import type { JobAction, RunAction } from "../../definitions/domain/program.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { keyOf, placeId, placeOf } from "./keys.ts";

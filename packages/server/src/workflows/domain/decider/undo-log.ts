@@ -1,8 +1,8 @@
 /** The rows of a run's undo log. */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { ValueRef } from "../decision.ts";
-import type { Place, UndoLog } from "../run-state.ts";
+import type { ValueRef } from "../../runs/domain/decision.ts";
+import type { Place, UndoLog } from "../../runs/domain/run-state.ts";
 import { nameOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asRecord } from "./run-values.ts";

@@ -4,9 +4,9 @@ import type { ExpressionContext } from "../../../base/expression/evaluate-expres
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { readDecision, requireApprover } from "../approvals/approvers.ts";
-import { RefusedChange, type Happening } from "../decision.ts";
+import { RefusedChange, type Happening } from "../../runs/domain/decision.ts";
 import { approvalOf, type WaitAction } from "../../definitions/domain/program.ts";
-import { isLinkVoid, requestOf, type ApprovalRequest, type RunState } from "../run-state.ts";
+import { isLinkVoid, requestOf, type ApprovalRequest, type RunState } from "../../runs/domain/run-state.ts";
 import { readUntil } from "../../definitions/domain/read-until.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { failAttempt } from "./attempts.ts";

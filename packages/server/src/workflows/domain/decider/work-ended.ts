@@ -1,5 +1,5 @@
 /** What the end of a job or a child run means for its step. */
-import type { Ended } from "../decision.ts";
+import type { Ended } from "../../runs/domain/decision.ts";
 import { errorOf, failAttempt, timeOut } from "./attempts.ts";
 import { COMPENSATION_FAILED, compensationEnded, stopForLeftovers, succeed } from "./compensate.ts";
 import { doubtEnded, lateEnded } from "./doubts.ts";

@@ -2,7 +2,7 @@
 import { ACCEPTED } from "@baton/sdk/internal";
 
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
-import { RefusedChange } from "../decision.ts";
+import { RefusedChange } from "../../runs/domain/decision.ts";
 import {
   stepsKeptAhead,
   FAILURE,

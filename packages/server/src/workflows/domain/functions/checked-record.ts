@@ -3,7 +3,7 @@ import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { JobRate } from "../../../engine/limits/domain/limit-view.ts";
 import type { NewRecord, RecordHead } from "./history.ts";
 import type { KeyOnFailure } from "../../definitions/domain/program.ts";
-import type { Outgoing } from "../messages/message.ts";
+import type { Outgoing } from "../../runs/domain/message.ts";
 
 export interface CheckedRecord {
   readonly record: NewRecord;

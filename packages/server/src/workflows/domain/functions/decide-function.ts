@@ -7,7 +7,7 @@
 import { readJson } from "../../../base/json/exact-json.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
 import { begin } from "../decider/begin.ts";
-import { RefusedChange, type Happening } from "../decision.ts";
+import { RefusedChange, type Happening } from "../../runs/domain/decision.ts";
 import { activationEnded, broken, wokenByWorker } from "./activation-end.ts";
 import { beginAgain, cancel, close, endAgain, restart, stop } from "./endings.ts";
 import type { FunctionDraft } from "./function-draft.ts";

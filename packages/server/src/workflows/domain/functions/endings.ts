@@ -1,9 +1,9 @@
 /** How the run of a durable function stops, ends and begins again. */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { Happening, RunEnd } from "../decision.ts";
+import type { Happening, RunEnd } from "../../runs/domain/decision.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
-import { startsAtMs, type Ending } from "../run-state.ts";
-import { setUnresolved } from "../repairs/unresolved.ts";
+import { startsAtMs, type Ending } from "../../runs/domain/run-state.ts";
+import { setUnresolved } from "../../runs/domain/unresolved.ts";
 import type { Closing, FunctionDraft } from "./function-draft.ts";
 import { CLEAN_UP_STEP, waitsOf } from "./function-state.ts";
 import { OUTPUT, SECOND_STOP, STOP } from "./history.ts";

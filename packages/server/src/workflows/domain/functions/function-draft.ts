@@ -3,14 +3,14 @@ import { formatKey, isShortKey, SHORT_KEYS } from "@baton/sdk/internal";
 
 import type { NextStep } from "../../../engine/jobs/domain/time-fit.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { RunEnd, RunFacts, StartedJob, StartedRun, StartedTimer } from "../decision.ts";
+import type { RunEnd, RunFacts, StartedJob, StartedRun, StartedTimer } from "../../runs/domain/decision.ts";
 import { EXECUTIONS_MAX, packStep, type Program } from "../../definitions/domain/program.ts";
 import type { Pause } from "../repairs/retry-hint.ts";
-import type { PlannedStep } from "../repairs/retry-plan.ts";
-import type { RunState } from "../run-state.ts";
+import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
+import type { RunState } from "../../runs/domain/run-state.ts";
 import type { FunctionState } from "./function-state.ts";
 import type { NewRecord, RecordedStep, StepRecord } from "./history.ts";
-import type { Outgoing } from "../messages/message.ts";
+import type { Outgoing } from "../../runs/domain/message.ts";
 
 export interface FunctionFacts extends Pick<
   RunFacts,

@@ -1,8 +1,8 @@
 /** What the run of a durable function keeps in its state. Finished steps are only in its history. */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { KeyOnFailure } from "../../definitions/domain/program.ts";
-import type { Retry } from "../repairs/retry-plan.ts";
-import type { UnresolvedStep } from "../repairs/unresolved.ts";
+import type { Retry } from "../../runs/domain/retry-plan.ts";
+import type { UnresolvedStep } from "../../runs/domain/unresolved.ts";
 import type { RecordHead } from "./history.ts";
 
 /** The numbers of steps by which jobs, timers and child runs name their place. See `packStep`. */

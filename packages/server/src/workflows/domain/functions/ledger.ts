@@ -6,8 +6,8 @@ import { unresolvedSteps } from "@baton/sdk/internal";
 
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { COMPENSATION_FAILED } from "../decider/compensate.ts";
-import type { RunEnd } from "../decision.ts";
-import { setUnresolved, unresolvedText, warn, type UnresolvedStep } from "../repairs/unresolved.ts";
+import type { RunEnd } from "../../runs/domain/decision.ts";
+import { setUnresolved, unresolvedText, warn, type UnresolvedStep } from "../../runs/domain/unresolved.ts";
 import { adviceFor, adviceForUndeclared } from "./advice.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {

@@ -9,7 +9,7 @@ import { cutText, storableText } from "../../../base/cut-text.ts";
 import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { withCodeVersions } from "../../../engine/jobs/domain/code-versions.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
-import type { Ended } from "../decision.ts";
+import type { Ended } from "../../runs/domain/decision.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import type { Move } from "./function-state.ts";
 

@@ -4,10 +4,10 @@
  */
 import { baseOf, type Danger } from "@baton/sdk/internal";
 
-import { RefusedChange } from "../decision.ts";
+import { RefusedChange } from "../../runs/domain/decision.ts";
 import { dangerOf, needsNewKey, requireReversible, reversalText } from "../repairs/dangers.ts";
 import type { DecisionFor } from "../repairs/decisions.ts";
-import type { RetryDecision } from "../repairs/retry-plan.ts";
+import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
 import {
   affectedSteps,
   causesOf,

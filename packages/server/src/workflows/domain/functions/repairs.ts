@@ -1,15 +1,15 @@
 /** What operators do to the steps of a durable function. docs/troubleshooting.md has the rules. */
 import { AppError } from "../../../base/errors.ts";
-import { RefusedChange, UnchangedRun } from "../decision.ts";
-import type { Repair } from "../run-state.ts";
+import { RefusedChange, UnchangedRun } from "../../runs/domain/decision.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
 import {
   decisionFinder,
   decisionsOf,
   namesOwnStep,
   UndecidedRepair,
 } from "../repairs/decisions.ts";
-import type { Retry } from "../repairs/retry-plan.ts";
-import { setUnresolved, warn } from "../repairs/unresolved.ts";
+import type { Retry } from "../../runs/domain/retry-plan.ts";
+import { setUnresolved, warn } from "../../runs/domain/unresolved.ts";
 import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";
 import type { FunctionDraft, FunctionFacts } from "./function-draft.ts";
 import { waitsOf } from "./function-state.ts";

@@ -4,7 +4,7 @@ import { buffer, bufferOf, handed } from "../decider/wait.ts";
 import type { ReceivedSignal } from "./checked-record.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import type { RecordedStep } from "./history.ts";
-import type { RunState } from "../run-state.ts";
+import type { RunState } from "../../runs/domain/run-state.ts";
 
 export function nextArrival({ own, state, facts }: FunctionDraft): number {
   return (own.lastArrival = arrivalAt(state, facts.nowMs));

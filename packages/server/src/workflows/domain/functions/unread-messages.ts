@@ -3,7 +3,7 @@
  * Any other could take effect twice that way, so a warning names it unless the function has reacted to it.
  */
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
-import type { WarningTopic } from "../repairs/unresolved.ts";
+import type { WarningTopic } from "../../runs/domain/unresolved.ts";
 import type { Closing, FunctionDraft } from "./function-draft.ts";
 import { FAILURE, isFinal, isMarker, type RecordedStep } from "./history.ts";
 

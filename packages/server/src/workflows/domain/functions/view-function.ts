@@ -2,9 +2,9 @@
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { AttemptView } from "../../../engine/jobs/domain/job-view.ts";
 import { unpackStep, FUNCTION_NAME } from "../../definitions/domain/program.ts";
-import type { RunHistoryEntryView } from "../run-history.ts";
-import type { StepState } from "../run-state.ts";
-import type { RunSummary, StepKind, StepView } from "../run-view.ts";
+import type { RunHistoryEntryView } from "../../runs/domain/run-history.ts";
+import type { StepState } from "../../runs/domain/run-state.ts";
+import type { RunSummary, StepKind, StepView } from "../../runs/domain/run-view.ts";
 import type { StepJob } from "../view-steps.ts";
 import { waitsOf, type FunctionState } from "./function-state.ts";
 import {

@@ -3,9 +3,9 @@ import { hash } from "node:crypto";
 
 import { readDecision, requireApprover } from "../approvals/approvers.ts";
 import { isDuplicate, rejectionOf, remember } from "../decider/wait.ts";
-import { RefusedChange, type Ended, type Happening } from "../decision.ts";
+import { RefusedChange, type Ended, type Happening } from "../../runs/domain/decision.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
-import { warn } from "../repairs/unresolved.ts";
+import { warn } from "../../runs/domain/unresolved.ts";
 import type { CheckedRecord, Request } from "./checked-record.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {

@@ -5,7 +5,7 @@ import { z } from "zod";
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import { isPermitted, type Caller, type Permission } from "../../../base/scope.ts";
-import { checkAddress, checkMessage, startOf, type Outgoing } from "./message.ts";
+import { checkAddress, checkMessage, startOf, type Outgoing } from "../../runs/domain/message.ts";
 
 const json = z
   .unknown()

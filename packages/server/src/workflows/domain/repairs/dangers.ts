@@ -4,9 +4,9 @@
  */
 import type { Answer, Danger } from "@baton/sdk/internal";
 
-import { RefusedChange } from "../decision.ts";
-import type { RunNotices } from "./unresolved.ts";
-import { stepsText, warn } from "./unresolved.ts";
+import { RefusedChange } from "../../runs/domain/decision.ts";
+import type { RunNotices } from "../../runs/domain/unresolved.ts";
+import { stepsText, warn } from "../../runs/domain/unresolved.ts";
 
 /** A step that has succeeded or is in doubt, and that no compensation has undone. The step that a rerun or skip names is none. */
 export interface Effect {

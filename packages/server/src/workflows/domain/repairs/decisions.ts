@@ -2,9 +2,9 @@
 import { ANSWERS, DANGER_TEXTS, type Answer } from "@baton/sdk/internal";
 
 import { refuse } from "../../../base/pages.ts";
-import { RefusedChange } from "../decision.ts";
-import type { PlannedStep, RepairOptions, RetryDecision } from "./retry-plan.ts";
-import { stepsText } from "./unresolved.ts";
+import { RefusedChange } from "../../runs/domain/decision.ts";
+import type { PlannedStep, RepairOptions, RetryDecision } from "../../runs/domain/retry-plan.ts";
+import { stepsText } from "../../runs/domain/unresolved.ts";
 
 /** A child run keeps them in its state until its parent comes back to it. */
 const DECISIONS_MAX = 1_000;

@@ -10,18 +10,18 @@ import type { Transaction } from "../../../db/transaction.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { Approval } from "../../domain/approvals/approval-link.ts";
 import type { ApprovalListView } from "../../domain/approvals/approval-view.ts";
-import type { Happening } from "../../domain/decision.ts";
+import type { Happening } from "../../runs/domain/decision.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import type {
   RunHistoryEntryView,
   StepDetailsView,
   StepExecutionView,
-} from "../../domain/run-history.ts";
-import type { RunState } from "../../domain/run-state.ts";
-import type { ApprovalView, StepView } from "../../domain/run-view.ts";
-import type { RunFullRow } from "../../store/run-read.ts";
+} from "../../runs/domain/run-history.ts";
+import type { RunState } from "../../runs/domain/run-state.ts";
+import type { ApprovalView, StepView } from "../../runs/domain/run-view.ts";
+import type { RunFullRow } from "../../runs/store/run-read.ts";
 import type { ApprovalRow } from "../../store/waiting-approval.ts";
-import type { BatchBudget, DecidedRun, RunParts } from "../run-parts.ts";
+import type { BatchBudget, DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
 
 export interface Decider extends StepReader {
   /**

@@ -25,7 +25,7 @@ import { account } from "../../domain/functions/ledger.ts";
 import { routeJob, startCheck, updatePin } from "../../domain/functions/pins.ts";
 import { turnsCame } from "../../domain/functions/waits.ts";
 import { pauseReason } from "../../domain/repairs/retry-hint.ts";
-import { breakOff, copyState, readState } from "../../domain/run-state.ts";
+import { breakOff, copyState, readState } from "../../runs/domain/run-state.ts";
 import {
   isSameDeployment,
   recordDelete,
@@ -33,9 +33,9 @@ import {
   runIsMismatched,
   SELF,
 } from "../../store/function-record.ts";
-import { runCommandInsert } from "../../store/run-command.ts";
+import { runCommandInsert } from "../../runs/store/run-command.ts";
 import { outgoingInsert } from "../../store/run-outgoing.ts";
-import { runDescendantsForget, runsEndedWith } from "../../store/run-tree.ts";
+import { runDescendantsForget, runsEndedWith } from "../../runs/store/run-tree.ts";
 import {
   runEndRead,
   runInput,
@@ -43,13 +43,13 @@ import {
   runRestart,
   runResume,
   type RunRow,
-} from "../../store/run.ts";
+} from "../../runs/store/run.ts";
 import { claimTakeDue } from "../../store/step-claim.ts";
-import { timerDeleteTimeouts, timerDeleteWaits } from "../../store/timer.ts";
+import { timerDeleteTimeouts, timerDeleteWaits } from "../../runs/store/timer.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
 import { offerMessages, restoreMessages } from "../messages/read-messages.ts";
 import { settleMessages } from "../messages/settle-messages.ts";
-import type { Children, RunParts } from "../run-parts.ts";
+import type { Children, RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { leaveLines } from "../step-limits.ts";
 import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_STEPS } from "./function-steps.ts";

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 
 import { begin } from "../../domain/decider/begin.ts";
-import type { RunEnd, StartedTimer } from "../../domain/decision.ts";
-import { withoutOpaque } from "../../domain/opaque-input.ts";
-import { hasStarted, readState, type RunState } from "../../domain/run-state.ts";
+import type { RunEnd, StartedTimer } from "../../runs/domain/decision.ts";
+import { withoutOpaque } from "../../runs/domain/opaque-input.ts";
+import { hasStarted, readState, type RunState } from "../../runs/domain/run-state.ts";
 import type { Decider } from "./decider.ts";
 import { GRAPH_STEPS } from "./graph-steps.ts";
 import { LockedRunHost } from "./run-host.ts";

@@ -8,11 +8,11 @@ import { wantsText } from "../../../engine/jobs/domain/worker-selector.ts";
 import { jobLaneSet } from "../../../engine/queues/store/job-move.ts";
 import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
 import { FUNCTION_STEP } from "../../domain/functions/function-state.ts";
-import { warn } from "../../domain/repairs/unresolved.ts";
-import { runCommandInsert } from "../../store/run-command.ts";
+import { warn } from "../../runs/domain/unresolved.ts";
+import { runCommandInsert } from "../../runs/store/run-command.ts";
 import { jobLeased, runPinSet } from "../../store/run-pin.ts";
-import type { RunRow } from "../../store/run.ts";
-import type { RunParts } from "../run-parts.ts";
+import type { RunRow } from "../../runs/store/run.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 
 /** For a checkpoint with records, whose job is locked. That job changes its lane too: its next attempt must have the same version. */
 export async function pinToWorker(

@@ -7,7 +7,7 @@ import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
 import { taskList } from "../../../engine/queues/store/lane.ts";
 import type { OwnedJob } from "../../../engine/jobs/transactions/job-owner.ts";
-import type { Ended, StepChange } from "../../domain/decision.ts";
+import type { Ended, StepChange } from "../../runs/domain/decision.ts";
 import type {
   ChildStart,
   InterpretedRun,
@@ -17,15 +17,15 @@ import type {
 } from "../../domain/interpreter.ts";
 import type { Journal, ReadPayloads } from "../../domain/journal.ts";
 import { packStep, type Program } from "../../definitions/domain/program.ts";
-import { StepStates, type RunState, type StepState } from "../../domain/run-state.ts";
+import { StepStates, type RunState, type StepState } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { entryPayloads, isTaskServed, jobEndRead, jobProgress } from "../../store/run-entry.ts";
-import { runFull } from "../../store/run-read.ts";
-import { runInput, runStartSet, type RunRow } from "../../store/run.ts";
-import { resumeTimer, timerDeleteCancels } from "../../store/timer.ts";
+import { runFull } from "../../runs/store/run-read.ts";
+import { runInput, runStartSet, type RunRow } from "../../runs/store/run.ts";
+import { resumeTimer, timerDeleteCancels } from "../../runs/store/timer.ts";
 import { workflowProgram } from "../../definitions/store/workflow.ts";
 import { startChildren } from "../child-runs.ts";
-import type { Children, RunParts } from "../run-parts.ts";
+import type { Children, RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { hasTranslatedParent } from "./translated-parent.ts";
 
 /** Of the large payloads that one decision reads. */

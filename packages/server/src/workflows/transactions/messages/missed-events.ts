@@ -10,7 +10,7 @@ import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
 import { missedCancelFind, missedSignalsQueue, nameLock } from "../../store/missed-event.ts";
 import { runSubscriptionSetEnded } from "../../store/run-subscription.ts";
 import type { LockedRun } from "../deciders/decider.ts";
-import type { RunParts } from "../run-parts.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { takeRules } from "./take-rules.ts";
 import type { EventRule } from "../../definitions/domain/program.ts";
 

@@ -2,21 +2,21 @@
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Db } from "../../../db/sql.ts";
 import { incidentNote } from "../../../engine/risks/store/risk.ts";
-import type { Happening } from "../../domain/decision.ts";
+import type { Happening } from "../../runs/domain/decision.ts";
 import type { CheckedRecord, ReceivedSignal } from "../../domain/functions/checked-record.ts";
 import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
 import { arrivalsOf, dropSignals, giveBack } from "../../domain/functions/signals.ts";
 import { doubtedMessages } from "../../domain/functions/unread-messages.ts";
 import type { Program } from "../../definitions/domain/program.ts";
-import { warn } from "../../domain/repairs/unresolved.ts";
-import { StepStates, type RunState } from "../../domain/run-state.ts";
+import { warn } from "../../runs/domain/unresolved.ts";
+import { StepStates, type RunState } from "../../runs/domain/run-state.ts";
 import {
   messageMark,
   messagesUnanswered,
   messagesUnread,
   messageTake,
 } from "../../store/run-message.ts";
-import type { RunRow } from "../../store/run.ts";
+import type { RunRow } from "../../runs/store/run.ts";
 
 /** @param state is changed */
 export async function takeMessage(

@@ -10,17 +10,17 @@ import type { Database } from "../../../db/db.ts";
 import { withConflictRetry } from "../../../db/retry.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
-import type { Ended } from "../../domain/decision.ts";
+import type { Ended } from "../../runs/domain/decision.ts";
 import { waitsOf } from "../../domain/functions/function-state.ts";
-import { warn } from "../../domain/repairs/unresolved.ts";
+import { warn } from "../../runs/domain/unresolved.ts";
 import { EMPTY_MAILBOX } from "../../domain/messages/mailbox.ts";
-import { addressNotFound, isOtherPayload } from "../../domain/messages/message.ts";
+import { addressNotFound, isOtherPayload } from "../../runs/domain/message.ts";
 import { requireNewServers, runIdFind } from "../../store/run-key.ts";
 import { mailboxSet, messageFind, messagePayload } from "../../store/run-message.ts";
 import * as store from "../../store/run-outgoing.ts";
-import { runEndRead, runLock, runOutcome } from "../../store/run.ts";
+import { runEndRead, runLock, runOutcome } from "../../runs/store/run.ts";
 import { advanceRuns } from "../advance-runs.ts";
-import type { RunParts } from "../run-parts.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { AddressChanged, atAddress, missingReply, sendMessage } from "./send-message.ts";
 
 /** After a retryable refusal, such as by a full buffer. */

@@ -19,7 +19,7 @@ import {
   MAILBOX_BYTES_MAX,
   MAILBOX_COUNT_MAX,
 } from "../../domain/messages/mailbox.ts";
-import { addressNotFound, isOtherPayload, type Message } from "../../domain/messages/message.ts";
+import { addressNotFound, isOtherPayload, type Message } from "../../runs/domain/message.ts";
 import { requireNewServers, runIdAt, runIdFind } from "../../store/run-key.ts";
 import {
   mailboxSet,
@@ -29,12 +29,12 @@ import {
   type MessageRow,
   type OfEvent,
 } from "../../store/run-message.ts";
-import { runLock, runLockOne, runOutcome, type RunRow } from "../../store/run.ts";
+import { runLock, runLockOne, runOutcome, type RunRow } from "../../runs/store/run.ts";
 import { advanceRuns } from "../advance-runs.ts";
 import { runFinished } from "../change-runs.ts";
 import { deciderOf } from "../deciders/choose-decider.ts";
 import { handSignals } from "../hand-signals.ts";
-import type { RunParts } from "../run-parts.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns } from "../start-limited-runs.ts";
 import { claimUniqueKeys, prepareStart } from "./unique-keys.ts";
 

@@ -6,15 +6,15 @@ import { incidentClear, incidentNote } from "../../../engine/risks/store/risk.ts
 import { NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
 import { replyHint } from "../../domain/messages/mailbox.ts";
-import { keyHashOf } from "../../domain/messages/message.ts";
-import { warn, withdrawWarnings } from "../../domain/repairs/unresolved.ts";
-import { initialState, writeState, type RunState } from "../../domain/run-state.ts";
+import { keyHashOf } from "../../runs/domain/message.ts";
+import { warn, withdrawWarnings } from "../../runs/domain/unresolved.ts";
+import { initialState, writeState, type RunState } from "../../runs/domain/run-state.ts";
 import { recordListForDecider } from "../../store/function-record.ts";
 import { keyPass } from "../../store/run-key.ts";
 import * as store from "../../store/run-message.ts";
 import { outgoingWake } from "../../store/run-outgoing.ts";
-import type { RunRow } from "../../store/run.ts";
-import type { DecidedRun, RunParts } from "../run-parts.ts";
+import type { RunRow } from "../../runs/store/run.ts";
+import type { DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { restoreMessages } from "./read-messages.ts";
 import { prepareStart } from "./unique-keys.ts";
 

@@ -4,8 +4,8 @@ import { ruleId, keysOfRun, rulesOfRun } from "../../definitions/domain/event-ru
 import { nameLock, passedEventsQueue } from "../../store/missed-event.ts";
 import * as store from "../../store/run-subscription.ts";
 import { programOf } from "../../definitions/transactions/programs.ts";
-import type { DecidedRun, RunParts, RunStart } from "../run-parts.ts";
-import type { RunState } from "../../domain/run-state.ts";
+import type { DecidedRun, RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
+import type { RunState } from "../../runs/domain/run-state.ts";
 
 /** Sends no statement for runs without rules. @param runs that this transaction has written */
 export async function subscribeRuns(

@@ -5,13 +5,13 @@ import { show } from "../../../base/names.ts";
 import { validTraceParent } from "../../../base/trace-parent.ts";
 import type { Db } from "../../../db/sql.ts";
 import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
-import { keyHashOf, type KeyAddress, type KeyedStart } from "../../domain/messages/message.ts";
-import { opaqueRefusal } from "../../domain/opaque-input.ts";
+import { keyHashOf, type KeyAddress, type KeyedStart } from "../../runs/domain/message.ts";
+import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { keyClaim, requireNewServers } from "../../store/run-key.ts";
-import type { RunRow } from "../../store/run.ts";
+import type { RunRow } from "../../runs/store/run.ts";
 import { workflowProgram } from "../../definitions/store/workflow.ts";
-import type { RunParts, RunStart } from "../run-parts.ts";
+import type { RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
 
 /** Of runs with one key, the first claims it. @returns by the id of each run that must not start, the run that holds its key */
 export async function claimUniqueKeys(

@@ -2,9 +2,9 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import { TICK_AWAITED, TICK_AWAITED_POLL_MS } from "../../../engine/jobs/domain/job.ts";
 import { runEndTickWait } from "../../store/run-limit.ts";
-import { runPause, type RunRow } from "../../store/run.ts";
-import { resumeTimer, timerInsert } from "../../store/timer.ts";
-import type { RunParts } from "../run-parts.ts";
+import { runPause, type RunRow } from "../../runs/store/run.ts";
+import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 
 /** @param row of a locked run that had ended, and lives again @returns the row as it is then */
 export async function readmitTick(

@@ -6,10 +6,10 @@ import { requestOf } from "../../domain/functions/repairs.ts";
 import { questionsOf } from "../../domain/functions/reset-steps.ts";
 import { stepKeyOf, type FunctionFacts } from "../../domain/functions/function-draft.ts";
 import { nameInChild } from "../../domain/repairs/decisions.ts";
-import type { PlannedStep, RetryDecision } from "../../domain/repairs/retry-plan.ts";
-import type { Repair } from "../../domain/run-state.ts";
+import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
 import { recordListForDecider } from "../../store/function-record.ts";
-import type { RunRow } from "../../store/run.ts";
+import type { RunRow } from "../../runs/store/run.ts";
 
 export type Row = Pick<RunRow, "id" | "state" | "generation">;
 

@@ -1,12 +1,12 @@
 /** Prevents repairs from bypassing a run's approvers. All functions throw ForbiddenChange. */
 import type { Db } from "../../../db/db.ts";
 import { requireApprover, type Approver } from "../../domain/approvals/approvers.ts";
-import { graphOf, stepsFrom } from "../../domain/program-graph.ts";
+import { graphOf, stepsFrom } from "../../runs/domain/program-graph.ts";
 import { approvalOf, childOf, unpackStep, type Program, type Step } from "../../definitions/domain/program.ts";
-import { storedStepStates, type Repair, type StepState } from "../../domain/run-state.ts";
-import { runFull } from "../../store/run-read.ts";
-import { runProgramsBelow } from "../../store/run-tree.ts";
-import type { RunRow } from "../../store/run.ts";
+import { storedStepStates, type Repair, type StepState } from "../../runs/domain/run-state.ts";
+import { runFull } from "../../runs/store/run-read.ts";
+import { runProgramsBelow } from "../../runs/store/run-tree.ts";
+import type { RunRow } from "../../runs/store/run.ts";
 import { programFind, workflowProgram } from "../../definitions/store/workflow.ts";
 import { deciderOf } from "../deciders/choose-decider.ts";
 import type { Programs } from "../../definitions/transactions/programs.ts";

@@ -1,14 +1,14 @@
 /** The functions below a repaired run. The repair continues them later, when no operator can be asked, so their questions are part of its plan. */
 import type { Transaction } from "../../../db/transaction.ts";
 import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
-import type { PlannedStep } from "../../domain/repairs/retry-plan.ts";
+import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
 import { warnOfRepair } from "../../domain/repairs/dangers.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
-import { storedStepStates, type Repair } from "../../domain/run-state.ts";
-import { runIsSuperseded } from "../../store/run-command.ts";
-import { runFull } from "../../store/run-read.ts";
-import { runFinishedStateSet, runFunctionsBelow } from "../../store/run-tree.ts";
-import type { RunRow } from "../../store/run.ts";
+import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
+import { runIsSuperseded } from "../../runs/store/run-command.ts";
+import { runFull } from "../../runs/store/run-read.ts";
+import { runFinishedStateSet, runFunctionsBelow } from "../../runs/store/run-tree.ts";
+import type { RunRow } from "../../runs/store/run.ts";
 import { summaryOf, type Row, type Summary } from "./function-summary.ts";
 
 /** Each takes a read of its history. */

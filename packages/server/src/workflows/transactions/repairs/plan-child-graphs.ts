@@ -5,14 +5,14 @@ import { GraphRun } from "../../domain/decider/graph-run.ts";
 import { hasReactions } from "../../domain/decider/graph-effects.ts";
 import { warnOfRepair } from "../../domain/repairs/dangers.ts";
 import { nameInChild } from "../../domain/repairs/decisions.ts";
-import type { PlannedStep, Retry, RetryDecision } from "../../domain/repairs/retry-plan.ts";
-import { readState, type Repair } from "../../domain/run-state.ts";
-import { runIsSuperseded } from "../../store/run-command.ts";
-import { runFull } from "../../store/run-read.ts";
-import { runFinishedStateSet, runsFailedBelow, type FailedBelow } from "../../store/run-tree.ts";
-import type { RunRow } from "../../store/run.ts";
+import type { PlannedStep, Retry, RetryDecision } from "../../runs/domain/retry-plan.ts";
+import { readState, type Repair } from "../../runs/domain/run-state.ts";
+import { runIsSuperseded } from "../../runs/store/run-command.ts";
+import { runFull } from "../../runs/store/run-read.ts";
+import { runFinishedStateSet, runsFailedBelow, type FailedBelow } from "../../runs/store/run-tree.ts";
+import type { RunRow } from "../../runs/store/run.ts";
 import { isGraph } from "../deciders/choose-decider.ts";
-import type { RunParts } from "../run-parts.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 
 /** Each takes a read of its state. */
 const CHILDREN_MAX = 1_000;

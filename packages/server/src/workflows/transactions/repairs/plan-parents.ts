@@ -1,13 +1,13 @@
 /** The runs above a child that is repaired by itself. They have taken its failure, and may have reversed its effects. */
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasLeftovers } from "../../domain/decider/compensate.ts";
-import { RefusedChange } from "../../domain/decision.ts";
+import { RefusedChange } from "../../runs/domain/decision.ts";
 import { warnOfRepair } from "../../domain/repairs/dangers.ts";
-import type { Repair } from "../../domain/run-state.ts";
-import { runFull } from "../../store/run-read.ts";
-import type { RunRow } from "../../store/run.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
+import { runFull } from "../../runs/store/run-read.ts";
+import type { RunRow } from "../../runs/store/run.ts";
 import { isItem } from "../advance-runs.ts";
-import type { RunParts } from "../run-parts.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { planOfGraph } from "./plan-child-graphs.ts";
 import { summaryOf } from "./function-summary.ts";
 

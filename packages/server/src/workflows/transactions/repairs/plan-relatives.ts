@@ -6,18 +6,18 @@
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasLeftovers } from "../../domain/decider/compensate.ts";
-import { RefusedChange } from "../../domain/decision.ts";
+import { RefusedChange } from "../../runs/domain/decision.ts";
 import { compensationOf } from "../../domain/functions/history.ts";
 import { leftoversOf } from "../../domain/functions/repairs.ts";
 import { namesOwnStep } from "../../domain/repairs/decisions.ts";
-import type { PlannedStep, Retry } from "../../domain/repairs/retry-plan.ts";
+import type { PlannedStep, Retry } from "../../runs/domain/retry-plan.ts";
 import { warnOfRepair } from "../../domain/repairs/dangers.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
-import { storedStepStates, type Repair } from "../../domain/run-state.ts";
+import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { areEffectsGuarded } from "../../store/function-record.ts";
-import type { FailedBelow } from "../../store/run-tree.ts";
-import type { RunRow } from "../../store/run.ts";
-import type { RunParts } from "../run-parts.ts";
+import type { FailedBelow } from "../../runs/store/run-tree.ts";
+import type { RunRow } from "../../runs/store/run.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { planChildGraphs, type ChildGraphs } from "./plan-child-graphs.ts";
 import { historyOf, summaryOf, type Row, type Summary } from "./function-summary.ts";
 import { functionsBelow, planChildFunctions } from "./plan-child-functions.ts";

@@ -5,7 +5,7 @@ import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
 import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { Approver } from "../../domain/approvals/approvers.ts";
 import { UndecidedRepair, undecidedText } from "../../domain/repairs/decisions.ts";
-import type { Repair } from "../../domain/run-state.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
 import type { ChangedRun } from "../change-runs.ts";
 import { planRepair, repairRun, type DryRun } from "./repair-run.ts";
 

@@ -5,8 +5,8 @@ import {
   runCommandSupersede,
   runIsSuperseded,
   type NewRunCommand,
-} from "../../store/run-command.ts";
-import { runFull } from "../../store/run-read.ts";
+} from "../../runs/store/run-command.ts";
+import { runFull } from "../../runs/store/run-read.ts";
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { AppError } from "../../../base/errors.ts";
@@ -25,14 +25,14 @@ import {
   UnchangedRun,
   type Command,
   type Happening,
-} from "../../domain/decision.ts";
+} from "../../runs/domain/decision.ts";
 import type { Program } from "../../definitions/domain/program.ts";
-import { StepStates, type Repair } from "../../domain/run-state.ts";
+import { StepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { decisionsText, UndecidedRepair } from "../../domain/repairs/decisions.ts";
-import { isAsListed, type ListedStep } from "../../domain/repairs/dismissal.ts";
-import { runsEndedWith } from "../../store/run-tree.ts";
-import * as store from "../../store/run.ts";
-import { timerDeleteTimeouts } from "../../store/timer.ts";
+import { isAsListed, type ListedStep } from "../../runs/domain/dismissal.ts";
+import { runsEndedWith } from "../../runs/store/run-tree.ts";
+import * as store from "../../runs/store/run.ts";
+import { timerDeleteTimeouts } from "../../runs/store/timer.ts";
 import { advanceRuns, isItem } from "../advance-runs.ts";
 import { childEnded } from "../child-runs.ts";
 import { batchBudget, decideRun } from "../decide-run.ts";
@@ -42,7 +42,7 @@ import { readmitTick } from "./awaited-tick.ts";
 import { guardRepair, guardRestart } from "./guard-repair.ts";
 import { planRelatives } from "./plan-relatives.ts";
 import { requireRoom } from "../run-limits.ts";
-import type { DecidedRun, RunParts } from "../run-parts.ts";
+import type { DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { resumeEventsOrRefuse } from "../messages/missed-events.ts";
 import { reclaimUniqueKey } from "../messages/unique-keys.ts";
 import { subscribeRuns } from "../messages/subscribe-runs.ts";

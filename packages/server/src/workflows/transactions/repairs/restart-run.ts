@@ -1,6 +1,6 @@
 /** Begins a run anew, under the same id. */
-import { opaqueRefusal } from "../../domain/opaque-input.ts";
-import { runCommandInsert, runCommandSupersede } from "../../store/run-command.ts";
+import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
+import { runCommandInsert, runCommandSupersede } from "../../runs/store/run-command.ts";
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
@@ -8,16 +8,16 @@ import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/ef
 import type { Approver } from "../../domain/approvals/approvers.ts";
 import { impliedSchemaOf } from "../../definitions/domain/program.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
-import { hasStarted, initialState, writeState } from "../../domain/run-state.ts";
-import { setUnresolved } from "../../domain/repairs/unresolved.ts";
-import { runDescendantsForget } from "../../store/run-tree.ts";
-import * as store from "../../store/run.ts";
+import { hasStarted, initialState, writeState } from "../../runs/domain/run-state.ts";
+import { setUnresolved } from "../../runs/domain/unresolved.ts";
+import { runDescendantsForget } from "../../runs/store/run-tree.ts";
+import * as store from "../../runs/store/run.ts";
 import { workflowFind } from "../../definitions/store/workflow.ts";
 import { advanceRuns } from "../advance-runs.ts";
 import { guardRestart } from "./guard-repair.ts";
 import { programOf } from "../../definitions/transactions/programs.ts";
 import { lockForEnds, wakeWaiting } from "../run-limits.ts";
-import type { RunParts } from "../run-parts.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { resumeEventsOrRefuse } from "../messages/missed-events.ts";
 import { reclaimUniqueKey } from "../messages/unique-keys.ts";
 import { resubscribeRuns } from "../messages/subscribe-runs.ts";

@@ -1,0 +1,302 @@
+/** What the decider is told and what it answers. Steps are named by `packStep`. */
+import type { SpecProblem } from "../../../base/names.ts";
+import type { Caller } from "../../../base/scope.ts";
+import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
+import type { FinalState, JobError } from "../../../engine/jobs/domain/job.ts";
+import type { TranslatedLater } from "../../definitions/domain/program.ts";
+import type { PlannedStep } from "./retry-plan.ts";
+import type { ApprovalRequest, Repair, RunState, StepState } from "./run-state.ts";
+import type { CheckedRecord, WakeUp } from "../../domain/functions/checked-record.ts";
+
+/** Something that happened to a run. What belongs to an earlier execution of a step changes nothing. */
+export type Happening =
+  | { readonly kind: "started" }
+  /** Work that was left for later is due. */
+  | { readonly kind: "woken" }
+  /** An earlier try to decide about the other happenings threw. */
+  | { readonly kind: "broken"; readonly error: JobError }
+  /** The job or the child run of a step ended. */
+  | {
+      readonly kind: "ended";
+      readonly step: number;
+      readonly branch?: number | undefined;
+      readonly state: FinalState;
+      readonly jobId?: string | undefined;
+      /** Of the job; 0: it never started. */
+      readonly attempt?: number | undefined;
+      /** The job has started and not succeeded, and may have had its effect: unless all its attempts ended with `Fatal`. */
+      readonly isInDoubt?: boolean | undefined;
+      /** The handler of a job has stated in its last attempt that it had no effect, and no earlier attempt has timed out. */
+      readonly isRefused?: boolean | undefined;
+      /** The job or its task has `idempotent: false`. */
+      readonly isAtMostOnce?: boolean | undefined;
+      /** Of such a job in doubt: the error of its attempt. */
+      readonly cause?: JobError | undefined;
+      /** The child run has unresolved steps, but no unfinished compensations: it can be retried. */
+      readonly hasOnlyDoubts?: boolean | undefined;
+      /** Absent: it was a job. */
+      readonly childId?: string | undefined;
+      /** JSON text. */
+      readonly result?: string | undefined;
+      readonly error?: JobError | undefined;
+    }
+  | { readonly kind: "due"; readonly step: number; readonly what: TimerKind }
+  | {
+      readonly kind: "signalled";
+      readonly signal: string;
+      readonly payload: unknown;
+      /** The step that waits for it fails with this. */
+      readonly error?: JobError | undefined;
+      /** A second signal with the same id counts for nothing. */
+      readonly id?: string | undefined;
+      /** Of the approval link by which it comes. */
+      readonly executions?: number | undefined;
+      /** Of the step that the sender saw waiting. Another one refuses the signal. */
+      readonly execution?: number | undefined;
+      /** Of a message, which has got its place already. */
+      readonly arrival?: number | undefined;
+      /** Who sends it. */
+      readonly by?: Pick<Caller, "name" | "roles"> | undefined;
+    }
+  /** An item of `each` has taken the first buffered signal of this name. */
+  | { readonly kind: "handed"; readonly signal: string }
+  | { readonly kind: "resumed" }
+  /** The worker of a durable function has sent records. */
+  | {
+      readonly kind: "checkpointed";
+      readonly records: readonly CheckedRecord[];
+      readonly wakeUp?: WakeUp;
+    }
+  | {
+      readonly kind: "cancelled";
+      readonly reason: string | undefined;
+      /** The name of the caller. */
+      readonly by?: string | undefined;
+      /** Whether compensations and `finally` are stopped too. Absent: a person cancels, without force. */
+      readonly isForced?: boolean | undefined;
+    }
+  /** @param isLatest with the latest versions of workflows */
+  | { readonly kind: "restarted"; readonly isLatest?: boolean }
+  /** The parent of a run that has ended retries it. */
+  | { readonly kind: "continued" }
+  /** The same with another input: all its steps run again, and those that were not undone keep their keys. */
+  | { readonly kind: "repeated" }
+  /** An operator undoes or dismisses an unresolved step. A run that has ended is reopened for it, and ends again. */
+  | { readonly kind: "resolved"; readonly name: string; readonly action: "undo" | "dismiss" }
+  /** The parent of an item that has ended undoes it. */
+  | { readonly kind: "undone" }
+  | Command
+  | Repair;
+
+export type Ended = Extract<Happening, { readonly kind: "ended" }>;
+
+/** A change that only the run's interpreter understands. */
+export interface Command {
+  readonly kind: "commanded";
+  readonly command: object;
+}
+
+/** A requested change of a run is not possible. */
+export class RefusedChange extends Error {}
+
+/** Only the approvers of a step may request this change. */
+export class ForbiddenChange extends RefusedChange {}
+
+/** A requested change has nothing to do. The caller writes nothing, and reports success. */
+export class UnchangedRun extends Error {}
+
+export type TimerKind =
+  | "wait"
+  | "wake"
+  | "branches"
+  | "run_timeout"
+  | "step_timeout"
+  | "step_retry";
+
+/** What one decision may do before it leaves the rest to the next. It makes at least one change, unless `changes` is used up. */
+export interface Budget {
+  /** Of values that it reads and templates that it fills in. */
+  readonly characters: number;
+  /** Of steps, and items of `each` that it starts. */
+  readonly changes: number;
+}
+
+/** What a decision needs to know of a run beside its state. */
+export interface RunFacts {
+  readonly id: string;
+  /** JSON text. Absent: it is large, and read like the values in rows. */
+  readonly input: string | undefined;
+  readonly correlationId?: string | undefined;
+  readonly startedMs: number;
+  readonly nowMs: number;
+  readonly isPaused: boolean;
+  /** For its limit: nothing starts. */
+  readonly isWaiting: boolean;
+  readonly payloadBytesMax: number;
+  readonly budget: Budget;
+  /** Ends a decision like its budget, for work that this does not count, such as comparisons of large values. */
+  readonly isOutOfTime?: (() => boolean) | undefined;
+  /** Whether a task has `idempotent: false`, as far as this server knows. */
+  readonly isAtMostOnce?: ((task: string) => boolean) | undefined;
+  /** Told of untidy input. @returns false when it must be refused */
+  readonly accepts?: ((problem: SpecProblem) => boolean) | undefined;
+  /** The placeholder of the link by which people decide about an approval step. */
+  readonly approvalUrl: (step: string, executions: number) => string;
+}
+
+/**
+ * What is stored in separate rows: the list that a step goes through, its output, the variables that it replaced, an entry of the undo log,
+ * or the signal that a wait has received.
+ */
+export type ValueKind = "list" | "output" | "replaced" | "undo" | "received";
+
+export interface ValueRef {
+  readonly step: number;
+  /** `branches`: the outputs of all branches. */
+  readonly what: ValueKind | "branches" | "input";
+  readonly branch?: number | undefined;
+  /** Of `branches`: an earlier execution may have left more. */
+  readonly branchCount?: number | undefined;
+  /** Tells values apart that never change, so that they can be cached. */
+  readonly version?: string | undefined;
+}
+
+/** A value from rows. `value` is absent if it was too large to be read. */
+export interface KnownValue {
+  readonly value?: unknown;
+  readonly characters: number;
+}
+
+export type KnownValues = (ref: ValueRef) => KnownValue | undefined;
+
+export function valueKey({ step, what, branch, branchCount }: ValueRef): string {
+  return `${step} ${what} ${branch ?? branchCount ?? ""}`;
+}
+
+/** A value that gets a row of its own. */
+export interface SavedValue extends ValueRef {
+  readonly what: ValueKind;
+  /** JSON text. */
+  readonly value: string;
+}
+
+export interface StartedJob {
+  /** @default a new one */
+  readonly id?: string | undefined;
+  /**
+   * `id` is that of a finished job of this run, which goes on with its next attempt. If that job is still live, this one gets
+   * the same key under a new id: recognise its end by `step`, not by `jobId`.
+   */
+  readonly isAgain?: boolean | undefined;
+  /** Called if the job is withdrawn within its decision. */
+  readonly onWithdrawn?: (() => void) | undefined;
+  /** For its handler. @default its id */
+  readonly idempotencyKey?: string | undefined;
+  readonly step: number;
+  readonly branch: number | undefined;
+  readonly job: JobTarget;
+  readonly delayMs: number | undefined;
+}
+
+export interface StartedRun {
+  readonly step: number;
+  readonly branch: number | undefined;
+  readonly workflow:
+    | { readonly name: string; readonly version: number | undefined }
+    | { readonly programHash: string; readonly name?: string | undefined }
+    | TranslatedLater;
+  readonly queues?: Readonly<Record<string, string>> | undefined;
+  readonly isDetached?: boolean | undefined;
+  /** In place of those of its parent. */
+  readonly own?: Pick<RunState, "jobDefaults" | "given"> & {
+    readonly correlationId?: string | undefined;
+  };
+  /** JSON text. */
+  readonly input: string;
+  readonly earlier?: EarlierChild | undefined;
+  /** Of a step of a graph. */
+  readonly keyed?: Pick<RunState, "key" | "placeId"> | undefined;
+  /** A child with the same `keyed` may exist. Without `earlier`, it is repeated. */
+  readonly mayExist?: boolean | undefined;
+}
+
+/** A child run that a step continues or undoes in place of starting one: by its id, or by the step that it belongs to. */
+export type EarlierChild = ({ readonly childId: string } | { readonly step: number }) & {
+  readonly order: "continued" | "repeated" | "undone";
+  /** Otherwise there may have been none, and a new one starts. */
+  readonly isRequired: boolean;
+};
+
+export interface StartedTimer {
+  readonly step: number;
+  readonly what: TimerKind;
+  readonly dueMs: number;
+}
+
+export interface AwaitedSignal {
+  readonly step: number;
+  readonly signal: string;
+}
+
+export interface StepChange {
+  /** The number of the step in its program. */
+  readonly step: number;
+  readonly state: StepState;
+  readonly execution: number;
+  /** Of a loop. */
+  readonly iteration?: number | undefined;
+  /** Of a job in doubt, which no longer tells of this failure once a retry has continued it. */
+  readonly failure?: { readonly jobId: string | undefined; readonly reason: string | undefined };
+  /** Of an approval that ends by it. */
+  readonly decision?: Decision | undefined;
+}
+
+export interface Decision {
+  readonly isApproved: boolean;
+  /** The name of an identity, or `approval link`. */
+  readonly by: string;
+  readonly comment: string;
+  /** What was asked. */
+  readonly request?: ApprovalRequest | undefined;
+}
+
+export interface RunEnd {
+  readonly state: "succeeded" | "failed" | "cancelled";
+  /** JSON text. */
+  readonly output: string | undefined;
+  readonly error: JobError | undefined;
+  /** The step whose error this is, or null if it is no step's. Absent: that is not known. */
+  readonly failedStep?: FailedStep | null | undefined;
+}
+
+export interface FailedStep {
+  readonly name: string;
+  /** If the step has run a child: the child's id, or the execution that has started it (see `packStep`). */
+  readonly child?: string | number | undefined;
+}
+
+export interface Decided {
+  readonly kind: "decided";
+  readonly state: RunState;
+  readonly jobs: readonly StartedJob[];
+  readonly runs: readonly StartedRun[];
+  readonly timers: readonly StartedTimer[];
+  readonly values: readonly SavedValue[];
+  /** Steps whose jobs and child runs must stop. */
+  readonly stopped: readonly number[];
+  /** In the order in which they came about. */
+  readonly changes: readonly StepChange[];
+  readonly end: RunEnd | undefined;
+  /** Of a retry. */
+  readonly plan?: readonly PlannedStep[] | undefined;
+  /** Signals that steps of a part have begun to wait for. */
+  readonly awaited: readonly AwaitedSignal[];
+  /** What it has used of its budget. */
+  readonly spent: Budget;
+}
+
+/** The caller reads the first of these values, and of the others what is cheap to read, and asks again. */
+export interface Needs {
+  readonly kind: "needs";
+  readonly values: readonly ValueRef[];
+}

@@ -1,0 +1,39 @@
+import { hasOpaque } from "@baton/sdk/internal";
+
+import { AppError } from "../../../base/errors.ts";
+import { containsOpaque, OPAQUE_WORDS } from "../../../base/json/opaque-json.ts";
+import { OPAQUE_KEY } from "../../../engine/limits/domain/job-limit.ts";
+import type { Happening } from "./decision.ts";
+import type { Program } from "../../definitions/domain/program.ts";
+import { limitOfRun } from "../../definitions/domain/run-limit.ts";
+
+/** Why a run cannot start with the opaque values of this input. A function's worker checks its schema itself. */
+export function opaqueRefusal(
+  program: Program | undefined,
+  workflow: string,
+  input: string,
+): AppError | undefined {
+  if (program === undefined || !hasOpaque(input)) return undefined;
+  const reader = [
+    program.dialect !== undefined && "Conductor's interpreter",
+    program.inputSchema !== undefined && program.isFunction !== true && "the inputSchema",
+    limitOfRun(program, "", input)?.limit.key.endsWith(OPAQUE_KEY) === true &&
+      `the limit key ${program.limit?.key}`,
+  ].find((one) => one !== false);
+  if (reader === undefined) return undefined;
+  const message = `input of ${workflow} has a value that is ${OPAQUE_WORDS}, which ${reader} cannot read`;
+  return new AppError("opaque_value", message, { field: "input" });
+}
+
+/** For an interpreter, whose paths would find nothing in an opaque value: the work that brings one has failed. */
+export function withoutOpaque(happening: Happening): Happening {
+  const error = {
+    code: "opaque_value",
+    message: `Conductor's interpreter cannot read a value that is ${OPAQUE_WORDS}.`,
+  };
+  if (happening.kind === "ended" && hasOpaque(happening.result))
+    return { ...happening, state: "dead", result: undefined, error };
+  if (happening.kind === "signalled" && containsOpaque(happening.payload))
+    throw new AppError("opaque_value", error.message);
+  return happening;
+}

@@ -1,0 +1,134 @@
+/** Filters of runs, and what is counted and changed by them. */
+import { Type } from "typebox";
+
+import { cutText } from "../../../base/cut-text.ts";
+import { isUuid } from "../../../base/job-id.ts";
+import type { SpecProblem } from "../../../base/names.ts";
+import { instant, optional, resource, type View } from "../../../base/schema.ts";
+import { checkFilter } from "../../../engine/jobs/domain/check-spec.ts";
+import { RunActivity, RunState } from "./run-schemas.ts";
+
+export const RunFilterSchema = Type.Object(
+  {
+    workflow: optional(Type.String()),
+    states: optional(Type.Array(RunState, { description: "Any of these." })),
+    activity: optional(RunActivity),
+    correlationId: optional(Type.String()),
+    tag: optional(Type.String()),
+    parentId: optional(Type.String({ description: "Runs that steps of this run started." })),
+    runIds: optional(Type.Array(Type.String(), { description: "Any of these." })),
+    errorCode: optional(
+      Type.String({
+        description:
+          "Runs with an unrepaired dead step that has this error code or fingerprint, and the runs above them.",
+      }),
+    ),
+    hasUnresolved: optional(
+      Type.Boolean({ description: "Runs with unresolved steps, or without." }),
+    ),
+    pinnedVersion: optional(
+      Type.String({ description: "Unfinished runs that are pinned to this code version." }),
+    ),
+    createdAfter: optional(instant()),
+    createdBefore: optional(instant()),
+    finishedAfter: optional(instant()),
+    finishedBefore: optional(instant()),
+  },
+  {
+    additionalProperties: false,
+    description: "All given conditions must match. An empty object matches every run.",
+  },
+);
+export type RunFilter = View<typeof RunFilterSchema>;
+
+export interface RunSelection extends RunFilter {
+  /** Only runs that are no step of another. */
+  readonly isRoot?: boolean;
+}
+
+export function checkRunFilter({
+  parentId,
+  runIds = [],
+  errorCode,
+}: RunFilter): SpecProblem | undefined {
+  const checkId = (field: string, id: string | undefined): SpecProblem | undefined =>
+    id === undefined || isUuid(id)
+      ? undefined
+      : {
+          field,
+          message: `${field} must be the id of a run, a UUID, got ${JSON.stringify(cutText(id, 80))}`,
+        };
+  return (
+    checkId("parentId", parentId) ??
+    runIds.map((id) => checkId("runIds", id)).find((problem) => problem !== undefined) ??
+    checkFilter({ errorCode })
+  );
+}
+
+/** For changes: an empty condition is probably a mistake. @param path before the name of its field */
+export function checkNoneEmpty(filter: object, path: string): SpecProblem | undefined {
+  const [name] = Object.entries(filter).find(([, value]) => value === "") ?? [];
+  if (name === undefined) return undefined;
+  return { field: path + name, message: `${path}${name} must not be empty` };
+}
+
+const counts = resource({
+  running: Type.Integer(),
+  succeeded: Type.Integer(),
+  failed: Type.Integer(),
+  cancelled: Type.Integer(),
+});
+
+const activities = resource(
+  {
+    active: Type.Integer(),
+    waiting: Type.Integer(),
+    paused: Type.Integer(),
+    stopping: Type.Integer(),
+  },
+  { description: "They add up to the count of the state running." },
+);
+
+export const RunCounts = resource(
+  {
+    counts,
+    activities,
+    workflows: Type.Array(resource({ workflow: Type.String(), counts, activities })),
+    isPartial: Type.Boolean({
+      description: "More runs match: only the newest 100,000 were counted.",
+    }),
+  },
+  { $id: "RunCounts" },
+);
+export type RunCountsView = View<typeof RunCounts>;
+
+export const RUN_CHANGE_KINDS = ["retry", "cancel", "pause", "resume"] as const;
+export type RunChangeKind = (typeof RUN_CHANGE_KINDS)[number];
+
+export const RunChanges = resource(
+  {
+    items: Type.Array(
+      resource({
+        runId: Type.String({ format: "uuid" }),
+        workflow: Type.String(),
+        correlationId: optional(Type.String()),
+        refusal: optional(Type.String({ description: "Why it was not changed." })),
+        warning: optional(
+          Type.String({
+            description:
+              "Of a retry without decisions: the warnings that the run has after it. In a dry run, those that the retry would add.",
+          }),
+        ),
+      }),
+      { description: "The runs of this page, newest first." },
+    ),
+    matchedCount: optional(
+      Type.Integer({ description: "Of a dry run: all that match, up to 100,000." }),
+    ),
+    nextCursor: optional(
+      Type.String({ description: "Repeat the call with it to change the next runs." }),
+    ),
+  },
+  { $id: "RunChanges" },
+);
+export type RunChangesView = View<typeof RunChanges>;

@@ -1,0 +1,529 @@
+/** What a run knows between two decisions. It is kept as JSON text; only {@link decide} reads and changes it. */
+import { readJson } from "../../../base/json/exact-json.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
+import { unpackStep, type Program, type TakenRules } from "../../definitions/domain/program.ts";
+import type { FunctionState } from "../../domain/functions/function-state.ts";
+import type { RepairOptions, Retry, RetryDecision } from "./retry-plan.ts";
+import type { RunNotices, UnresolvedStep } from "./unresolved.ts";
+import type { Mailbox } from "../../domain/messages/mailbox.ts";
+import type { RunMapping } from "../../../engine/deployments/domain/templates.ts";
+
+export const STEP_STATES = [
+  "pending",
+  "running",
+  "succeeded",
+  "failed",
+  /** Failed, and optional. */
+  "ignored",
+  /** Left out: its condition was false, or its case was not chosen. */
+  "skipped",
+  /** Did not run because a step before it failed. */
+  "blocked",
+  "cancelled",
+] as const;
+export type StepState = (typeof STEP_STATES)[number];
+
+/** A cancelled step has not ended for the steps after it: a retry continues it. */
+export function hasEnded(state: StepState): boolean {
+  return state !== "pending" && state !== "running" && state !== "cancelled";
+}
+
+/** Whether a step has ended without failing its block. */
+export function isDone(state: StepState): boolean {
+  return state === "succeeded" || state === "skipped" || state === "ignored";
+}
+
+const LETTERS = {
+  pending: ".",
+  running: "r",
+  succeeded: "s",
+  failed: "f",
+  ignored: "i",
+  skipped: "-",
+  blocked: "b",
+  cancelled: "c",
+} as const satisfies Readonly<Record<StepState, string>>;
+
+const LETTER_CODES = STEP_STATES.map((state) => LETTERS[state].charCodeAt(0));
+const STATE_OF_CODE = new Map(
+  LETTER_CODES.map((code, index) => [code, STEP_STATES[index] ?? "pending"]),
+);
+
+/** The states of all steps as text: one letter for each. */
+export class StepStates {
+  readonly #codes: Buffer;
+
+  constructor(letters: string) {
+    this.#codes = Buffer.from(letters, "latin1");
+  }
+
+  get(step: number): StepState {
+    return STATE_OF_CODE.get(this.#codes[step] ?? 0) ?? "pending";
+  }
+
+  set(step: number, state: StepState): void {
+    this.#codes[step] = LETTERS[state].charCodeAt(0);
+  }
+
+  toString(): string {
+    return this.#codes.toString("latin1");
+  }
+}
+
+/** The block of steps that are in none. */
+export const TOP = -1;
+
+/**
+ * The output of a step that later steps read. One that is not here stands in a row of its own: it is large, or is not
+ * likely to be read again.
+ */
+export type KeptValue =
+  | { readonly value: unknown }
+  /** The outputs of so many branches, each in a row of its own. */
+  | { readonly branchCount: number };
+
+/** A step that runs its action for each item of a list. */
+export interface Fork {
+  readonly count: number;
+  started: number;
+  running: number;
+  failed: number[];
+  /** Branches that were cancelled, or that run once more after a retry. */
+  again?: number[];
+  /** Those of `failed` and `again` that have no child run to continue. Absent: that is not known. */
+  childless?: number[];
+  /** Of the latest branch that failed. */
+  error?: JobError;
+  /** No more branches start, and running ones are cancelled. */
+  isStopping?: boolean;
+}
+
+/** The outputs of a loop's steps by name, or the number of the row in which they stand because they are large. */
+export type KeptIteration = Readonly<Record<string, unknown>> | number;
+
+export interface Loop {
+  iteration: number;
+  /** Of a loop over a list. */
+  readonly count?: number;
+  /** The last iterations. */
+  kept: KeptIteration[];
+}
+
+/** Why a run ends before all its steps have run. */
+export interface Ending {
+  readonly state: "succeeded" | "failed" | "cancelled";
+  readonly output?: unknown;
+  readonly error?: JobError | undefined;
+  /** The `end` step that said so. */
+  readonly by?: number | undefined;
+  /** The step whose failure has stopped the run. */
+  readonly failed?: number | undefined;
+}
+
+export interface ChildEnd {
+  readonly state: "succeeded" | "dead" | "cancelled";
+  /** JSON text. */
+  readonly result?: string | undefined;
+  readonly error?: JobError | undefined;
+}
+
+/** An operator's command that resets or continues steps. */
+export type Repair = RepairCommand & RepairOptions;
+
+type RepairCommand =
+  | Retry
+  /** @param step see `packStep` @param childId the run that goes on; absent for a job */
+  | {
+      readonly kind: "redriven";
+      readonly step: number;
+      readonly branch?: number | undefined;
+      readonly childId?: string;
+      /** Set if the child failed within its recovery. Only interpreted parents receive it. */
+      readonly failure?: ChildEnd;
+    }
+  /** @param name of the step of a function, whose program has only one */
+  | {
+      readonly kind: "rerun";
+      readonly step: number;
+      readonly name?: string;
+      readonly input?: unknown;
+    }
+  | { readonly kind: "skipped"; readonly step: number; readonly name?: string };
+
+/** A stack of what must be undone if the run fails. Its entries are numbered rows. */
+export interface UndoLog {
+  /** Entries below this number have not been tried. */
+  count: number;
+  /** Entries whose compensation failed, by its step. */
+  failed: Record<number, number[]>;
+  /** Those of them that are in doubt and not idempotent, with their executions: see `packStep`. */
+  doubted?: Record<number, number>;
+  /** Entries that are tried again, before all others and from the last. */
+  again: number[];
+  running?: { readonly entry: number; readonly step: number };
+  /** Steps that were undone. Absent: compensation has not begun. */
+  undone?: number[];
+  /** Of steps in `undone`: whether keys were renewed. Absent for a step that an earlier release ran or undid. */
+  renewed?: Record<number, boolean>;
+}
+
+/** A step in certain iterations of the loops around it, or one of its items. */
+export interface Place {
+  readonly step: number;
+  /** Zero-based: the iterations from the outermost loop, then the item. */
+  readonly path: readonly number[];
+}
+
+/** How often places were renewed: by step and path without its last index, ranges of that index. Ranges can overlap. */
+export type Renewals = Record<string, [first: number, last: number][]>;
+
+/** What idempotency keys are derived from: see decider/keys.ts. */
+export interface Keys {
+  /** Changes with each restart. */
+  readonly epoch: number;
+  readonly rerun: Renewals;
+  readonly undone: Renewals;
+}
+
+/** Work with a compensation that may have had its effect, and has no result. */
+export interface Doubt extends Place {
+  readonly message: string;
+  /** The row of the undo log that runs it again, if an operator asks for that. Absent: it can only be dismissed. */
+  readonly entry?: number | undefined;
+  /** Of work that was reset while it ran: the doubt ends when this many ends of that execution say that nothing was done. */
+  awaited?: { readonly step: number; count: number };
+}
+
+/** What an approval shows to its approvers. */
+export interface ApprovalRequest {
+  readonly title?: string | undefined;
+  /** JSON text. */
+  readonly details?: string | undefined;
+}
+
+/** What the latest execution of an approval asks, until it has succeeded. */
+export function requestOf(
+  { requests, open }: Partial<RunState>,
+  step: number,
+): ApprovalRequest | undefined {
+  const request = requests?.[step];
+  if (request === undefined || request.execution !== open?.[step]) return undefined;
+  return { title: request.title, details: request.details };
+}
+
+/** Of the start of a run. */
+export type RunDelay = ({ readonly forMs: number } | { readonly untilMs: number }) & {
+  /** Earlier runs with its debounce key. It starts when they have ended. */
+  readonly afterIds?: readonly string[] | undefined;
+};
+
+/** What the jobs of a run have that name nothing else. The runs that it starts have it too. */
+export interface JobDefaults {
+  readonly priority?: number | undefined;
+  /** Queues by task; `*` stands for all other tasks. */
+  readonly queues?: Readonly<Record<string, string>> | undefined;
+}
+
+/** What a run keeps from its start on, and hands on to the runs that it starts. */
+export interface Inherited {
+  /** Of the span that started the run: its jobs belong to it. */
+  readonly traceParent?: string | undefined;
+  readonly jobDefaults?: JobDefaults | undefined;
+  /** The run whose budget of descendants it counts for. Absent: it is a root run. */
+  readonly rootId?: string | undefined;
+  /** Of an item of `each`: the nearest run above it that is no item. */
+  readonly ownerId?: string | undefined;
+}
+
+export interface RunState extends Inherited, RunNotices {
+  isStarted?: boolean;
+  /** Of a function whose input a template has made. */
+  readonly mapping?: RunMapping | undefined;
+  /** Of a function: the `cancelOn` and `signalOn` of other code, in place of its program's. */
+  taken?: TakenRules | undefined;
+  /** Start options for the run's interpreter. */
+  readonly given?: object | undefined;
+  /** Of an interpreted run. See `Journals` for the stamp; `memo` is the interpreter's. */
+  journal?: {
+    readonly stamp: string;
+    readonly wakeMs?: number | undefined;
+    readonly memo: object;
+    /** Overrides `RunState.isStarted`, which a live interpreted run stores as false for old servers. */
+    readonly isStarted?: boolean | undefined;
+  };
+  /** At most one unfinished run of its workflow has it. */
+  readonly uniqueKey?: string | undefined;
+  mailbox?: Mailbox | undefined;
+  /** Of a durable function. */
+  function?: FunctionState;
+  delay?: RunDelay;
+  /** When `timeoutMs` is over. Earlier timers are void. */
+  timeoutAtMs?: number;
+  /** See {@link StepStates}. */
+  steps: string;
+  /** How many executions of steps there were. */
+  executions: number;
+  /** How many of them were before the latest restart. */
+  executionsBefore?: number;
+  /** The latest execution of each step that runs or can be tried again. */
+  open: Record<number, number>;
+  /** How many steps run in each block. Only servers of 0.1.0 read it. */
+  running: Record<number, number>;
+  forks: Record<number, Fork>;
+  loops: Record<number, Loop>;
+  values: Record<number, KeptValue>;
+  /** The lists that forks and loops go through, when they are small. */
+  lists: Record<number, readonly unknown[]>;
+  /** When the large ones were saved. */
+  listedAtMs?: Record<number, number>;
+  /** Of `workflow` steps: the execution, see `packStep`, whose child run a retry continues. */
+  children?: Record<number, { readonly step: number; readonly isRequired: boolean }>;
+  /** The place in `cases` of the case that each switch chose last. */
+  cases?: Record<number, number>;
+  /** Groups and switches whose steps can start or have started. */
+  entered?: Record<number, true>;
+  /** Of approval steps: links are void that were made when there were fewer executions. */
+  linksFrom?: Record<number, number>;
+  /** What approvals ask. Servers of 0.1.0 do not update it, so it holds only for its execution. */
+  requests?: Record<number, ApprovalRequest & { readonly execution: number }>;
+  /** Steps that an operator has skipped. */
+  skips?: number[];
+  /** Succeeded steps that an operator has kept while a step before them runs again. Later steps wait for that earlier step through them. */
+  kept?: number[];
+  /** Those of `kept` that later steps must not pass yet. See {@link disguiseKept} for how they are stored. */
+  keptWaiting?: number[];
+  /** Of a child graph: the decisions from the retry of a run above it, until that retry continues it. */
+  fromParent?: readonly RetryDecision[];
+  /** The execution of the `set` step, see `packStep`, that wrote each variable. */
+  setBy?: Record<string, number>;
+  /** What `set` steps have replaced, when it is small. */
+  replaced?: Record<number, unknown>;
+  undo?: UndoLog;
+  /** Of a child of a graph: the key of its step, from which its own keys are derived. */
+  readonly key?: string | undefined;
+  /** Of a child of a graph: see `placeId`. */
+  readonly placeId?: string | undefined;
+  /** Absent: no step was reset or undone, so each runs for the first time. */
+  keys?: Keys;
+  /** See decider/spent-keys.ts. */
+  spent?: Renewals;
+  /** By key, jobs that ended in doubt. They continue under their ids, which handlers may use as keys. */
+  jobIds?: Record<string, string>;
+  /** By key. */
+  doubts?: Record<string, Doubt>;
+  /** Rows of doubts so far. They have negative numbers in the undo log. */
+  doubtRowCount?: number;
+  /** What restarts have left unresolved. */
+  abandoned?: UnresolvedStep[];
+  /** The run has ended, and only runs these entries of its undo log for an operator. */
+  resolving?: { readonly entries: number[] };
+  /** Its parent has reset its step, so it begins again: once it has cleaned up, or after a cancel at the next retry. */
+  repeat?: "due" | "cancelled";
+  /** Commands that wait until the run, or an `each`, has stopped its work. */
+  deferred?: Repair[];
+  isRestarting?: boolean;
+  /** Of steps with `attempts`: how many have failed, and whether the next one is still to start. */
+  retries?: Record<number, { readonly count: number; isDelayed: boolean }>;
+  /** Why steps failed. */
+  errors: Record<number, JobError>;
+  /** Inputs that people gave in place of those in the program: templates, by step. */
+  inputs: Record<number, unknown>;
+  variables: Record<string, unknown>;
+  /** Payloads of signals that came before a step waited for them. */
+  signals: Record<string, unknown[]>;
+  signalIds: string[];
+  ending?: Ending;
+  /**
+   * Of a run that has ended with an error: the innermost step that the error comes from, also in a child run, or null for none.
+   * Servers of 0.4 do not update it when they repair the run, so it holds only for this number of executions.
+   */
+  failure?: { readonly step: string | null; readonly executions: number };
+  /** `finally` has begun. */
+  isClosing?: boolean;
+  /** It has ended. If it is live all the same, its parent has reopened it, and a command is on its way. */
+  isClosed?: boolean;
+  /** A person cancelled it. */
+  isCancelled?: boolean;
+  /** A person cancelled it while it was already stopping. Its child runs are told so too. */
+  isCancelledAgain?: boolean;
+  /** Not even compensations and `finally` start any more. */
+  isForced?: boolean;
+  /** Some values stand in rows of their own. */
+  hasRows?: boolean;
+  /** Its failures may block ordered keys. */
+  hasDeadTurns?: boolean;
+  /** There are timers. */
+  hasTimers?: boolean;
+}
+
+export function initialState(
+  { steps, variables = {}, isFunction }: Program,
+  {
+    traceParent,
+    jobDefaults,
+    rootId,
+    ownerId,
+    delay,
+    given,
+    key,
+    placeId,
+    uniqueKey,
+    mapping,
+    mailbox,
+  }: Inherited &
+    Pick<RunState, "given" | "key" | "placeId" | "uniqueKey" | "mailbox" | "mapping"> & {
+      readonly delay?: RunDelay | undefined;
+    } = {},
+): RunState {
+  return {
+    steps: LETTERS.pending.repeat(steps.length),
+    executions: 0,
+    open: {},
+    running: {},
+    forks: {},
+    loops: {},
+    values: {},
+    lists: {},
+    errors: {},
+    inputs: {},
+    variables: { ...variables },
+    signals: {},
+    signalIds: [],
+    // Last: V8 is slow to add members behind a spread.
+    ...(traceParent !== undefined && { traceParent }),
+    ...(jobDefaults !== undefined && { jobDefaults }),
+    ...(rootId !== undefined && { rootId }),
+    ...(ownerId !== undefined && { ownerId }),
+    ...(delay !== undefined && { delay }),
+    ...(given !== undefined && { given }),
+    ...(key !== undefined && { key, placeId }),
+    ...(uniqueKey !== undefined && { uniqueKey }),
+    ...(mailbox !== undefined && { mailbox }),
+    ...(mapping !== undefined && isFunction === true && { mapping }),
+  };
+}
+
+/** The step that a job, a timer or a child run belongs to, if that execution of it still runs. */
+export function runningStep(
+  { open }: Partial<RunState>,
+  steps: StepStates,
+  packed: number,
+): number | undefined {
+  const { step, execution } = unpackStep(packed);
+  return open?.[step] === execution && steps.get(step) === "running" ? step : undefined;
+}
+
+/** @param executions of the run when the link was made */
+export function isLinkVoid(
+  { linksFrom, executionsBefore = 0 }: Partial<RunState>,
+  step: number,
+  executions: number,
+): boolean {
+  return executions < Math.max(executionsBefore, linksFrom?.[step] ?? 0);
+}
+
+/** When a delayed run starts; undefined for all others, and once it has started. */
+export function startsAtMs(state: Partial<RunState>, createdMs: number): number | undefined {
+  const { delay } = state;
+  if (delay === undefined || hasStarted(state)) return undefined;
+  return "forMs" in delay ? createdMs + delay.forMs : delay.untilMs;
+}
+
+/** The state of a run that ends without a decision: its work is cancelled, and a retry starts it again. */
+export function breakOff(state: RunState, error: JobError): RunState {
+  const steps = new StepStates(state.steps);
+  const forks = { ...state.forks };
+  for (const step of Object.keys(state.open).map(Number)) {
+    if (steps.get(step) !== "running") continue;
+    steps.set(step, "cancelled");
+    delete forks[step];
+  }
+  const { running, ...log } = state.undo ?? { count: 0, failed: {}, again: [] };
+  const undo = { ...log, again: running === undefined ? log.again : [...log.again, running.entry] };
+  const ended = {
+    ending: { state: "failed", error },
+    isRestarting: false,
+    isStarted: true,
+  } as const;
+  return {
+    ...state,
+    ...ended,
+    steps: steps.toString(),
+    forks,
+    running: {},
+    retries: {},
+    undo,
+    deferred: [],
+  };
+}
+
+/** Leaves out what is empty: most members are, most of the time. */
+export function writeState(given: RunState): string {
+  const state = disguiseKept(given);
+  const kept: Record<string, unknown> = {};
+  let name: keyof RunState;
+  for (name in state) if (name !== "steps" && !isEmpty(state[name])) kept[name] = state[name];
+  // Last: PostgreSQL does not log the unchanged end of a row, and the steps that are still pending stand there.
+  kept["steps"] = state.steps;
+  return JSON.stringify(kept);
+}
+
+/** @param kept what {@link writeState} made, parsed */
+export function readState(kept: Partial<RunState>, program: Program): RunState {
+  const state = Object.assign(initialState(program), { variables: {} }, kept);
+  const disguised = disguisedSteps(kept);
+  if (disguised.length === 0) return state;
+  const errors = { ...state.errors };
+  for (const step of disguised) delete errors[step];
+  return { ...state, errors, steps: storedStepStates(kept).toString() };
+}
+
+/** The states of the steps, for callers that do not need all of {@link readState}. */
+export function storedStepStates(stored: Partial<RunState>): StepStates {
+  const states = new StepStates(stored.steps ?? "");
+  for (const step of disguisedSteps(stored)) states.set(step, "succeeded");
+  return states;
+}
+
+/** What a server of 0.4 shows for a kept step. */
+const KEPT_ERROR = {
+  code: "change_refused",
+  message:
+    "An operator has kept the result of this step, and later steps must wait for the steps before it. This server cannot continue from there. Upgrade it, and then call baton runs resume for this run.",
+};
+
+/**
+ * A server of 0.4 does not know `kept`. If it saw such a step as succeeded, it would ship an order before the repeated charge has finished. So a
+ * kept step is stored as cancelled while later steps must wait. That server then neither runs the step nor passes it.
+ */
+function disguiseKept(state: RunState): RunState {
+  const { keptWaiting = [] } = state;
+  if (keptWaiting.length === 0) return state;
+  const [steps, errors] = [new StepStates(state.steps), { ...state.errors }];
+  for (const step of keptWaiting.filter((one) => steps.get(one) === "succeeded")) {
+    steps.set(step, "cancelled");
+    errors[step] = KEPT_ERROR;
+  }
+  return { ...state, errors, steps: steps.toString() };
+}
+
+/** A retry on a server of 0.4 runs such a step again. If it is really cancelled after that, it has an open execution. */
+function disguisedSteps({ keptWaiting, steps = "", open }: Partial<RunState>): readonly number[] {
+  return (keptWaiting ?? []).filter(
+    (step) => steps[step] === LETTERS.cancelled && open?.[step] === undefined,
+  );
+}
+
+/** `structuredClone` refuses exact numbers. */
+export function copyState<State extends Partial<RunState>>(state: State): State {
+  return Object.assign({}, state, readJson(JSON.stringify(state)));
+}
+
+function isEmpty(value: unknown): boolean {
+  if (Array.isArray(value)) return value.length === 0;
+  return typeof value === "object" && value !== null && Object.keys(value).length === 0;
+}
+
+export function hasStarted({ isStarted, journal }: Partial<RunState>): boolean {
+  return isStarted === true || journal?.isStarted === true;
+}

@@ -1,0 +1,280 @@
+/** Operations that show runs. */
+import { isUuid } from "../../../base/job-id.ts";
+import { LOG_LIST_LIMIT_DEFAULT, LOG_LIST_LIMIT_MAX, RUN_HISTORY_MAX } from "../../../base/limits.ts";
+import { IN_NAMESPACE, itself, operation, stream } from "../../../base/operation.ts";
+import type { Page } from "../../../base/page.ts";
+import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../../base/pages.ts";
+import { nullText, omitted, type Payloads } from "../../../base/payloads.ts";
+import { read } from "../../../db/read.ts";
+import { withRetry } from "../../../db/retry.ts";
+import {
+  MISSING_VERSION_REMEDY,
+  missingVersionText,
+} from "../../../engine/jobs/domain/code-versions.ts";
+import { OF_WORKER, withoutOutput } from "../../../engine/jobs/operations/job-policy.ts";
+import { codeVersionQueues } from "../../../engine/workers/store/code-version.ts";
+import { SMALL_HISTORY_RECORDS_MAX } from "../dispatch/large-histories.ts";
+import { StepPlaces, type PlacedRun } from "../../dispatch/step-places.ts";
+import { keylessWarning } from "../../definitions/domain/event-rules.ts";
+import { readState, startsAtMs } from "../domain/run-state.ts";
+import type {
+  RunLogLine,
+  RunSummary,
+  RunView,
+  StepRange,
+  StepView,
+  StepWorkView,
+} from "../domain/run-view.ts";
+import * as runs from "../store/run-read.ts";
+import { runSubscriptionList } from "../../store/run-subscription.ts";
+import { runOutcome } from "../store/run.ts";
+import { runNotFound } from "../../transactions/change-runs.ts";
+import { deciderOf } from "../../transactions/deciders/choose-decider.ts";
+import type { Decider, StoredRun } from "../../transactions/deciders/decider.ts";
+import { REQUEST_PAYLOADS, type WorkflowContext } from "../../operations/context.ts";
+
+export const SUMMARY_PAYLOADS = {
+  input: omitted,
+  output: omitted,
+  error: withoutOutput,
+} satisfies Payloads<RunSummary>;
+
+const READS_RUN = {
+  ...IN_NAMESPACE,
+  permission: "runs:read",
+  object: itself,
+  payloads: {
+    ...SUMMARY_PAYLOADS,
+    input: nullText,
+    variables: () => ({}),
+    unresolved: { message: omitted },
+    origin: (origin, _caller, { outline }) => outline ?? origin,
+    steps: {
+      ...REQUEST_PAYLOADS,
+      progress: omitted,
+      output: omitted,
+      error: withoutOutput,
+      decision: { comment: () => "" },
+    },
+  } satisfies Payloads<RunView>,
+} as const;
+
+export const RUN_READS = {
+  runGet: operation({ ...READS_RUN, run: runGet }),
+  /** The run as it is, then after changes, up to its end. @param isEndOnly skips the changes, whose views grow with the run */
+  watchRun: stream({
+    ...READS_RUN,
+    run: (
+      context: WorkflowContext,
+      runId: string,
+      signal: AbortSignal,
+      isEndOnly?: boolean,
+      range?: StepRange,
+    ): AsyncIterable<RunView> => {
+      const { db, namespaceId } = context;
+      if (!isUuid(runId)) throw runNotFound(runId);
+      return context.watchers.watch(
+        runId,
+        async () => {
+          if (isEndOnly !== true) return runs.runGlance(db, namespaceId, runId);
+          return (await runOutcome(db, namespaceId, runId)) === "running" ? "running" : undefined;
+        },
+        async () => {
+          const view = await runGet(context, runId, range);
+          return { view, isLast: view.state !== "running" };
+        },
+        signal,
+      );
+    },
+  }),
+  /** The jobs and child runs of all its steps, up to 20,000, in the order in which they were made. */
+  runWorkList: operation({
+    ...READS_RUN,
+    payloads: "none",
+    run: async (context: WorkflowContext, runId: string): Promise<readonly StepWorkView[]> => {
+      const { reads } = context;
+      const nameOf = await workNames(context, runId);
+      const rows = await read(reads, () => runs.runStepWork(reads, runId, RUN_HISTORY_MAX));
+      return rows.map(({ id, step, branch }) => ({
+        id,
+        step: nameOf(id, step),
+        branch: branch ?? undefined,
+      }));
+    },
+  }),
+  /** Log lines of all steps, in the order in which they arrived. */
+  runLogList: operation({
+    ...IN_NAMESPACE,
+    permission: "payloads:read",
+    object: ({ runId }) => runId,
+    payloads: "none",
+    run: async (
+      context: WorkflowContext,
+      options: PageOptions & { readonly runId: string },
+    ): Promise<Page<RunLogLine>> => {
+      const { reads } = context;
+      const { runId, limit = LOG_LIST_LIMIT_DEFAULT, cursor } = options;
+      checkLimit(limit, LOG_LIST_LIMIT_MAX);
+      const nameOf = await workNames(context, runId);
+      const list = ["run logs", runId];
+      const afterNumber = Number(positionOf(list, cursor) ?? 0);
+      const rows = await read(reads, () =>
+        runs.runLogList(reads, runId, { afterNumber, limit: limit + 1 }),
+      );
+      const found = page(list, rows, limit, (row) => String(row.number));
+      const items = found.items.map((row) => ({
+        step: nameOf(row.job_id, row.step),
+        branch: row.branch ?? undefined,
+        jobId: row.job_id,
+        attempt: row.attempt,
+        at: row.at,
+        level: row.level,
+        message: row.message,
+        fields: row.fields ?? undefined,
+      }));
+      return { ...found, items };
+    },
+  }),
+  /** Where jobs belong that run now, in order; undefined for a run that is over. @param jobs at most 10,000 */
+  stepPlaces: operation({
+    // Asked only for jobs that the caller's worker has.
+    ...OF_WORKER,
+    run: (
+      context: WorkflowContext,
+      jobs: readonly { readonly runId: string; readonly step: number }[],
+    ) => {
+      const { stepPlaces, namespaceId } = context;
+      const places =
+        stepPlaces.get(namespaceId) ?? new StepPlaces((ids) => placedRuns(context, ids));
+      stepPlaces.set(namespaceId, places);
+      return places.find(jobs);
+    },
+  }),
+};
+
+/** @throws AppError run_not_found */
+export async function runGet(
+  context: WorkflowContext,
+  runId: string,
+  range: StepRange = {},
+): Promise<RunView> {
+  const { stepLimit = Infinity, stepOffset = 0 } = range;
+  if (stepLimit < 0)
+    refuse({ field: "stepLimit", message: `stepLimit must be at least 0, got ${stepLimit}` });
+  const view = await readRun(context, runId, (run) => viewOfRun(context, run));
+  return { ...view, steps: view.steps.slice(stepOffset).slice(0, stepLimit) };
+}
+
+/** @throws AppError run_not_found */
+export async function requireRun(
+  { db, namespaceId }: WorkflowContext,
+  runId: string,
+  hasActivity = true,
+): Promise<runs.RunFullRow> {
+  const row = isUuid(runId)
+    ? await withRetry(db, () => runs.runFull(db, namespaceId, runId, hasActivity))
+    : undefined;
+  if (row === undefined) throw runNotFound(runId);
+  return row;
+}
+
+export interface OpenedRun extends StoredRun {
+  readonly decider: Decider;
+}
+
+/** @throws AppError run_not_found */
+export async function openRun(context: WorkflowContext, runId: string): Promise<OpenedRun> {
+  const { db } = context;
+  const row = await requireRun(context, runId);
+  const program = await withRetry(db, () => context.runs.programs.get(db, row.program_id));
+  return { row, program, decider: deciderOf(row.state, program) };
+}
+
+/** For all that reads the whole history of a run. @throws AppError run_not_found, unavailable */
+export async function readRun<Result>(
+  context: WorkflowContext,
+  runId: string,
+  show: (run: OpenedRun) => Promise<Result>,
+): Promise<Result> {
+  const run = await openRun(context, runId);
+  if ((run.row.record_count ?? 0) <= SMALL_HISTORY_RECORDS_MAX) return show(run);
+  // The run can change during the wait.
+  return context.largeHistories.inTurn(async () => show(await openRun(context, runId)));
+}
+
+export function stepsOfRun({ db }: WorkflowContext, run: OpenedRun): Promise<readonly StepView[]> {
+  return withRetry(db, () => run.decider.steps(db, run));
+}
+
+function workNames(
+  context: WorkflowContext,
+  id: string,
+): Promise<ReturnType<Decider["workNames"]>> {
+  return readRun(context, id, async (run) => run.decider.workNames(await stepsOfRun(context, run)));
+}
+
+async function viewOfRun(context: WorkflowContext, run: OpenedRun): Promise<RunView> {
+  const { row, program } = run;
+  const state = readState(row.state, program);
+  const startMs = startsAtMs(state, row.created_at.getTime());
+  const summary = runs.toSummary(row);
+  const isGiven = summary.parentId !== undefined && summary.workflowVersion === undefined;
+  const { db } = context;
+  const { stepsWithVersions } = run.decider;
+  const { steps, codeVersions } =
+    stepsWithVersions === undefined
+      ? { steps: await stepsOfRun(context, run), codeVersions: [] }
+      : await withRetry(db, () => stepsWithVersions(db, run));
+  return {
+    ...summary,
+    pinnedVersion: state.function?.pin?.version,
+    codeVersions,
+    input: row.input,
+    output: row.output ?? undefined,
+    variables: state.variables,
+    startsAt: startMs === undefined ? undefined : new Date(startMs),
+    origin: program.origin,
+    outline: isGiven ? context.runs.outlineOf(program.origin) : undefined,
+    jobDefaults: state.jobDefaults ?? {},
+    steps,
+    stepCount: steps.length,
+    unresolved: state.unresolved ?? [],
+    warnings: [
+      ...(state.warnings ?? []),
+      ...(await pinWarnings(context, summary)),
+      ...((program.eventRules ?? state.taken) ? await keyWarnings(context, summary.id) : []),
+    ],
+    uniqueKey: state.uniqueKey,
+    unreadCount: state.mailbox?.count || undefined,
+  };
+}
+
+/** Also for a run that only sleeps, and has no job that could say why it waits. */
+async function pinWarnings(
+  { db, namespaceId }: WorkflowContext,
+  { workflow, pinnedVersion: version }: RunSummary,
+): Promise<readonly string[]> {
+  if (version === undefined) return [];
+  const queues = await withRetry(db, () => codeVersionQueues(db, namespaceId, workflow, version));
+  if (queues.length > 0) return [];
+  return [`${missingVersionText(version)}, to which the run is pinned. ${MISSING_VERSION_REMEDY}`];
+}
+
+async function placedRuns(
+  context: WorkflowContext,
+  ids: readonly string[],
+): Promise<readonly PlacedRun[]> {
+  const { db, namespaceId } = context;
+  const rows = await withRetry(db, () => runs.runPlaces(db, namespaceId, ids));
+  const programIds = [...new Set(rows.map((row) => row.program_id))];
+  const programs = await withRetry(db, () => context.runs.programs.read(db, programIds));
+  return rows.flatMap((row) => {
+    const program = programs.get(row.program_id);
+    return program === undefined ? [] : [{ row, program }];
+  });
+}
+
+async function keyWarnings({ db }: WorkflowContext, runId: string): Promise<readonly string[]> {
+  const rules = await withRetry(db, () => runSubscriptionList(db, runId));
+  return rules.flatMap(({ key, definition }) => (key === null ? keylessWarning(definition) : []));
+}

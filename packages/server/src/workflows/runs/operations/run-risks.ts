@@ -1,0 +1,167 @@
+/** The sources of risks about runs. */
+import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
+import { incidentSource } from "../../../engine/risks/dispatch/incident-source.ts";
+import type { RiskSource } from "../../../engine/risks/dispatch/risk-reader.ts";
+import { SUBJECTS_MAX, type Found } from "../../../engine/risks/domain/risk-list.ts";
+import { codeVersionsMissing } from "../../../engine/workers/store/code-version.ts";
+import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
+import type { UnresolvedStep } from "../domain/unresolved.ts";
+import { runsDeadlocked, runsFailed, runsPausedByServer } from "../store/run-risk.ts";
+import { unresolvedRead, unresolvedRuns } from "../store/run-unresolved.ts";
+import { waitingApprovals } from "../../operations/approvals.ts";
+import type { WorkflowContext } from "../../operations/context.ts";
+
+export function runRisks(runs: WorkflowContext["runs"]): readonly RiskSource[] {
+  const incidents = incidentSource({
+    messages_unread: (runId) => ({ runId }),
+    repair_warned: (runId) => ({ runId }),
+  });
+  return [
+    UNRESOLVED,
+    MISSING_VERSIONS,
+    PAUSED,
+    FAILED,
+    DEADLOCKED,
+    { ...incidents, explains: ["run"] },
+    approvals(runs),
+  ];
+}
+
+/** Runs whose whole states are read, for the names of their steps. */
+const STATES_MAX = 50;
+
+const REASONS: Readonly<Record<UnresolvedStep["reason"], string>> = {
+  in_doubt: "It began and has no result, so it may have had its effect.",
+  compensation_failed: "Its compensation has failed.",
+  not_compensated: "It succeeded, and was not compensated.",
+};
+
+const UNRESOLVED: RiskSource = {
+  kinds: ["step_unresolved"],
+  explains: ["run"],
+  find: async (db, query) => {
+    const rows = await unresolvedRuns(db, query);
+    if (rows.length === 0) return [];
+    const shown = [...Map.groupBy(rows, ({ namespace }) => namespace).values()]
+      .flatMap((own) => own.slice(0, SUBJECTS_MAX))
+      .slice(0, STATES_MAX);
+    const states = await unresolvedRead(
+      db,
+      shown.map(({ runId }) => runId),
+    );
+    const stepsOf = new Map(states.map(({ id, state }) => [id, state.unresolved]));
+    return rows.flatMap(({ count, ...row }): Found[] => {
+      const run = { kind: "step_unresolved", ...row } as const;
+      const steps = (stepsOf.get(row.runId) ?? [])
+        .slice(0, SUBJECTS_MAX)
+        .map(({ step, reason, message, canUndo }) => {
+          const operands = [row.runId, step];
+          const undo = {
+            summary: "Run its compensation",
+            name: "runs undo",
+            operands,
+            flags: { wait: true },
+          };
+          const dismiss = {
+            summary: "If you have settled it yourself, dismiss it",
+            name: "runs dismiss",
+            operands,
+          };
+          return {
+            ...{ ...run, step, name: `${step} of run ${row.runId}` },
+            message: REASONS[reason],
+            detail: message,
+            repairs: canUndo ? [undo, dismiss] : [dismiss],
+          };
+        });
+      const rest = { ...run, name: `run ${row.runId}`, count: count - steps.length };
+      return rest.count > 0 ? [...steps, rest] : steps;
+    });
+  },
+};
+
+const MISSING_VERSIONS: RiskSource = {
+  kinds: ["code_version_missing"],
+  explains: ["run"],
+  find: async (db, query) =>
+    (await codeVersionsMissing(db, query)).map(({ others, ...row }) => {
+      const { namespace, workflow, codeVersion: from, count } = row;
+      const runId = query.workId;
+      return {
+        kind: "code_version_missing",
+        ...{ ...row, runId, name: `${workflow} ${from}` },
+        message:
+          `${count === 1 ? "1 run" : `${count} runs`} of the workflow ${workflow} in the namespace ${namespace} ` +
+          `${count === 1 ? "is" : "are"} pinned to the code version ${JSON.stringify(from)}, which no connected worker has.`,
+        repairs: others.map((to) => ({
+          summary: `Move to ${JSON.stringify(to)}, which refuses a run that it does not fit`,
+          name: "runs move",
+          ...(runId === undefined
+            ? { flags: { workflow, from, to } }
+            : { operands: [runId], flags: { to } }),
+        })),
+      };
+    }),
+};
+
+const PAUSED: RiskSource = {
+  kinds: ["runs_paused"],
+  explains: ["run"],
+  find: async (db, query) =>
+    (await runsPausedByServer(db, query)).map((row) => ({
+      kind: "runs_paused",
+      ...row,
+      name: row.runId,
+    })),
+};
+
+const FAILED: RiskSource = {
+  kinds: ["runs_failed"],
+  find: async (db, query) =>
+    (await runsFailed(db, query)).map((row) => ({
+      kind: "runs_failed",
+      ...row,
+      name: `${row.workflow} ${row.runId}`,
+      // No command: whether a retry repeats an effect depends on its steps and its parent, which its page and `explain` show.
+    })),
+};
+
+const DEADLOCKED: RiskSource = {
+  kinds: ["runs_deadlocked"],
+  explains: ["run"],
+  find: async (db, query) =>
+    (await runsDeadlocked(db, query)).map((row) => ({
+      kind: "runs_deadlocked",
+      ...row,
+      name: row.runId,
+      repairs: [
+        {
+          summary: "Give up this run, so that the others go on",
+          name: "runs cancel",
+          operands: [row.runId],
+        },
+      ],
+    })),
+};
+
+function approvals(runs: WorkflowContext["runs"]): RiskSource {
+  return {
+    kinds: ["approval_awaited"],
+    find: async (reads, { namespaceId }) => {
+      if (namespaceId === undefined) return [];
+      const context = { reads, runs, namespaceId, caller: LOCAL_ADMINISTRATOR };
+      const { items, count } = await waitingApprovals(context, undefined, SUBJECTS_MAX);
+      if (items.length === 0) return [];
+      const [namespace = null] = (await namespaceNames(reads, [namespaceId])).values();
+      const shared = { kind: "approval_awaited", namespace } as const;
+      // No command: a decision needs the request, which the list does not show.
+      const named = items.map(({ runId, step, workflow, since }) => ({
+        ...{ ...shared, runId, step, workflow, since },
+        name: `${step} of ${workflow}`,
+      }));
+      return count > SUBJECTS_MAX
+        ? [...named, { ...shared, name: "others", count: count - items.length }]
+        : named;
+    },
+  };
+}

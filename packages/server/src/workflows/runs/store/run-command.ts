@@ -1,0 +1,110 @@
+/** Statements about the commands that runs were given. */
+import { STEP_NUMBERS } from "../../../base/limits.ts";
+import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
+import { sql, type Db } from "../../../db/sql.ts";
+import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
+import type { RUN_COMMAND_KINDS } from "../domain/run-history.ts";
+import { ALL_RUNS } from "./run-tree.ts";
+
+export type RunCommandKind = (typeof RUN_COMMAND_KINDS)[number];
+
+export interface NewRunCommand {
+  readonly kind: RunCommandKind;
+  /** Absent: its parent run. */
+  readonly by: string | undefined;
+  /** The number of the step. */
+  readonly step?: number | undefined;
+  readonly reason?: string | undefined;
+  /** JSON text. */
+  readonly input?: string | undefined;
+  /** When the run had ended, if it is revived only to end in the same way. */
+  readonly endedAt?: Date | undefined;
+}
+
+const INPUT_CHARACTERS_MAX = 16_384;
+
+export async function runCommandInsert(
+  tx: Db,
+  runIds: readonly string[],
+  { kind, by, step, reason, input, endedAt }: NewRunCommand,
+): Promise<void> {
+  if (input !== undefined)
+    await valuesOwn(
+      tx,
+      runIds.map((id) => ({ id, input })),
+    );
+  const kept = input !== undefined && input.length > INPUT_CHARACTERS_MAX ? "" : input;
+  await tx.query(sql`
+    insert into baton.run_command (run_id, kind, by, step, reason, input, ended_at)
+    select run_id, ${kind}, ${by ?? null}, ${step ?? null}, ${reason ?? null}, ${kept ?? null}, ${endedAt ?? null}
+      from unnest(${uuidArray(runIds)}::uuid[]) as run_id`);
+}
+
+/** Marks the runs below these steps of a run that have not succeeded, or have dead jobs. @param steps their numbers; absent: all */
+export async function runCommandSupersede(
+  tx: Db,
+  runId: string,
+  steps?: readonly number[],
+): Promise<void> {
+  await tx.query(sql`
+    with recursive below as (
+      select id from ${ALL_RUNS} as run
+       where parent_id = ${runId} ${steps === undefined ? sql`` : sql`and parent_step % ${STEP_NUMBERS}::integer = any(${integerArray(steps)}::integer[])`}
+      union all
+      select child.id from below cross join lateral (select id from ${ALL_RUNS} as run where parent_id = below.id offset 0) as child
+    )
+    insert into baton.run_command (run_id, kind)
+    select id, 'superseded' from below
+     where exists (select from baton.job_dead where run_id = below.id offset 0)
+        or exists (select from baton.run_finished where id = below.id and outcome <> 'succeeded' offset 0)`);
+}
+
+/**
+ * Whether a finished run, or one above it, is superseded: it was marked since it ended, or a repair of its parent has started
+ * another child for the same work. That also finds children which the repair itself has cancelled.
+ */
+export async function runIsSuperseded(db: Db, runId: string): Promise<boolean> {
+  const columns = sql`id, parent_id, parent_step, parent_branch, workflow, input, created_at`;
+  const rows = await db.query(sql`
+    with recursive above as (
+      select ${columns}, finished_at from baton.run_finished where id = ${runId} and parent_id is not null
+      union all
+      select parent.* from above cross join lateral (
+        select ${columns}, finished_at from baton.run_finished where id = above.parent_id and parent_id is not null offset 0) as parent
+    )
+    select from above
+     where exists (select from baton.run_command where run_id = above.id and kind = 'superseded' and at >= above.finished_at offset 0)
+        or exists (
+             select from (select min(at) as at from baton.run_command
+                           where run_id = above.parent_id and at > above.created_at
+                             and kind in ('retried', 'restarted', 'rerun', 'redriven')
+                          having count(*) > 0) as repair
+              cross join lateral (
+                      select from (select ${columns} from baton.run union all select ${columns} from baton.run_finished) as later
+                       where later.parent_id = above.parent_id and later.created_at >= repair.at
+                         and later.parent_step % ${STEP_NUMBERS}::integer = above.parent_step % ${STEP_NUMBERS}::integer
+                         and later.parent_branch is not distinct from above.parent_branch
+                         and later.workflow = above.workflow and later.input = above.input
+                      offset 0) as replacement)`);
+  return rows.length > 0;
+}
+
+export interface RunCommandRow {
+  readonly at: Date;
+  readonly kind: RunCommandKind;
+  readonly by: string | null;
+  readonly step: number | null;
+  readonly reason: string | null;
+  /** Empty: it was too large. */
+  readonly input: string | null;
+}
+
+/** The latest commands, newest first. */
+export function runCommandList(
+  db: Db,
+  runId: string,
+  limit: number,
+): Promise<readonly RunCommandRow[]> {
+  return db.query(sql`
+    select at, kind, by, step, reason, input from baton.run_command where run_id = ${runId} order by number desc limit ${limit}`);
+}

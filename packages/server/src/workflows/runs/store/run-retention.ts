@@ -1,0 +1,112 @@
+/** Keeps what unfinished and unresolved runs still need from partitions that are about to be dropped, and deletes what dropped runs leave. */
+import { jobIdBefore, LOWEST_ID } from "../../../base/job-id.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import { expiryOf } from "../../../engine/jobs/store/event.ts";
+import { blockingRuns } from "../../../engine/ordering/store/dead-ticket.ts";
+
+const awaitingRepair = sql`select run_id from baton.run_unresolved union all ${blockingRuns}`;
+
+/** Moves finished runs that have unresolved steps, or block ordered keys, to today's partition before they are dropped. @returns how many of at most `limit` */
+export async function runUnresolvedRenew(db: Db, daysKept: number, limit: number): Promise<number> {
+  const expiry = expiryOf(daysKept);
+  const rows = await db.query(sql`
+    update baton.run_finished set finished_at = baton.clock()
+     where finished_at < ${expiry} and id = any(array(
+             select id from baton.run_finished
+              where finished_at < ${expiry} and id = any(array(${awaitingRepair}))
+              limit ${limit}))
+    returning id`);
+  return rows.length;
+}
+
+/**
+ * Moves finished children to today's partition that are about to be dropped before their parents, which can still continue or undo
+ * them. @returns how many of at most `limit`
+ */
+export async function runChildrenRenew(db: Db, daysKept: number, limit: number): Promise<number> {
+  const expiry = expiryOf(daysKept);
+  const rows = await db.query(sql`
+    update baton.run_finished set finished_at = baton.clock()
+     where finished_at < ${expiry} and id = any(array(
+             select id
+               from baton.run_finished as child
+              where finished_at < ${expiry} and parent_id is not null
+                and (outcome <> 'succeeded' or program_id in (select id from baton.program where program::text like '%"isInSaga":true%'))
+                and (exists (select from baton.run where id = child.parent_id offset 0)
+                     or exists (select from baton.run_finished where id = child.parent_id and finished_at >= ${expiry} offset 0))
+              limit ${limit}))
+    returning id`);
+  return rows.length;
+}
+
+/**
+ * Moves the old history of running and unresolved runs to today's partition, for `limit` runs after the one with the id `afterId`.
+ *
+ * @returns the last of these runs; undefined when there are no more
+ */
+export async function runHistoryRenew(
+  db: Db,
+  daysKept: number,
+  { afterId, limit }: { readonly afterId: string | undefined; readonly limit: number },
+): Promise<string | undefined> {
+  const expiry = expiryOf(daysKept);
+  const [last] = await db.query<{ id: string }>(sql`
+    with old as (
+      select id
+        from (select id from baton.run where created_at < ${expiry} union all ${awaitingRepair}) as run
+       where id > ${afterId ?? LOWEST_ID}::uuid
+       order by id
+       limit ${limit}
+    ), moved as (
+      update baton.run_step set happened_at = coalesce(happened_at, at), at = baton.clock()
+       where at < ${expiry} and run_id = any(array(select id from old))
+    )
+    select id from old order by id desc limit 1`);
+  return last?.id;
+}
+
+const TABLES_OF_RUNS = {
+  run_value: sql`baton.run_value`,
+  run_command: sql`baton.run_command`,
+  run_entry: sql`baton.run_entry`,
+  run_subscription: sql`baton.run_subscription`,
+  run_key: sql`baton.run_key`,
+  run_message: sql`baton.run_message`,
+  run_published: sql`baton.run_published`,
+  function_record: sql`baton.function_record`,
+};
+
+/** Deletes the rows of runs that are gone. @returns how many of at most `limit` */
+export async function orphanPrune(
+  db: Db,
+  table: keyof typeof TABLES_OF_RUNS,
+  limit: number,
+  condition: Statement = sql`true`,
+): Promise<number> {
+  const rows = await db.query(sql`
+    delete from ${TABLES_OF_RUNS[table]}
+     where ctid = any(array(
+             select own.ctid
+               from ${TABLES_OF_RUNS[table]} as own
+              where ${condition}
+                and not exists (select from baton.run where run.id = own.run_id)
+                and not exists (select from baton.run_finished where run_finished.id = own.run_id)
+              limit ${limit}))
+    returning run_id`);
+  return rows.length;
+}
+
+/**
+ * Deletes the histories of runs that are gone. Ids begin with the time, so only the runs from before `beforeMs` are read.
+ *
+ * @returns how many records, of at most `limit`
+ */
+export function recordPrune(
+  db: Db,
+  beforeMs: number,
+  limit: number,
+  table: keyof typeof TABLES_OF_RUNS = "function_record",
+): Promise<number> {
+  return orphanPrune(db, table, limit, sql`run_id < ${jobIdBefore(beforeMs)}::uuid`);
+}

@@ -1,0 +1,92 @@
+/** Statements that find the runs which cannot go on by themselves. */
+import { sql, type Db } from "../../../db/sql.ts";
+import { FOUND_MAX, type RiskQuery } from "../../../engine/risks/domain/risk-list.ts";
+import { errorText, isUnrepaired } from "../../../engine/jobs/store/error-fingerprint.ts";
+import {
+  dayAgo,
+  incidentInsert,
+  isAsked,
+  isAskedWork,
+  namespaceName,
+  type RiskRow,
+} from "../../../engine/risks/store/risk.ts";
+
+/** Bounds of the search for deadlocks. */
+const WAITS_READ_MAX = 100_000;
+const CYCLE_RUNS_MAX = 10;
+
+/** Runs that reach themselves through asks and joins. The row of a cancelled step stays for a while, but its run no longer names it. */
+export function runsDeadlocked(db: Db, query: RiskQuery): Promise<readonly RiskRow<"runId">[]> {
+  return db.query(sql`
+  with recursive old as materialized (
+    select id, run_id, target_id, namespace_id, created_at
+      from baton.run_outgoing
+     where target_id is not null and created_at < (select baton.clock() - interval '1 minute') and ${isAsked(query)}
+       -- Most runs that are explained wait for no other.
+       and exists (select from baton.run_outgoing where target_id is not null and ${isAskedWork(query, sql`run_id`)})
+     limit ${WAITS_READ_MAX}
+  ),
+  wait as materialized (
+    select run_id, target_id, namespace_id, created_at
+      from (select id, run_id, target_id, namespace_id, created_at from old
+             where (run_id in (select target_id from old) and target_id in (select run_id from old)) is true
+             limit ${FOUND_MAX}) as linked
+     where (select strpos(run.state::text, linked.id::text) > 0 from baton.run where run.id = linked.run_id)
+  ),
+  reached as (
+    select run_id, target_id, 1 as length from wait
+     union
+    select reached.run_id, wait.target_id, length + 1
+      from reached
+      join wait on wait.run_id = reached.target_id
+     where length < ${CYCLE_RUNS_MAX}
+  )
+  select ${namespaceName}, run_id as "runId", max(created_at) as since
+    from wait
+   where run_id in (select run_id from reached where run_id = target_id) and ${isAskedWork(query, sql`run_id`)}
+   group by namespace_id, run_id`);
+}
+
+export function runsPausedByServer(
+  db: Db,
+  query: RiskQuery,
+): Promise<readonly RiskRow<"runId" | "workflow" | "detail">[]> {
+  return db.query(sql`
+    select ${namespaceName}, id as "runId", workflow, paused_at as since, coalesce(pause_reason, '') as detail
+      from baton.run
+     where paused_at is not null and paused_by = 'baton' and ${isAsked(query)} and ${isAskedWork(query, sql`id`)}
+     limit ${FOUND_MAX}`);
+}
+
+/**
+ * Records those of these failed runs that no dead job or failed child stands for. Reading them from the history would need an index on all
+ * finished runs. Send it after the statements that end the runs and their jobs.
+ */
+export async function runsFailedNote(tx: Db, ids: readonly string[]): Promise<void> {
+  const rows = sql`
+    select namespace_id, id::text
+      from baton.run_finished as failed
+     where id = any(${ids}::uuid[]) and finished_at > ${dayAgo}
+       and not exists (select from baton.job_dead as job
+                        where job.run_id = failed.id and job.finished_at > ${dayAgo} and ${isUnrepaired} offset 0)
+       and not exists (select from baton.run_finished as child
+                        where child.parent_id = failed.id and child.finished_at > ${dayAgo} and child.outcome = 'failed' offset 0)`;
+  await tx.query(incidentInsert("runs_failed", rows));
+}
+
+/** Of those runs, the ones that have not been retried or deleted. */
+export function runsFailed(
+  db: Db,
+  query: RiskQuery,
+): Promise<readonly RiskRow<"runId" | "workflow" | "detail">[]> {
+  return db.query(sql`
+    select ${namespaceName}, subject as "runId", workflow, at as since, ${errorText(sql`error`)} as detail
+      from (select namespace_id, subject, at from baton.incident
+             where kind = 'runs_failed' and at > ${dayAgo} and ${isAsked(query)}
+             order by at desc
+             limit ${FOUND_MAX}) as noted
+     cross join lateral (
+             select workflow, error from baton.run_finished
+              where id = subject::uuid and finished_at between at - interval '1 hour' and at + interval '1 hour' and outcome = 'failed'
+              limit 1) as run`);
+}

@@ -1,0 +1,150 @@
+/** What the transactions about runs share. */
+import type { AppError } from "../../../base/errors.ts";
+import type { Untidy } from "../../../engine/jobs/domain/untidy.ts";
+import type { Db } from "../../../db/db.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import type { RunInput } from "../../../engine/jobs/domain/job-target.ts";
+import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
+import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
+import type { JobOwners, OwnedJob } from "../../../engine/jobs/transactions/job-owner.ts";
+import type { Decided, RunEnd } from "../domain/decision.ts";
+import type { Translations } from "../../definitions/domain/dialect.ts";
+import type { Program } from "../../definitions/domain/program.ts";
+import type { PlannedStep } from "../domain/retry-plan.ts";
+import type { Inherited, RunDelay, RunState } from "../domain/run-state.ts";
+import type { JournalChanges } from "../../store/run-entry.ts";
+import type { NewRun, RunLimit, RunRow } from "../store/run.ts";
+import type { NewTimer } from "../store/timer.ts";
+import type { ApprovalLinks } from "../../transactions/approval-links.ts";
+import type { HistoryFeed } from "../../transactions/history-feed.ts";
+import type { Journals } from "../../transactions/journals.ts";
+import type { Programs } from "../../definitions/transactions/programs.ts";
+import type { ValueCache } from "./read-values.ts";
+import type { NewRecord } from "../../domain/functions/history.ts";
+import type { Mapping } from "../../../engine/deployments/domain/templates.ts";
+
+/** The variables that clients of a compatibility API have stored. */
+export type ReadEnvironment = (
+  db: Db,
+  namespaceId: number,
+) => Promise<readonly { readonly name: string; readonly value: unknown }[]>;
+
+/** What runs need from the rest of the engine. */
+export interface RunParts extends Translations {
+  /** That of `choose-decider.ts`, for code that the deciders themselves import. */
+  readonly deciderOf: (
+    state: Partial<RunState>,
+    program: Program,
+  ) => { readonly isResetWithParent: boolean };
+  readonly owners: JobOwners;
+  readonly programs: Programs;
+  readonly values: ValueCache;
+  readonly journals: Journals;
+  readonly feed: HistoryFeed;
+  /** By `replyHint`, the replies that asks on this server wait for. A commit here fills them in, which saves a read. */
+  readonly awaitedReplies: Map<string, string | undefined>;
+  /** Says that app events have pending deliveries. */
+  readonly wakeDeliveries: () => void;
+  /** A task's definition, as far as this server knows it. */
+  readonly knownTask: (namespaceId: number, name: string) => TaskDefinition | undefined;
+  /** Finds or makes a lane, outside of the caller's transaction. @throws AppError resource_exhausted, unavailable */
+  readonly ensureLane: (
+    namespaceId: number,
+    queue: string,
+    task: string,
+    isLimited: boolean,
+    wants: string,
+  ) => Promise<{ readonly id: number }>;
+  /** Makes the input of a run with another template. @returns undefined if its event is gone @throws AppError */
+  readonly mapInput: (db: Db, mapping: Mapping, template: string) => Promise<string | undefined>;
+  /** See `RunHost`. */
+  readonly epoch?: number | undefined;
+  readonly readEnvironment: ReadEnvironment;
+  readonly payloadBytesMax: number;
+  readonly links: ApprovalLinks;
+  readonly untidy: Untidy;
+  /** Inserts jobs in a transaction. They reach their workers with its commit. */
+  readonly insertJobs: (tx: Transaction, jobs: readonly OwnedJob[]) => Promise<Effects>;
+  /**
+   * For each run its input with the schema's defaults, or why it is refused: invalid_input, input_check_timed_out,
+   * payload_too_large. All runs of one call share one time limit.
+   *
+   * @throws AppError resource_exhausted: too many slow checks of the namespace are waiting
+   */
+  readonly checkInputs: (
+    namespaceId: number,
+    runs: readonly RunInput[],
+  ) => Promise<readonly (string | AppError)[]>;
+}
+
+/** A run that starts. */
+export interface RunStart extends Inherited, Pick<RunState, "given" | "uniqueKey" | "mapping"> {
+  readonly id: string;
+  readonly namespaceId: number;
+  readonly programId: number;
+  readonly workflow: string;
+  readonly workflowVersion: number | undefined;
+  /** JSON text. */
+  readonly input: string;
+  /** When its outbox entry was written, if later events may have passed that. */
+  readonly eventsAfterMs?: number | undefined;
+  readonly correlationId?: string | undefined;
+  readonly limit?: RunLimit | undefined;
+  /** The schedule whose tick starts it. */
+  readonly scheduleId?: string | undefined;
+  /** It exists at once and counts for its limit. Its steps and its timeout start later. */
+  readonly delay?: RunDelay | undefined;
+  readonly tags?: readonly string[] | undefined;
+  /** How many runs led to it, one after another: see RUN_DEPTH_MAX. @default 0 */
+  readonly depth?: number | undefined;
+}
+
+/** `ms` counts the time in the decider. */
+export interface BatchBudget {
+  characters: number;
+  changes: number;
+  ms: number;
+}
+
+/** What one run's decisions do to the runs below it. */
+export interface Children {
+  readonly started: NewRun[];
+  /** The one of those that takes over the key and the unread messages. */
+  successorId?: string;
+  /** Live runs that a step waits for again. */
+  readonly adopted: {
+    readonly id: string;
+    readonly step: number;
+    readonly branch: number | undefined;
+  }[];
+  readonly timers: NewTimer[];
+}
+
+export type Writes = Pick<
+  Decided,
+  "jobs" | "timers" | "values" | "stopped" | "changes" | "awaited"
+> & { readonly withdrawn?: readonly number[] };
+
+/** A run with what was decided about it. */
+export interface DecidedRun {
+  /** Of a retry, for its dry run. Absent: its decider cannot tell. */
+  readonly plan?: readonly PlannedStep[] | undefined;
+  readonly row: RunRow;
+  /** Of what the decision has written about messages. */
+  readonly effects?: Effects | undefined;
+  readonly program: Program;
+  readonly decided: readonly Writes[];
+  readonly children: Children;
+  readonly interpreted?: {
+    readonly journal: JournalChanges;
+    readonly jobs: readonly OwnedJob[];
+    readonly cancelledJobIds: readonly string[];
+  };
+  /** Of a durable function: what is appended to its history. */
+  readonly records?: readonly NewRecord[];
+  readonly isContinuedAsNew?: boolean;
+  readonly state: RunState;
+  /** The same as text. */
+  readonly stateText: string;
+  readonly end: RunEnd | undefined;
+}
