@@ -4,7 +4,7 @@ import { untilDone } from "../engine/background/dispatch/pruner.ts";
 import { incidentSource } from "../engine/risks/dispatch/incident-source.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, type Module } from "../engine/server-module.ts";
-import { linkKey } from "../workflows/store/link-key.ts";
+import { linkKey } from "../workflows/approvals/store/link-key.ts";
 import { Receiver, type ReceiverParts } from "./dispatch/receiver.ts";
 import { WEBHOOKS } from "./operations/webhooks.ts";
 import { deliveryPrune } from "./store/delivery.ts";

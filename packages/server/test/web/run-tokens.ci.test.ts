@@ -5,7 +5,7 @@ import { before, describe, it } from "node:test";
 import { createClient, type RunTokenOptions } from "@baton/sdk";
 import type * as Browser from "@baton/sdk/browser";
 
-import { openApproval, sealApproval } from "../../src/workflows/domain/approvals/approval-link.ts";
+import { openApproval, sealApproval } from "../../src/workflows/approvals/domain/approval-link.ts";
 import { openToken, sealToken } from "../../src/workflows/runs/domain/run-token.ts";
 import { aServer } from "../cli.ts";
 import { testCleanup, suiteCleanup } from "../suite.ts";

@@ -1,7 +1,7 @@
 import { CONDUCTOR_TRANSLATIONS } from "../../src/compat/conductor/translations.ts";
 import { Untidy } from "../../src/engine/jobs/domain/untidy.ts";
 import { NO_EFFECTS } from "../../src/engine/jobs/transactions/effects.ts";
-import { ApprovalLinks } from "../../src/workflows/transactions/approval-links.ts";
+import { ApprovalLinks } from "../../src/workflows/approvals/transactions/approval-links.ts";
 import { deciderOf } from "../../src/workflows/transactions/deciders/choose-decider.ts";
 import { HistoryFeed } from "../../src/workflows/transactions/history-feed.ts";
 import { Journals } from "../../src/workflows/transactions/journals.ts";

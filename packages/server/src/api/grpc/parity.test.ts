@@ -45,7 +45,7 @@ import {
   AppSubscription,
   EmittedAppEvent,
 } from "../../app-events/domain/app-event.ts";
-import { WaitingApproval } from "../../workflows/domain/approvals/approval-view.ts";
+import { WaitingApproval } from "../../workflows/approvals/domain/approval-view.ts";
 import { Dismissals, UnresolvedPage } from "../../workflows/runs/domain/dismissal.ts";
 import { RunChanges, RunCounts, RunFilterSchema } from "../../workflows/runs/domain/run-filter.ts";
 import { RunHistory, StepDetails } from "../../workflows/runs/domain/run-history.ts";

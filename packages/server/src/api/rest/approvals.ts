@@ -2,7 +2,7 @@
 import { Type } from "@fastify/type-provider-typebox";
 
 import { optional } from "../../base/schema.ts";
-import { ApprovalList } from "../../workflows/domain/approvals/approval-view.ts";
+import { ApprovalList } from "../../workflows/approvals/domain/approval-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { viewOf } from "../http/view-json.ts";
 import { refusals } from "./refusals.ts";

@@ -35,7 +35,7 @@ import { Task } from "../../engine/queues/domain/task-view.ts";
 import { UndeliveredItem } from "../../engine/background/domain/undelivered-view.ts";
 import { Worker } from "../../engine/workers/domain/worker-view.ts";
 import { TickEntry } from "../../schedules/domain/schedule-view.ts";
-import { ApprovalList } from "../../workflows/domain/approvals/approval-view.ts";
+import { ApprovalList } from "../../workflows/approvals/domain/approval-view.ts";
 import { Dismissals, UnresolvedPage } from "../../workflows/runs/domain/dismissal.ts";
 import { RunChanges, RunCounts } from "../../workflows/runs/domain/run-filter.ts";
 import { RunHistory, StepDetails, StepExecutionPage } from "../../workflows/runs/domain/run-history.ts";

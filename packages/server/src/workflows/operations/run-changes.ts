@@ -14,7 +14,7 @@ import { checkRedrive } from "../../engine/changes/transactions/change-jobs.ts";
 import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import { withRequestId } from "../../engine/submit/transactions/request-ids.ts";
 import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
-import { decisionText } from "../domain/approvals/approvers.ts";
+import { decisionText } from "../approvals/domain/approvers.ts";
 import type { RetryPlanView } from "../runs/domain/run-view.ts";
 import { readDecisions, type GivenDecision } from "../domain/repairs/decisions.ts";
 import type { RepairKind, RepairOptions, Retry } from "../runs/domain/retry-plan.ts";

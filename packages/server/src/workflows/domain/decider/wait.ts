@@ -3,7 +3,7 @@ import { storableText } from "../../../base/cut-text.ts";
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import { readDecision, requireApprover } from "../approvals/approvers.ts";
+import { readDecision, requireApprover } from "../../approvals/domain/approvers.ts";
 import { RefusedChange, type Happening } from "../../runs/domain/decision.ts";
 import { approvalOf, type WaitAction } from "../../definitions/domain/program.ts";
 import { isLinkVoid, requestOf, type ApprovalRequest, type RunState } from "../../runs/domain/run-state.ts";

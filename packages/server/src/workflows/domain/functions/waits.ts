@@ -1,7 +1,7 @@
 /** What a durable function waits for on the server: calls, timers, signals and approvals. */
 import { hash } from "node:crypto";
 
-import { readDecision, requireApprover } from "../approvals/approvers.ts";
+import { readDecision, requireApprover } from "../../approvals/domain/approvers.ts";
 import { isDuplicate, rejectionOf, remember } from "../decider/wait.ts";
 import { RefusedChange, type Ended, type Happening } from "../../runs/domain/decision.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";

@@ -8,7 +8,7 @@ import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
 import type { UnresolvedStep } from "../domain/unresolved.ts";
 import { runsDeadlocked, runsFailed, runsPausedByServer } from "../store/run-risk.ts";
 import { unresolvedRead, unresolvedRuns } from "../store/run-unresolved.ts";
-import { waitingApprovals } from "../../operations/approvals.ts";
+import { waitingApprovals } from "../../approvals/operations/approvals.ts";
 import type { WorkflowContext } from "../../operations/context.ts";
 
 export function runRisks(runs: WorkflowContext["runs"]): readonly RiskSource[] {

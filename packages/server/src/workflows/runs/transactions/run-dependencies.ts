@@ -15,7 +15,7 @@ import type { Inherited, RunDelay, RunState } from "../domain/run-state.ts";
 import type { JournalChanges } from "../../store/run-entry.ts";
 import type { NewRun, RunLimit, RunRow } from "../store/run.ts";
 import type { NewTimer } from "../store/timer.ts";
-import type { ApprovalLinks } from "../../transactions/approval-links.ts";
+import type { ApprovalLinks } from "../../approvals/transactions/approval-links.ts";
 import type { HistoryFeed } from "../../transactions/history-feed.ts";
 import type { Journals } from "../../transactions/journals.ts";
 import type { Programs } from "../../definitions/transactions/programs.ts";

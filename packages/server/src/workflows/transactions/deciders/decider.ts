@@ -8,8 +8,8 @@ import type { PageOptions } from "../../../base/pages.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { Approval } from "../../domain/approvals/approval-link.ts";
-import type { ApprovalListView } from "../../domain/approvals/approval-view.ts";
+import type { Approval } from "../../approvals/domain/approval-link.ts";
+import type { ApprovalListView } from "../../approvals/domain/approval-view.ts";
 import type { Happening } from "../../runs/domain/decision.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import type {
@@ -20,7 +20,7 @@ import type {
 import type { RunState } from "../../runs/domain/run-state.ts";
 import type { ApprovalView, StepView } from "../../runs/domain/run-view.ts";
 import type { RunFullRow } from "../../runs/store/run-read.ts";
-import type { ApprovalRow } from "../../store/waiting-approval.ts";
+import type { ApprovalRow } from "../../approvals/store/waiting-approval.ts";
 import type { BatchBudget, DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
 
 export interface Decider extends StepReader {

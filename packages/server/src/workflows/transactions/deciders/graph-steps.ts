@@ -6,7 +6,7 @@ import { page, positionOf } from "../../../base/pages.ts";
 import type { Db } from "../../../db/db.ts";
 import { read } from "../../../db/read.ts";
 import { jobGet } from "../../../engine/jobs/store/job-read.ts";
-import { APPROVAL_LINK_MS, type Approval } from "../../domain/approvals/approval-link.ts";
+import { APPROVAL_LINK_MS, type Approval } from "../../approvals/domain/approval-link.ts";
 import { graphOf } from "../../runs/domain/program-graph.ts";
 import {
   approvalOf,

@@ -1,6 +1,6 @@
 /** Prevents repairs from bypassing a run's approvers. All functions throw ForbiddenChange. */
 import type { Db } from "../../../db/db.ts";
-import { requireApprover, type Approver } from "../../domain/approvals/approvers.ts";
+import { requireApprover, type Approver } from "../../approvals/domain/approvers.ts";
 import { graphOf, stepsFrom } from "../../runs/domain/program-graph.ts";
 import { approvalOf, childOf, unpackStep, type Program, type Step } from "../../definitions/domain/program.ts";
 import { storedStepStates, type Repair, type StepState } from "../../runs/domain/run-state.ts";

@@ -3,7 +3,7 @@ import { AppError } from "../../../base/errors.ts";
 import { commandText } from "../../../base/shell/command-line.ts";
 import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
 import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
-import type { Approver } from "../../domain/approvals/approvers.ts";
+import type { Approver } from "../../approvals/domain/approvers.ts";
 import { UndecidedRepair, undecidedText } from "../../domain/repairs/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import type { ChangedRun } from "../change-runs.ts";

@@ -14,7 +14,7 @@ import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { incidentNote } from "../../../engine/risks/store/risk.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
-import type { Approver } from "../../domain/approvals/approvers.ts";
+import type { Approver } from "../../approvals/domain/approvers.ts";
 import {
   CHILD_COMPENSATION_FAILED,
   COMPENSATION_FAILED,

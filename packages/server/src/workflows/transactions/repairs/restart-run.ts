@@ -5,7 +5,7 @@ import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
-import type { Approver } from "../../domain/approvals/approvers.ts";
+import type { Approver } from "../../approvals/domain/approvers.ts";
 import { impliedSchemaOf } from "../../definitions/domain/program.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { hasStarted, initialState, writeState } from "../../runs/domain/run-state.ts";

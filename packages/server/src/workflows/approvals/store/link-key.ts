@@ -1,5 +1,5 @@
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
 
 /** The key that signs links, the same for all servers of a database. */
 export async function linkKey(db: Db): Promise<string> {

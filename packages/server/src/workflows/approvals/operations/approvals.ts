@@ -1,23 +1,23 @@
 /** The operations on approval steps. */
-import { COUNT_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
-import { IN_NAMESPACE, operation } from "../../base/operation.ts";
-import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
-import { isPermitted } from "../../base/scope.ts";
-import type { Db } from "../../db/db.ts";
-import { read } from "../../db/read.ts";
-import { withConflictRetry, withRetry } from "../../db/retry.ts";
-import type { ApprovalListView } from "../domain/approvals/approval-view.ts";
-import { decisionText, isApprover } from "../domain/approvals/approvers.ts";
-import { approvalOf } from "../definitions/domain/program.ts";
+import { COUNT_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
+import { IN_NAMESPACE, operation } from "../../../base/operation.ts";
+import { checkLimit, page, positionOf, type PageOptions } from "../../../base/pages.ts";
+import { isPermitted } from "../../../base/scope.ts";
+import type { Db } from "../../../db/db.ts";
+import { read } from "../../../db/read.ts";
+import { withConflictRetry, withRetry } from "../../../db/retry.ts";
+import type { ApprovalListView } from "../domain/approval-view.ts";
+import { decisionText, isApprover } from "../domain/approvers.ts";
+import { approvalOf } from "../../definitions/domain/program.ts";
 import {
   approvalPlaces,
   approvalPrograms,
   approvalRead,
   type ApprovalPlace,
 } from "../store/waiting-approval.ts";
-import { approvalLink, decideApproval, findApproval } from "../transactions/decide-approval.ts";
-import { deciderOf } from "../transactions/deciders/choose-decider.ts";
-import { CHANGES_RUN, REQUEST_PAYLOADS, type WorkflowContext } from "./context.ts";
+import { approvalLink, decideApproval, findApproval } from "../../transactions/decide-approval.ts";
+import { deciderOf } from "../../transactions/deciders/choose-decider.ts";
+import { CHANGES_RUN, REQUEST_PAYLOADS, type WorkflowContext } from "../../operations/context.ts";
 
 /** The first argument is the token of a link: the only credential that these need, and no object for the audit log. */
 const BY_LINK = {

@@ -2,16 +2,16 @@
  * Makes approval links, and keeps them out of what is stored. Templates get a placeholder, which opens nothing. It becomes the link
  * on a job's way to its worker, and only for jobs of the link's run and the runs below it: every reader can copy a placeholder.
  */
-import { LINK_PLACEHOLDER_BEGIN, type GivenSecret } from "../../base/secret-text.ts";
-import type { Db } from "../../db/db.ts";
-import type { FilledLinks, OwnerLinks } from "../../engine/jobs/transactions/job-owner.ts";
+import { LINK_PLACEHOLDER_BEGIN, type GivenSecret } from "../../../base/secret-text.ts";
+import type { Db } from "../../../db/db.ts";
+import type { FilledLinks, OwnerLinks } from "../../../engine/jobs/transactions/job-owner.ts";
 import {
   APPROVAL_LINK_MS,
   openApproval,
   sealApproval,
   type Approval,
-} from "../domain/approvals/approval-link.ts";
-import { runAncestors } from "../runs/store/run-tree.ts";
+} from "../domain/approval-link.ts";
+import { runAncestors } from "../../runs/store/run-tree.ts";
 
 /** `[approval-link:…]` is the whole link. `[approval-signature:…]` is its secret part, in a text that a worker made from it. */
 const PLACEHOLDER = /\[approval-(?:link|signature):([\w-]+\.[\w-]+)\]/g;

@@ -1,8 +1,8 @@
 /** Statements that find the approvals which wait. They read the states of live runs, so no second record can disagree with these. */
-import { STEP_NUMBERS } from "../../base/limits.ts";
-import { integerArray, uuidArray } from "../../db/array-parameter.ts";
-import { readableJson, sql, type Db } from "../../db/sql.ts";
-import type { RunState } from "../runs/domain/run-state.ts";
+import { STEP_NUMBERS } from "../../../base/limits.ts";
+import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
+import { readableJson, sql, type Db } from "../../../db/sql.ts";
+import type { RunState } from "../../runs/domain/run-state.ts";
 
 /** The programs with an approval that live runs have. */
 export async function approvalPrograms(db: Db, namespaceId: number): Promise<readonly number[]> {
