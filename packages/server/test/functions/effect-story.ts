@@ -2,7 +2,7 @@
 import { audit, auditAnswers, decideByBooks } from "../../src/torture/effects/bank.ts";
 import * as plans from "../../src/torture/effects/order-plan.ts";
 import { RefusedChange } from "../../src/workflows/runs/domain/decision.ts";
-import { nameInChild } from "../../src/workflows/domain/repairs/decisions.ts";
+import { nameInChild } from "../../src/workflows/repair-rules/domain/decisions.ts";
 import { Deployments } from "./deployments.ts";
 import type { MemoryRun } from "./memory-server.ts";
 import { MemorySite, type Foreign, type Sdks } from "./memory-site.ts";

@@ -8,7 +8,7 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 
 import { sql } from "../../src/db/sql.ts";
-import type { GivenDecision } from "../../src/workflows/domain/repairs/decisions.ts";
+import type { GivenDecision } from "../../src/workflows/repair-rules/domain/decisions.ts";
 import { SEED, sized } from "../seed.ts";
 import { job, RunBench } from "./a-run-bench.ts";
 

@@ -19,7 +19,7 @@ import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { memberOf } from "../../base/pages.ts";
-import type { GivenDecision } from "../../workflows/domain/repairs/decisions.ts";
+import type { GivenDecision } from "../../workflows/repair-rules/domain/decisions.ts";
 import { ListedStep } from "../../workflows/runs/domain/dismissal.ts";
 import { REPAIR_KINDS } from "../../workflows/runs/domain/retry-plan.ts";
 import { UNRESOLVED_REASONS } from "../../workflows/runs/domain/unresolved.ts";

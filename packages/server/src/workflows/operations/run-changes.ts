@@ -16,7 +16,7 @@ import { withRequestId } from "../../engine/submit/transactions/request-ids.ts";
 import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
 import { decisionText } from "../approvals/domain/approvers.ts";
 import type { RetryPlanView } from "../runs/domain/run-view.ts";
-import { readDecisions, type GivenDecision } from "../domain/repairs/decisions.ts";
+import { readDecisions, type GivenDecision } from "../repair-rules/domain/decisions.ts";
 import type { RepairKind, RepairOptions, Retry } from "../runs/domain/retry-plan.ts";
 import { unresolvedText } from "../runs/domain/unresolved.ts";
 import type { Repair } from "../runs/domain/run-state.ts";

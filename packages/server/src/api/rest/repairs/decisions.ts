@@ -3,7 +3,7 @@ import { ANSWERS } from "@baton/sdk/internal";
 import { Type, type Static } from "@fastify/type-provider-typebox";
 
 import { exactJson } from "../../../base/json/exact-json.ts";
-import type { GivenDecision } from "../../../workflows/domain/repairs/decisions.ts";
+import type { GivenDecision } from "../../../workflows/repair-rules/domain/decisions.ts";
 import { memberOf } from "../../http/json-body.ts";
 import { payloadText, type WithPayloads } from "../../values/body-payloads.ts";
 import { closed } from "../route.ts";

@@ -10,8 +10,8 @@ import {
   requireReversible,
   reversalText,
   warnOfRepair,
-} from "../repairs/dangers.ts";
-import { decisionsOf, namesOwnStep, UndecidedRepair } from "../repairs/decisions.ts";
+} from "../../repair-rules/domain/dangers.ts";
+import { decisionsOf, namesOwnStep, UndecidedRepair } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";

@@ -1,7 +1,7 @@
 /** Describes the steps of a graph as the effects that the rule of repairs judges. */
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Program } from "../../definitions/domain/program.ts";
-import type { Effect } from "../repairs/dangers.ts";
+import type { Effect } from "../../repair-rules/domain/dangers.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
 import { keyOf, placeOf } from "./keys.ts";

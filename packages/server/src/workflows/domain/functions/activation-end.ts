@@ -5,7 +5,7 @@ import { NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { NextStep } from "../../../engine/jobs/domain/time-fit.ts";
 import type { Ended } from "../../runs/domain/decision.ts";
-import { readPause } from "../repairs/retry-hint.ts";
+import { readPause } from "../../repair-rules/domain/retry-hint.ts";
 import { shortened, warn } from "../../runs/domain/unresolved.ts";
 import type { WakeUp } from "./checked-record.ts";
 import { abort, beginAgain, cancel, close, endAgain, fail, stop, stopAgain } from "./endings.ts";

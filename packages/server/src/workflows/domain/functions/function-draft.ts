@@ -5,7 +5,7 @@ import type { NextStep } from "../../../engine/jobs/domain/time-fit.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { RunEnd, RunFacts, StartedJob, StartedRun, StartedTimer } from "../../runs/domain/decision.ts";
 import { EXECUTIONS_MAX, packStep, type Program } from "../../definitions/domain/program.ts";
-import type { Pause } from "../repairs/retry-hint.ts";
+import type { Pause } from "../../repair-rules/domain/retry-hint.ts";
 import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
 import type { RunState } from "../../runs/domain/run-state.ts";
 import type { FunctionState } from "./function-state.ts";

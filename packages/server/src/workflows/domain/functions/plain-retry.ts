@@ -7,7 +7,7 @@
  */
 import type { Danger } from "@baton/sdk/internal";
 
-import { repetitionText } from "../repairs/dangers.ts";
+import { repetitionText } from "../../repair-rules/domain/dangers.ts";
 import { stepsText } from "../../runs/domain/unresolved.ts";
 import type { Affected } from "./affected-steps.ts";
 import { isDone, isMarker, type RecordedStep } from "./history.ts";

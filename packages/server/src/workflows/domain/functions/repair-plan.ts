@@ -1,12 +1,12 @@
 /**
- * Applies the rule of repairs (repairs/dangers.ts) to the records of a function: which records a repair discards, and about which steps
+ * Applies the rule of repairs (repair-rules/domain/dangers.ts) to the records of a function: which records a repair discards, and about which steps
  * an operator must decide.
  */
 import { baseOf, type Danger } from "@baton/sdk/internal";
 
 import { RefusedChange } from "../../runs/domain/decision.ts";
-import { dangerOf, needsNewKey, requireReversible, reversalText } from "../repairs/dangers.ts";
-import type { DecisionFor } from "../repairs/decisions.ts";
+import { dangerOf, needsNewKey, requireReversible, reversalText } from "../../repair-rules/domain/dangers.ts";
+import type { DecisionFor } from "../../repair-rules/domain/decisions.ts";
 import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
 import {
   affectedSteps,

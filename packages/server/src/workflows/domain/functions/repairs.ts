@@ -7,7 +7,7 @@ import {
   decisionsOf,
   namesOwnStep,
   UndecidedRepair,
-} from "../repairs/decisions.ts";
+} from "../../repair-rules/domain/decisions.ts";
 import type { Retry } from "../../runs/domain/retry-plan.ts";
 import { setUnresolved, warn } from "../../runs/domain/unresolved.ts";
 import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";

@@ -4,7 +4,7 @@ import { ACCEPTED } from "@baton/sdk/internal";
 import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
-import { warnOfRepair } from "../repairs/dangers.ts";
+import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { setUnresolved, withdrawWarnings } from "../../runs/domain/unresolved.ts";
 import { causesOf } from "./affected-steps.ts";
 import type { FunctionDraft } from "./function-draft.ts";

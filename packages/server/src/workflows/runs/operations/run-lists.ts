@@ -24,7 +24,7 @@ import {
   type RunFilter,
   type RunSelection,
 } from "../domain/run-filter.ts";
-import { undecidedText, type GivenDecision } from "../../domain/repairs/decisions.ts";
+import { undecidedText, type GivenDecision } from "../../repair-rules/domain/decisions.ts";
 import type { Retry } from "../domain/retry-plan.ts";
 import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
 import { lookUpByIndex, runCount, runList, type RunCountRow } from "../store/run-list.ts";

@@ -24,7 +24,7 @@ import { resetsOf, stepsOf } from "../../domain/functions/history.ts";
 import { account } from "../../domain/functions/ledger.ts";
 import { routeJob, startCheck, updatePin } from "../../domain/functions/pins.ts";
 import { turnsCame } from "../../domain/functions/waits.ts";
-import { pauseReason } from "../../domain/repairs/retry-hint.ts";
+import { pauseReason } from "../../repair-rules/domain/retry-hint.ts";
 import { breakOff, copyState, readState } from "../../runs/domain/run-state.ts";
 import {
   isSameDeployment,

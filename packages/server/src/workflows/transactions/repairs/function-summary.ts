@@ -5,7 +5,7 @@ import { RepairPlan } from "../../domain/functions/repair-plan.ts";
 import { requestOf } from "../../domain/functions/repairs.ts";
 import { questionsOf } from "../../domain/functions/reset-steps.ts";
 import { stepKeyOf, type FunctionFacts } from "../../domain/functions/function-draft.ts";
-import { nameInChild } from "../../domain/repairs/decisions.ts";
+import { nameInChild } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { recordListForDecider } from "../../store/function-record.ts";

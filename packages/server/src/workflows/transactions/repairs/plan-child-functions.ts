@@ -2,7 +2,7 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
 import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
-import { warnOfRepair } from "../../domain/repairs/dangers.ts";
+import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { runIsSuperseded } from "../../runs/store/run-command.ts";

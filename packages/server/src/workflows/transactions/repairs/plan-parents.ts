@@ -2,7 +2,7 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasLeftovers } from "../../domain/decider/compensate.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
-import { warnOfRepair } from "../../domain/repairs/dangers.ts";
+import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import type { RunRow } from "../../runs/store/run.ts";

@@ -4,7 +4,7 @@ import { commandText } from "../../../base/shell/command-line.ts";
 import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
 import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { Approver } from "../../approvals/domain/approvers.ts";
-import { UndecidedRepair, undecidedText } from "../../domain/repairs/decisions.ts";
+import { UndecidedRepair, undecidedText } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import type { ChangedRun } from "../change-runs.ts";
 import { planRepair, repairRun, type DryRun } from "./repair-run.ts";

@@ -28,7 +28,7 @@ import {
 } from "../../runs/domain/decision.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { StepStates, type Repair } from "../../runs/domain/run-state.ts";
-import { decisionsText, UndecidedRepair } from "../../domain/repairs/decisions.ts";
+import { decisionsText, UndecidedRepair } from "../../repair-rules/domain/decisions.ts";
 import { isAsListed, type ListedStep } from "../../runs/domain/dismissal.ts";
 import { runsEndedWith } from "../../runs/store/run-tree.ts";
 import * as store from "../../runs/store/run.ts";
