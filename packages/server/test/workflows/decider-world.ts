@@ -5,9 +5,9 @@ import { readJson } from "../../src/base/json/exact-json.ts";
 import type { Move, Sight, World } from "../../src/torture/model/world.ts";
 import { dialectOf } from "../../src/compat/conductor/legacy/dialect.ts";
 import { compileWorkflow } from "../../src/workflows/definitions/domain/compile-workflow.ts";
-import { decide } from "../../src/workflows/domain/decide.ts";
-import { hasLeftovers, hasOnlyDoubts } from "../../src/workflows/domain/decider/compensate.ts";
-import { trackKeys } from "../../src/workflows/domain/decider/keys.ts";
+import { decide } from "../../src/workflows/graphs/domain/decide.ts";
+import { hasLeftovers, hasOnlyDoubts } from "../../src/workflows/graphs/domain/compensate.ts";
+import { trackKeys } from "../../src/workflows/graphs/domain/keys.ts";
 import {
   RefusedChange,
   UnchangedRun,
@@ -29,7 +29,7 @@ import {
   StepStates,
   writeState,
 } from "../../src/workflows/runs/domain/run-state.ts";
-import { NO_HISTORY, stepNumber, viewSteps } from "../../src/workflows/domain/view-steps.ts";
+import { NO_HISTORY, stepNumber, viewSteps } from "../../src/workflows/graphs/domain/view-steps.ts";
 
 interface Place {
   readonly run: Run;

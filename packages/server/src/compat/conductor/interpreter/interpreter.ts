@@ -2,7 +2,7 @@
  * Runs Conductor's definitions as Conductor does: an execution is a list of tasks, one for each attempt, from which each decision
  * finds what follows. Tasks of workers are jobs. test/compat/conductor/differential compares it with the real server.
  */
-import { buffer, remember } from "../../../workflows/domain/decider/wait.ts";
+import { buffer, remember } from "../../../workflows/graphs/domain/wait.ts";
 import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/runs/domain/decision.ts";
 import type { RunHost } from "../../../workflows/domain/interpreter.ts";
 import { unpackStep, isOutline } from "../../../workflows/definitions/domain/program.ts";

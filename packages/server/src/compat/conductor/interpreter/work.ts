@@ -4,7 +4,7 @@ import { mayNameSecrets } from "../../../base/secret-text.ts";
 import { isDoubt } from "../../../engine/jobs/domain/at-most-once.ts";
 import { DEFAULT_QUEUE, EVENT_TASK } from "../../../engine/jobs/domain/new-job.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
-import { handed } from "../../../workflows/domain/decider/wait.ts";
+import { handed } from "../../../workflows/graphs/domain/wait.ts";
 import type { Ended } from "../../../workflows/runs/domain/decision.ts";
 import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import type { ConductorTask } from "../domain/definition.ts";

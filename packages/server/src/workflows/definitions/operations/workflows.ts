@@ -12,7 +12,7 @@ import { compileWorkflow } from "../domain/compile-workflow.ts";
 import type { WorkflowDefinition } from "../domain/definition.ts";
 import { initialState } from "../../runs/domain/run-state.ts";
 import type { WorkflowDetails, WorkflowView } from "../../runs/domain/run-view.ts";
-import { NO_HISTORY, viewSteps } from "../../domain/view-steps.ts";
+import { NO_HISTORY, viewSteps } from "../../graphs/domain/view-steps.ts";
 import {
   workflowDelete,
   workflowFind,

@@ -8,7 +8,7 @@ import { withoutReferences } from "../../../base/secret-text.ts";
 import { readInstant } from "../../../base/time/instant.ts";
 import { checkTags } from "../../../engine/jobs/domain/check-spec.ts";
 import type { AttemptRef } from "../../../engine/jobs/domain/job.ts";
-import { checkedRequest } from "../decider/wait.ts";
+import { checkedRequest } from "../../graphs/domain/wait.ts";
 import type { StepDefinition } from "../../definitions/domain/definition.ts";
 import { readLoneStep } from "../../definitions/domain/read-definition.ts";
 import { jobOf } from "../../definitions/domain/step-job.ts";

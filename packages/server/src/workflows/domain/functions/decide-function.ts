@@ -6,7 +6,7 @@
  */
 import { readJson } from "../../../base/json/exact-json.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
-import { begin } from "../decider/begin.ts";
+import { begin } from "../../graphs/domain/begin.ts";
 import { RefusedChange, type Happening } from "../../runs/domain/decision.ts";
 import { activationEnded, broken, wokenByWorker } from "./activation-end.ts";
 import { beginAgain, cancel, close, endAgain, restart, stop } from "./endings.ts";

@@ -1,6 +1,6 @@
 /** The buffer of a function's signals. Each keeps its place in the order of arrival, also when it comes back unread. */
 import { readJson } from "../../../base/json/exact-json.ts";
-import { buffer, bufferOf, handed } from "../decider/wait.ts";
+import { buffer, bufferOf, handed } from "../../graphs/domain/wait.ts";
 import type { ReceivedSignal } from "./checked-record.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import type { RecordedStep } from "./history.ts";

@@ -5,7 +5,7 @@ import { unpackStep, FUNCTION_NAME } from "../../definitions/domain/program.ts";
 import type { RunHistoryEntryView } from "../../runs/domain/run-history.ts";
 import type { StepState } from "../../runs/domain/run-state.ts";
 import type { RunSummary, StepKind, StepView } from "../../runs/domain/run-view.ts";
-import type { StepJob } from "../view-steps.ts";
+import type { StepJob } from "../../graphs/domain/view-steps.ts";
 import { waitsOf, type FunctionState } from "./function-state.ts";
 import {
   isMarker,

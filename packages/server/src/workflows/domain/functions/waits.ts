@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 
 import { readDecision, requireApprover } from "../../approvals/domain/approvers.ts";
-import { isDuplicate, rejectionOf, remember } from "../decider/wait.ts";
+import { isDuplicate, rejectionOf, remember } from "../../graphs/domain/wait.ts";
 import { RefusedChange, type Ended, type Happening } from "../../runs/domain/decision.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import { warn } from "../../runs/domain/unresolved.ts";

@@ -177,7 +177,7 @@ export interface Place {
 /** How often places were renewed: by step and path without its last index, ranges of that index. Ranges can overlap. */
 export type Renewals = Record<string, [first: number, last: number][]>;
 
-/** What idempotency keys are derived from: see decider/keys.ts. */
+/** What idempotency keys are derived from: see graphs/domain/keys.ts. */
 export interface Keys {
   /** Changes with each restart. */
   readonly epoch: number;
@@ -305,7 +305,7 @@ export interface RunState extends Inherited, RunNotices {
   readonly placeId?: string | undefined;
   /** Absent: no step was reset or undone, so each runs for the first time. */
   keys?: Keys;
-  /** See decider/spent-keys.ts. */
+  /** See graphs/domain/spent-keys.ts. */
   spent?: Renewals;
   /** By key, jobs that ended in doubt. They continue under their ids, which handlers may use as keys. */
   jobIds?: Record<string, string>;

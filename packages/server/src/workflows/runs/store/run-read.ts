@@ -7,7 +7,7 @@ import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { StepChange } from "../domain/decision.ts";
 import type { JobDefaults, RunState } from "../domain/run-state.ts";
 import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
-import type { StepJob } from "../../domain/view-steps.ts";
+import type { StepJob } from "../../graphs/domain/view-steps.ts";
 import { hasStreams } from "./run.ts";
 
 export interface RunListRow {

@@ -9,7 +9,7 @@ import {
   CHILD_COMPENSATION_FAILED,
   COMPENSATION_FAILED,
   hasOnlyDoubts,
-} from "../../domain/decider/compensate.ts";
+} from "../../graphs/domain/compensate.ts";
 import {
   activate,
   isDue,

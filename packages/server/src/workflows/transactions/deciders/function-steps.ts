@@ -9,7 +9,7 @@ import {
 import { attemptsIn, incidentsIn, viewFunction } from "../../domain/functions/view-function.ts";
 import { unpackStep, FUNCTION_NAME } from "../../definitions/domain/program.ts";
 import { readState } from "../../runs/domain/run-state.ts";
-import { NO_HISTORY, viewSteps } from "../../domain/view-steps.ts";
+import { NO_HISTORY, viewSteps } from "../../graphs/domain/view-steps.ts";
 import { recordList, recordsOfStep } from "../../store/function-record.ts";
 import { runStepJobs, runStepProgress, toSummary } from "../../runs/store/run-read.ts";
 import {

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
-import { decide, decideBroken } from "../../domain/decide.ts";
+import { decide, decideBroken } from "../../graphs/domain/decide.ts";
 import type { RunEnd } from "../../runs/domain/decision.ts";
 import type { DialectFacts } from "../../definitions/domain/dialect.ts";
 import { packStep } from "../../definitions/domain/program.ts";

@@ -20,7 +20,7 @@ import {
 import { executionsOf } from "../../runs/domain/run-history.ts";
 import { isLinkVoid, readState, requestOf, StepStates } from "../../runs/domain/run-state.ts";
 import type { StepView } from "../../runs/domain/run-view.ts";
-import { stepNumber, viewSteps, type StepBranches } from "../../domain/view-steps.ts";
+import { stepNumber, viewSteps, type StepBranches } from "../../graphs/domain/view-steps.ts";
 import { runIncidents, stepFailures, stepWorkList } from "../../runs/store/run-history.ts";
 import { runValueRead, runValueSizes } from "../../runs/store/run-value.ts";
 import { runEndRead, type RunRow } from "../../runs/store/run.ts";

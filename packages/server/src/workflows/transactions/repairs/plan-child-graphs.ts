@@ -1,8 +1,8 @@
 /** The graphs below a retried run. The retry continues them later, when no operator can be asked, so their questions are part of its plan. */
 import type { Transaction } from "../../../db/transaction.ts";
-import { planGraphRepair, type GraphPlan } from "../../domain/decider/decided-repair.ts";
-import { GraphRun } from "../../domain/decider/graph-run.ts";
-import { hasReactions } from "../../domain/decider/graph-effects.ts";
+import { planGraphRepair, type GraphPlan } from "../../graphs/domain/decided-repair.ts";
+import { GraphRun } from "../../graphs/domain/graph-run.ts";
+import { hasReactions } from "../../graphs/domain/graph-effects.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { nameInChild } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, Retry, RetryDecision } from "../../runs/domain/retry-plan.ts";

@@ -1,6 +1,6 @@
 /** The runs above a child that is repaired by itself. They have taken its failure, and may have reversed its effects. */
 import type { Transaction } from "../../../db/transaction.ts";
-import { hasLeftovers } from "../../domain/decider/compensate.ts";
+import { hasLeftovers } from "../../graphs/domain/compensate.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";

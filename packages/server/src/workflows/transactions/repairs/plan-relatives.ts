@@ -5,7 +5,7 @@
  * steps, only to fail at a child that refuses. A child that is not found here still refuses by itself.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import { hasLeftovers } from "../../domain/decider/compensate.ts";
+import { hasLeftovers } from "../../graphs/domain/compensate.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import { compensationOf } from "../../domain/functions/history.ts";
 import { leftoversOf } from "../../domain/functions/repairs.ts";

@@ -1,5 +1,5 @@
 /** Retries, reruns, skips and undoes the steps of a run. */
-import { stepOf } from "../../domain/decider/refusals.ts";
+import { stepOf } from "../../graphs/domain/refusals.ts";
 import {
   runCommandInsert,
   runCommandSupersede,
@@ -19,7 +19,7 @@ import {
   CHILD_COMPENSATION_FAILED,
   COMPENSATION_FAILED,
   hasLeftovers,
-} from "../../domain/decider/compensate.ts";
+} from "../../graphs/domain/compensate.ts";
 import {
   RefusedChange,
   UnchangedRun,

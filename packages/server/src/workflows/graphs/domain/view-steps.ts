@@ -1,7 +1,7 @@
 /** The steps of a run as people see them: from its program, its state and its history. */
-import type { Decision, StepChange } from "../runs/domain/decision.ts";
-import { graphOf, shownState } from "../runs/domain/program-graph.ts";
-import { approvalOf, isOutputKept, unpackStep, type Program, type Step } from "../definitions/domain/program.ts";
+import type { Decision, StepChange } from "../../runs/domain/decision.ts";
+import { graphOf, shownState } from "../../runs/domain/program-graph.ts";
+import { approvalOf, isOutputKept, unpackStep, type Program, type Step } from "../../definitions/domain/program.ts";
 import {
   requestOf,
   StepStates,
@@ -9,8 +9,8 @@ import {
   type KeptValue,
   type RunState,
   type StepState,
-} from "../runs/domain/run-state.ts";
-import type { BranchFailure, StepKind, StepView } from "../runs/domain/run-view.ts";
+} from "../../runs/domain/run-state.ts";
+import type { BranchFailure, StepKind, StepView } from "../../runs/domain/run-view.ts";
 
 export interface StepWork {
   readonly id: string;

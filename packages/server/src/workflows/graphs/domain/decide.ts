@@ -5,22 +5,22 @@
  * A decision first records the happenings. Then it advances the steps that may be affected, always the first in the program, until
  * none can go on or its budget is spent. Nothing but the states of steps says what is left to do, so any later decision can do it.
  */
-import type { JobError } from "../../engine/jobs/domain/job.ts";
-import { advanceRun, close } from "./decider/advance-run.ts";
-import { advanceStep } from "./decider/advance-step.ts";
-import { attemptTimedOut, nextAttempt } from "./decider/attempts.ts";
-import { begin } from "./decider/begin.ts";
-import { cancel, repeat, restart } from "./decider/commands.ts";
-import { undoAll, withdrawEntry } from "./decider/compensate.ts";
-import { countRunning } from "./decider/count-running.ts";
-import { repairGraph, retryForParent } from "./decider/decided-repair.ts";
-import { prepareDoubt } from "./decider/doubts.ts";
-import { advanceResolving, resolve, showUnresolved } from "./decider/resolve.ts";
-import { passedState } from "./decider/readiness.ts";
-import { NOT_YET, RunDraft } from "./decider/run-draft.ts";
-import { UnknownValue } from "./decider/run-values.ts";
-import { handed, signalled, waitOver } from "./decider/wait.ts";
-import { workEnded } from "./decider/work-ended.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
+import { advanceRun, close } from "./advance-run.ts";
+import { advanceStep } from "./advance-step.ts";
+import { attemptTimedOut, nextAttempt } from "./attempts.ts";
+import { begin } from "./begin.ts";
+import { cancel, repeat, restart } from "./commands.ts";
+import { undoAll, withdrawEntry } from "./compensate.ts";
+import { countRunning } from "./count-running.ts";
+import { repairGraph, retryForParent } from "./decided-repair.ts";
+import { prepareDoubt } from "./doubts.ts";
+import { advanceResolving, resolve, showUnresolved } from "./resolve.ts";
+import { passedState } from "./readiness.ts";
+import { NOT_YET, RunDraft } from "./run-draft.ts";
+import { UnknownValue } from "./run-values.ts";
+import { handed, signalled, waitOver } from "./wait.ts";
+import { workEnded } from "./work-ended.ts";
 import {
   RefusedChange,
   type Decided,
@@ -28,11 +28,11 @@ import {
   type KnownValues,
   type Needs,
   type TimerKind,
-} from "../runs/domain/decision.ts";
-import type { DialectFacts } from "../definitions/domain/dialect.ts";
-import type { Program } from "../definitions/domain/program.ts";
-import { breakOff, copyState, type RunState } from "../runs/domain/run-state.ts";
-import { setUnresolved } from "../runs/domain/unresolved.ts";
+} from "../../runs/domain/decision.ts";
+import type { DialectFacts } from "../../definitions/domain/dialect.ts";
+import type { Program } from "../../definitions/domain/program.ts";
+import { breakOff, copyState, type RunState } from "../../runs/domain/run-state.ts";
+import { setUnresolved } from "../../runs/domain/unresolved.ts";
 
 /** Happenings that are not commands. */
 const EVENTS: ReadonlySet<Happening["kind"]> = new Set([

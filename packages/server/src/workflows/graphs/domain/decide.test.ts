@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { dialectOf } from "../../compat/conductor/legacy/dialect.ts";
-import { compileWorkflow } from "../definitions/domain/compile-workflow.ts";
+import { dialectOf } from "../../../compat/conductor/legacy/dialect.ts";
+import { compileWorkflow } from "../../definitions/domain/compile-workflow.ts";
 import { decide } from "./decide.ts";
 import {
   valueKey,
@@ -10,10 +10,10 @@ import {
   type Happening,
   type StartedJob,
   type TimerKind,
-} from "../runs/domain/decision.ts";
-import type { StepDefinitions, WorkflowDefinition } from "../definitions/domain/definition.ts";
-import type { Program } from "../definitions/domain/program.ts";
-import { initialState, type RunState } from "../runs/domain/run-state.ts";
+} from "../../runs/domain/decision.ts";
+import type { StepDefinitions, WorkflowDefinition } from "../../definitions/domain/definition.ts";
+import type { Program } from "../../definitions/domain/program.ts";
+import { initialState, type RunState } from "../../runs/domain/run-state.ts";
 
 const BUDGET = { characters: Infinity, changes: Infinity };
 
