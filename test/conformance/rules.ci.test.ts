@@ -20,7 +20,7 @@ import {
   stepsOf,
   WORKER_STATES,
   type StepRecord,
-} from "../../packages/server/src/workflows/domain/functions/history.ts";
+} from "../../packages/server/src/workflows/functions/domain/history.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 

@@ -15,7 +15,7 @@ import { runRisks } from "./runs/operations/run-risks.ts";
 import { STEP_READS } from "./runs/operations/step-reads.ts";
 import { RUN_JOURNALS } from "./operations/run-journals.ts";
 import { RUN_LISTS } from "./runs/operations/run-lists.ts";
-import { RUN_MOVES } from "./operations/run-moves.ts";
+import { RUN_MOVES } from "./functions/operations/run-moves.ts";
 import {
   orphanPrune,
   recordPrune,
@@ -43,7 +43,7 @@ import { WORKFLOWS } from "./definitions/operations/workflows.ts";
 import { linkKey } from "./approvals/store/link-key.ts";
 import { runTreePrune } from "./runs/store/run-tree.ts";
 import { ApprovalLinks } from "./approvals/transactions/approval-links.ts";
-import { HistoryFeed } from "./transactions/history-feed.ts";
+import { HistoryFeed } from "./functions/transactions/history-feed.ts";
 import { Journals } from "./transactions/journals.ts";
 import { Programs } from "./definitions/transactions/programs.ts";
 import { ValueCache } from "./runs/transactions/read-values.ts";
@@ -55,11 +55,11 @@ import { keyDeadlockSteps } from "./transactions/end-key-deadlocks.ts";
 import { wakeAfterRollout } from "./transactions/wake-for-code.ts";
 import { clockMs } from "../db/clock.ts";
 import { Checkpoints } from "./dispatch/checkpoints.ts";
-import { FUNCTIONS } from "./operations/functions.ts";
+import { FUNCTIONS } from "./functions/operations/functions.ts";
 import { AddressQueues } from "./dispatch/address-queues.ts";
 import { MESSAGES } from "./operations/messages.ts";
 import { messagePrune } from "./store/run-message.ts";
-import { rolloutNextEnded } from "./store/function-rollout.ts";
+import { rolloutNextEnded } from "./functions/store/function-rollout.ts";
 import { outgoingNextDue } from "./store/run-outgoing.ts";
 import { relayDue } from "./transactions/messages/relay-outgoing.ts";
 import type { Db } from "../db/sql.ts";

@@ -6,7 +6,7 @@ import { workflow } from "@baton/sdk";
 
 import type { Caller, Permission } from "../../src/base/scope.ts";
 import type { Statement } from "../../src/db/sql.ts";
-import { checkRecord } from "../../src/workflows/domain/functions/checkpoint.ts";
+import { checkRecord } from "../../src/workflows/functions/domain/checkpoint.ts";
 import { recordPrune } from "../../src/workflows/runs/store/run-retention.ts";
 import { TestedBaton } from "./a-baton.ts";
 

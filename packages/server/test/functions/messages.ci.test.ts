@@ -18,7 +18,7 @@ import { testFunction } from "@baton/sdk/testing";
 
 import type { Db } from "../../src/db/sql.ts";
 import { randomOf } from "../../src/torture/random.ts";
-import { readOutgoing } from "../../src/workflows/domain/messages/outgoing-request.ts";
+import { readOutgoing } from "../../src/workflows/functions/domain/outgoing-request.ts";
 import { pruneMessages } from "../../src/workflows/module.ts";
 import { aServer } from "../cli.ts";
 import { SEED } from "../seed.ts";

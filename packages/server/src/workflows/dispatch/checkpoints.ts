@@ -10,16 +10,16 @@ import { isDatabaseTrouble, isStatementTimeout } from "../../db/errors.ts";
 import { isolate } from "../../db/isolate.ts";
 import { withEndlessRetry } from "../../db/retry.ts";
 import { Strikes } from "../../db/strikes.ts";
-import { isLimited, isPlain, type CheckpointAck } from "../domain/functions/checkpoint.ts";
+import { isLimited, isPlain, type CheckpointAck } from "../functions/domain/checkpoint.ts";
 import {
   checkpointAppend,
   checkpointFences,
   recordPages,
   type FenceRow,
   type HeldCheckpoint,
-} from "../store/function-record.ts";
+} from "../functions/store/function-record.ts";
 import { failWaking } from "../transactions/fire-timers.ts";
-import type { Follower } from "../transactions/history-feed.ts";
+import type { Follower } from "../functions/transactions/history-feed.ts";
 import { writeCheckpoints } from "../transactions/write-checkpoints.ts";
 import type { RunBatchOptions } from "./run-starts.ts";
 

@@ -12,7 +12,7 @@ import { withRetry } from "../../db/retry.ts";
 import { receiptInsert } from "../../engine/jobs/store/receipt.ts";
 import { withRequestId } from "../../engine/submit/transactions/request-ids.ts";
 import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
-import { replyHint } from "../domain/messages/mailbox.ts";
+import { replyHint } from "../functions/domain/mailbox.ts";
 import {
   addressNotFound,
   ASK_WAIT_MS,

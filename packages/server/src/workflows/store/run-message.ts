@@ -2,7 +2,7 @@
 import { bigintArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
 import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
-import type { Mailbox } from "../domain/messages/mailbox.ts";
+import type { Mailbox } from "../functions/domain/mailbox.ts";
 import {
   keyHashOf,
   startOf,

@@ -15,8 +15,8 @@ import {
 import { NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
 import type { Happening } from "../runs/domain/decision.ts";
-import { isRepair } from "../domain/functions/decide-function.ts";
-import { waitsOf } from "../domain/functions/function-state.ts";
+import { isRepair } from "../functions/domain/decide-function.ts";
+import { waitsOf } from "../functions/domain/function-state.ts";
 import { unpackStep, type KeyOnFailure, type Program } from "../definitions/domain/program.ts";
 import type { RunState } from "../runs/domain/run-state.ts";
 import type { DecidedRun } from "../runs/transactions/run-dependencies.ts";

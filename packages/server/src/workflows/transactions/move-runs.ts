@@ -1,4 +1,4 @@
-/** Begins the move of a pinned run to another code version. domain/functions/pins.ts carries it out. */
+/** Begins the move of a pinned run to another code version. functions/domain/pins.ts carries it out. */
 import { AppError } from "../../base/errors.ts";
 import { LIVE_STATES } from "../../engine/jobs/domain/job.ts";
 import { missingVersionText } from "../../engine/jobs/domain/code-versions.ts";

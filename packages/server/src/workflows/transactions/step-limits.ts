@@ -10,12 +10,12 @@
 import type { Db } from "../../db/db.ts";
 import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { limitsToClose, type PermitKey } from "../../engine/limits/domain/permits.ts";
-import type { CheckedRecord } from "../domain/functions/checked-record.ts";
-import type { FunctionDraft } from "../domain/functions/function-draft.ts";
-import { isFinal } from "../domain/functions/history.ts";
-import { answerTo, keyOf } from "../domain/functions/step-limit.ts";
+import type { CheckedRecord } from "../functions/domain/checked-record.ts";
+import type { FunctionDraft } from "../functions/domain/function-draft.ts";
+import { isFinal } from "../functions/domain/history.ts";
+import { answerTo, keyOf } from "../functions/domain/step-limit.ts";
 import { decideTurns, type Claim } from "../domain/functions/step-turns.ts";
-import type { HeldCheckpoint } from "../store/function-record.ts";
+import type { HeldCheckpoint } from "../functions/store/function-record.ts";
 import * as store from "../store/step-claim.ts";
 import { resumeTimer, timerInsert } from "../runs/store/timer.ts";
 

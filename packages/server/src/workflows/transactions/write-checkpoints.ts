@@ -3,15 +3,15 @@ import type { Caller } from "../../base/scope.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { Happening } from "../runs/domain/decision.ts";
-import type { CheckedRecord, WakeUp } from "../domain/functions/checked-record.ts";
-import { admitted, isLimited } from "../domain/functions/checkpoint.ts";
-import { TOO_LARGE } from "../domain/functions/history.ts";
+import type { CheckedRecord, WakeUp } from "../functions/domain/checked-record.ts";
+import { admitted, isLimited } from "../functions/domain/checkpoint.ts";
+import { TOO_LARGE } from "../functions/domain/history.ts";
 import {
   checkpointLock,
   recordList,
   type FenceRow,
   type HeldCheckpoint,
-} from "../store/function-record.ts";
+} from "../functions/store/function-record.ts";
 import { runLock } from "../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
 import type { RunParts } from "../runs/transactions/run-dependencies.ts";

@@ -7,7 +7,7 @@ import { cancelJobsIn } from "../../engine/changes/transactions/change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { reactToEnds, type EndedJob, type OwnedJob } from "../../engine/jobs/transactions/job-owner.ts";
 import type { JobDefaults, RunState } from "../runs/domain/run-state.ts";
-import { recordInsert } from "../store/function-record.ts";
+import { recordInsert } from "../functions/store/function-record.ts";
 import { entryWrite } from "../store/run-entry.ts";
 import {
   runChildren,

@@ -7,14 +7,14 @@ import { exactJson } from "../../../base/json/exact-json.ts";
 import { parseJsonText } from "../../../base/json/json-text.ts";
 import { DELAY_MS_MAX } from "../../../base/limits.ts";
 import { checkText, show } from "../../../base/names.ts";
-import type { SentRecord } from "../../../workflows/domain/functions/checkpoint.ts";
+import type { SentRecord } from "../../../workflows/functions/domain/checkpoint.ts";
 import {
   RULES,
   WORKER_KINDS,
   WORKER_STATES,
   type NewRecord,
   type StepRecord,
-} from "../../../workflows/domain/functions/history.ts";
+} from "../../../workflows/functions/domain/history.ts";
 import { toMessage } from "../serve.ts";
 import { errorOf } from "./worker-message.ts";
 

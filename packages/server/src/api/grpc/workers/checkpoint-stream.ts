@@ -12,8 +12,8 @@ import type {
   Checkpoint,
   CheckpointAck,
   SentRecord,
-} from "../../../workflows/domain/functions/checkpoint.ts";
-import type { StepRecord } from "../../../workflows/domain/functions/history.ts";
+} from "../../../workflows/functions/domain/checkpoint.ts";
+import type { StepRecord } from "../../../workflows/functions/domain/history.ts";
 import { recordFromMessage, recordMessage } from "./checkpoint-message.ts";
 import { PendingWrites } from "./pending-writes.ts";
 import type { WorkerStreamSink } from "./worker-sink.ts";

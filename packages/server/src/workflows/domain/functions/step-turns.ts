@@ -3,8 +3,8 @@
  * that key for all later ones. One whose turn has come keeps its permits from later ones, but only a start uses up a rate.
  */
 import { after, waitMs, type PermitKey } from "../../../engine/limits/domain/permits.ts";
-import type { StepLimit } from "./checked-record.ts";
-import { keyOf } from "./step-limit.ts";
+import type { StepLimit } from "../../functions/domain/checked-record.ts";
+import { keyOf } from "../../functions/domain/step-limit.ts";
 
 export interface Claim {
   readonly id: number;

@@ -6,7 +6,7 @@ import type { FinalState, JobError } from "../../../engine/jobs/domain/job.ts";
 import type { TranslatedLater } from "../../definitions/domain/program.ts";
 import type { PlannedStep } from "./retry-plan.ts";
 import type { ApprovalRequest, Repair, RunState, StepState } from "./run-state.ts";
-import type { CheckedRecord, WakeUp } from "../../domain/functions/checked-record.ts";
+import type { CheckedRecord, WakeUp } from "../../functions/domain/checked-record.ts";
 
 /** Something that happened to a run. What belongs to an earlier execution of a step changes nothing. */
 export type Happening =

@@ -2,10 +2,10 @@
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { unpackStep, type Program, type TakenRules } from "../../definitions/domain/program.ts";
-import type { FunctionState } from "../../domain/functions/function-state.ts";
+import type { FunctionState } from "../../functions/domain/function-state.ts";
 import type { RepairOptions, Retry, RetryDecision } from "./retry-plan.ts";
 import type { RunNotices, UnresolvedStep } from "./unresolved.ts";
-import type { Mailbox } from "../../domain/messages/mailbox.ts";
+import type { Mailbox } from "../../functions/domain/mailbox.ts";
 import type { RunMapping } from "../../../engine/deployments/domain/templates.ts";
 
 export const STEP_STATES = [

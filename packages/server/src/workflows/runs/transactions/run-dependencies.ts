@@ -16,11 +16,11 @@ import type { JournalChanges } from "../../store/run-entry.ts";
 import type { NewRun, RunLimit, RunRow } from "../store/run.ts";
 import type { NewTimer } from "../store/timer.ts";
 import type { ApprovalLinks } from "../../approvals/transactions/approval-links.ts";
-import type { HistoryFeed } from "../../transactions/history-feed.ts";
+import type { HistoryFeed } from "../../functions/transactions/history-feed.ts";
 import type { Journals } from "../../transactions/journals.ts";
 import type { Programs } from "../../definitions/transactions/programs.ts";
 import type { ValueCache } from "./read-values.ts";
-import type { NewRecord } from "../../domain/functions/history.ts";
+import type { NewRecord } from "../../functions/domain/history.ts";
 import type { Mapping } from "../../../engine/deployments/domain/templates.ts";
 
 /** The variables that clients of a compatibility API have stored. */

@@ -16,14 +16,14 @@ import {
   isRepair,
   needsHistory,
   takeHappening,
-} from "../../domain/functions/decide-function.ts";
-import { close } from "../../domain/functions/endings.ts";
-import { FunctionDraft, type FunctionFacts } from "../../domain/functions/function-draft.ts";
-import { WAITS_MAX } from "../../domain/functions/function-state.ts";
-import { resetsOf, stepsOf } from "../../domain/functions/history.ts";
-import { account } from "../../domain/functions/ledger.ts";
-import { routeJob, startCheck, updatePin } from "../../domain/functions/pins.ts";
-import { turnsCame } from "../../domain/functions/waits.ts";
+} from "../../functions/domain/decide-function.ts";
+import { close } from "../../functions/domain/endings.ts";
+import { FunctionDraft, type FunctionFacts } from "../../functions/domain/function-draft.ts";
+import { WAITS_MAX } from "../../functions/domain/function-state.ts";
+import { resetsOf, stepsOf } from "../../functions/domain/history.ts";
+import { account } from "../../functions/domain/ledger.ts";
+import { routeJob, startCheck, updatePin } from "../../functions/domain/pins.ts";
+import { turnsCame } from "../../functions/domain/waits.ts";
 import { pauseReason } from "../../repair-rules/domain/retry-hint.ts";
 import { breakOff, copyState, readState } from "../../runs/domain/run-state.ts";
 import {
@@ -32,7 +32,7 @@ import {
   recordListForDecider,
   runIsMismatched,
   SELF,
-} from "../../store/function-record.ts";
+} from "../../functions/store/function-record.ts";
 import { runCommandInsert } from "../../runs/store/run-command.ts";
 import { outgoingInsert } from "../../store/run-outgoing.ts";
 import { runDescendantsForget, runsEndedWith } from "../../runs/store/run-tree.ts";

@@ -5,12 +5,12 @@ import {
   CLEAN_UP_STEP,
   FUNCTION_STEP,
   waitingApproval,
-} from "../../domain/functions/function-state.ts";
-import { attemptsIn, incidentsIn, viewFunction } from "../../domain/functions/view-function.ts";
+} from "../../functions/domain/function-state.ts";
+import { attemptsIn, incidentsIn, viewFunction } from "../../functions/domain/view-function.ts";
 import { unpackStep, FUNCTION_NAME } from "../../definitions/domain/program.ts";
 import { readState } from "../../runs/domain/run-state.ts";
 import { NO_HISTORY, viewSteps } from "../../graphs/domain/view-steps.ts";
-import { recordList, recordsOfStep } from "../../store/function-record.ts";
+import { recordList, recordsOfStep } from "../../functions/store/function-record.ts";
 import { runStepJobs, runStepProgress, toSummary } from "../../runs/store/run-read.ts";
 import {
   requireStep,

@@ -6,11 +6,11 @@ import {
 } from "../../../engine/jobs/domain/code-versions.ts";
 import { wantsText } from "../../../engine/jobs/domain/worker-selector.ts";
 import { jobLaneSet } from "../../../engine/queues/store/job-move.ts";
-import type { FunctionDraft } from "../../domain/functions/function-draft.ts";
-import { FUNCTION_STEP } from "../../domain/functions/function-state.ts";
+import type { FunctionDraft } from "../../functions/domain/function-draft.ts";
+import { FUNCTION_STEP } from "../../functions/domain/function-state.ts";
 import { warn } from "../../runs/domain/unresolved.ts";
 import { runCommandInsert } from "../../runs/store/run-command.ts";
-import { jobLeased, runPinSet } from "../../store/run-pin.ts";
+import { jobLeased, runPinSet } from "../../functions/store/run-pin.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 

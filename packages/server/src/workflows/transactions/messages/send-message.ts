@@ -12,13 +12,13 @@ import type { Database, Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
-import { waitsOf } from "../../domain/functions/function-state.ts";
-import { arrivalAt } from "../../domain/functions/signals.ts";
+import { waitsOf } from "../../functions/domain/function-state.ts";
+import { arrivalAt } from "../../functions/domain/signals.ts";
 import {
   EMPTY_MAILBOX,
   MAILBOX_BYTES_MAX,
   MAILBOX_COUNT_MAX,
-} from "../../domain/messages/mailbox.ts";
+} from "../../functions/domain/mailbox.ts";
 import { addressNotFound, isOtherPayload, type Message } from "../../runs/domain/message.ts";
 import { requireNewServers, runIdAt, runIdFind } from "../../store/run-key.ts";
 import {

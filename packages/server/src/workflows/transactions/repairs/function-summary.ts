@@ -1,14 +1,14 @@
 /** Plans the repair of one function from its stored history, and keeps only what the plans of its relatives need. */
 import type { Transaction } from "../../../db/transaction.ts";
-import { resetsOf, stepsOf } from "../../domain/functions/history.ts";
-import { RepairPlan } from "../../domain/functions/repair-plan.ts";
-import { requestOf } from "../../domain/functions/repairs.ts";
-import { questionsOf } from "../../domain/functions/reset-steps.ts";
-import { stepKeyOf, type FunctionFacts } from "../../domain/functions/function-draft.ts";
+import { resetsOf, stepsOf } from "../../functions/domain/history.ts";
+import { RepairPlan } from "../../functions/domain/repair-plan.ts";
+import { requestOf } from "../../functions/domain/repairs.ts";
+import { questionsOf } from "../../functions/domain/reset-steps.ts";
+import { stepKeyOf, type FunctionFacts } from "../../functions/domain/function-draft.ts";
 import { nameInChild } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
-import { recordListForDecider } from "../../store/function-record.ts";
+import { recordListForDecider } from "../../functions/store/function-record.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 
 export type Row = Pick<RunRow, "id" | "state" | "generation">;

@@ -10,7 +10,7 @@ import type { RunRow } from "../../runs/store/run.ts";
 import { programFind, workflowProgram } from "../../definitions/store/workflow.ts";
 import { deciderOf } from "../deciders/choose-decider.ts";
 import type { Programs } from "../../definitions/transactions/programs.ts";
-import { recordedApprovals } from "../../store/function-record.ts";
+import { recordedApprovals } from "../../functions/store/function-record.ts";
 
 interface Guard {
   readonly tx: Db;

@@ -7,14 +7,14 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
-import { compensationOf } from "../../domain/functions/history.ts";
-import { leftoversOf } from "../../domain/functions/repairs.ts";
+import { compensationOf } from "../../functions/domain/history.ts";
+import { leftoversOf } from "../../functions/domain/repairs.ts";
 import { namesOwnStep } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, Retry } from "../../runs/domain/retry-plan.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
-import { areEffectsGuarded } from "../../store/function-record.ts";
+import { areEffectsGuarded } from "../../functions/store/function-record.ts";
 import type { FailedBelow } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";

@@ -1,26 +1,26 @@
 /** Operations on the histories of durable functions. */
-import { isUuid } from "../../base/job-id.ts";
-import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
-import { isPermitted } from "../../base/scope.ts";
-import { read } from "../../db/read.ts";
-import { withRetry } from "../../db/retry.ts";
-import { OF_WORKER } from "../../engine/jobs/operations/job-policy.ts";
-import type { WakeUp } from "../domain/functions/checked-record.ts";
+import { isUuid } from "../../../base/job-id.ts";
+import { IN_NAMESPACE, itself, operation } from "../../../base/operation.ts";
+import { isPermitted } from "../../../base/scope.ts";
+import { read } from "../../../db/read.ts";
+import { withRetry } from "../../../db/retry.ts";
+import { OF_WORKER } from "../../../engine/jobs/operations/job-policy.ts";
+import type { WakeUp } from "../domain/checked-record.ts";
 import {
   checkRecord,
   type Checkpoint,
   type CheckpointAck,
   type HistoryPage,
   type SentRecord,
-} from "../domain/functions/checkpoint.ts";
-import { compensationOf, planOf } from "../domain/functions/history.ts";
+} from "../domain/checkpoint.ts";
+import { compensationOf, planOf } from "../domain/history.ts";
 import { recordList, recordPages } from "../store/function-record.ts";
-import { runFull } from "../runs/store/run-read.ts";
-import { runStartRead } from "../runs/store/run-tree.ts";
-import { claimUse } from "../store/step-claim.ts";
-import { wakeFunction } from "../transactions/write-checkpoints.ts";
-import type { WorkflowContext } from "./context.ts";
-import { requireRun } from "../runs/operations/run-reads.ts";
+import { runFull } from "../../runs/store/run-read.ts";
+import { runStartRead } from "../../runs/store/run-tree.ts";
+import { claimUse } from "../../store/step-claim.ts";
+import { wakeFunction } from "../../transactions/write-checkpoints.ts";
+import type { WorkflowContext } from "../../operations/context.ts";
+import { requireRun } from "../../runs/operations/run-reads.ts";
 import { replayInput, type ReplayInput, type SentTemplate } from "./replay-input.ts";
 
 /** A limit can have a key for each customer. */

@@ -1,16 +1,16 @@
 /** A worker gets the input that its own template makes, so a check must replay its code with that one. */
-import { AppError } from "../../base/errors.ts";
-import { parseJsonText } from "../../base/json/json-text.ts";
-import { show } from "../../base/names.ts";
-import { isPermitted } from "../../base/scope.ts";
-import { withRetry } from "../../db/retry.ts";
+import { AppError } from "../../../base/errors.ts";
+import { parseJsonText } from "../../../base/json/json-text.ts";
+import { show } from "../../../base/names.ts";
+import { isPermitted } from "../../../base/scope.ts";
+import { withRetry } from "../../../db/retry.ts";
 import {
   currentMapping,
   templateHash,
   WHOLE_PAYLOAD,
-} from "../../engine/deployments/domain/templates.ts";
-import type { RunFullRow } from "../runs/store/run-read.ts";
-import type { WorkflowContext } from "./context.ts";
+} from "../../../engine/deployments/domain/templates.ts";
+import type { RunFullRow } from "../../runs/store/run-read.ts";
+import type { WorkflowContext } from "../../operations/context.ts";
 
 export interface SentTemplate {
   readonly kind: string;

@@ -1,5 +1,5 @@
 /** Bounds the state that a function publishes. */
-import { EMPTY_MAILBOX } from "../messages/mailbox.ts";
+import { EMPTY_MAILBOX } from "./mailbox.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import type { NewRecord } from "./history.ts";
 

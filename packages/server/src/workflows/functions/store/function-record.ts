@@ -1,22 +1,22 @@
 /** Statements about the histories of durable functions. Only a transaction that holds the run's lock appends to one. */
 import { hasOpaque, storedBytesOf } from "@baton/sdk/internal";
 
-import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
-import { BatchColumns, nameFor } from "../../db/batch-columns.ts";
-import { ms } from "../../db/clock.ts";
-import type { Db } from "../../db/db.ts";
-import { readableJson, sql, type Statement } from "../../db/sql.ts";
-import { FUNCTION_TASK_PREFIX } from "../../engine/jobs/domain/job.ts";
-import type { Checkpoint } from "../domain/functions/checkpoint.ts";
+import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";
+import { ms } from "../../../db/clock.ts";
+import type { Db } from "../../../db/db.ts";
+import { readableJson, sql, type Statement } from "../../../db/sql.ts";
+import { FUNCTION_TASK_PREFIX } from "../../../engine/jobs/domain/job.ts";
+import type { Checkpoint } from "../domain/checkpoint.ts";
 import {
   HISTORY_BYTES_MAX,
   RECORDS_MAX,
   type NewRecord,
   type RecordHead,
   type StepRecord,
-} from "../domain/functions/history.ts";
-import { ALL_RUNS } from "../runs/store/run-tree.ts";
-import { isRunPaused, withAdvanced, type AdvancedRun } from "../runs/store/run.ts";
+} from "../domain/history.ts";
+import { ALL_RUNS } from "../../runs/store/run-tree.ts";
+import { isRunPaused, withAdvanced, type AdvancedRun } from "../../runs/store/run.ts";
 
 export interface NewRecords {
   readonly runId: string;

@@ -3,11 +3,11 @@
  *
  * It only saves time: a follower takes revisions without a gap, and gives up at anything but records for a function that goes on.
  */
-import type { Checkpoint, HistoryPage } from "../domain/functions/checkpoint.ts";
-import type { NewRecord } from "../domain/functions/history.ts";
-import type { RunState } from "../runs/domain/run-state.ts";
+import type { Checkpoint, HistoryPage } from "../domain/checkpoint.ts";
+import type { NewRecord } from "../domain/history.ts";
+import type { RunState } from "../../runs/domain/run-state.ts";
 import { PAGE_BYTES } from "../store/function-record.ts";
-import type { RunRow } from "../runs/store/run.ts";
+import type { RunRow } from "../../runs/store/run.ts";
 
 /** A committed decision. */
 interface Revision {

@@ -15,7 +15,7 @@ import { jobOf } from "../../definitions/domain/step-job.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import type { CheckedRecord, Request } from "./checked-record.ts";
 import { isOvertaken, type StepRecord } from "./history.ts";
-import { readOutgoing } from "../messages/outgoing-request.ts";
+import { readOutgoing } from "./outgoing-request.ts";
 import { readStepLimits } from "./step-limit.ts";
 
 export interface SentRecord extends Omit<CheckedRecord, "limits" | "request"> {

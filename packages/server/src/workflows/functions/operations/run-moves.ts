@@ -2,16 +2,16 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { operation } from "../../base/operation.ts";
-import { checkLimit, refuse, type PageOptions } from "../../base/pages.ts";
-import { withRetry } from "../../db/retry.ts";
-import { checkCodeVersion } from "../../engine/jobs/domain/code-versions.ts";
-import { CHECK_MS_MAX } from "../domain/functions/pins.ts";
-import { checkNoneEmpty, type RunChangesView, type RunFilter } from "../runs/domain/run-filter.ts";
+import { operation } from "../../../base/operation.ts";
+import { checkLimit, refuse, type PageOptions } from "../../../base/pages.ts";
+import { withRetry } from "../../../db/retry.ts";
+import { checkCodeVersion } from "../../../engine/jobs/domain/code-versions.ts";
+import { CHECK_MS_MAX } from "../domain/pins.ts";
+import { checkNoneEmpty, type RunChangesView, type RunFilter } from "../../runs/domain/run-filter.ts";
 import { runMoves } from "../store/run-pin.ts";
-import { beginMove, type MoveRequest } from "../transactions/move-runs.ts";
-import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
-import { CHANGED_MAX, listRuns, refusalText } from "../runs/operations/run-lists.ts";
+import { beginMove, type MoveRequest } from "../../transactions/move-runs.ts";
+import { CHANGES_RUN, type WorkflowContext } from "../../operations/context.ts";
+import { CHANGED_MAX, listRuns, refusalText } from "../../runs/operations/run-lists.ts";
 
 export interface RunMoveOptions extends PageOptions {
   readonly filter: RunFilter;

@@ -1,8 +1,8 @@
 /** Statements about the code versions that runs are pinned to. */
-import { uuidArray } from "../../db/array-parameter.ts";
-import { readableJson, sql, type Db } from "../../db/sql.ts";
-import type { Labels } from "../../engine/jobs/domain/worker-selector.ts";
-import type { Move } from "../domain/functions/function-state.ts";
+import { uuidArray } from "../../../db/array-parameter.ts";
+import { readableJson, sql, type Db } from "../../../db/sql.ts";
+import type { Labels } from "../../../engine/jobs/domain/worker-selector.ts";
+import type { Move } from "../domain/function-state.ts";
 
 /** Copies the pin of a locked run from its state. */
 export async function runPinSet(tx: Db, id: string, version: string | undefined): Promise<void> {

@@ -1,9 +1,9 @@
 /** Statements about rolling deployments that remove steps from a function. */
-import { isAmong, type Among, type DueItem } from "../../db/among.ts";
-import { textArray } from "../../db/array-parameter.ts";
-import { sql, type Db, type Statement } from "../../db/sql.ts";
-import { CODE_LABEL_PREFIX } from "../../engine/jobs/domain/code-versions.ts";
-import { FUNCTION_TASK_PREFIX } from "../../engine/jobs/domain/job.ts";
+import { isAmong, type Among, type DueItem } from "../../../db/among.ts";
+import { textArray } from "../../../db/array-parameter.ts";
+import { sql, type Db, type Statement } from "../../../db/sql.ts";
+import { CODE_LABEL_PREFIX } from "../../../engine/jobs/domain/code-versions.ts";
+import { FUNCTION_TASK_PREFIX } from "../../../engine/jobs/domain/job.ts";
 
 export interface Rollout {
   readonly namespaceId: number;
