@@ -13,7 +13,7 @@ import { DueBatches } from "../engine/background/dispatch/due-batches.ts";
 import { RUN_HISTORIES } from "./runs/operations/run-histories.ts";
 import { runRisks } from "./runs/operations/run-risks.ts";
 import { STEP_READS } from "./runs/operations/step-reads.ts";
-import { RUN_JOURNALS } from "./operations/run-journals.ts";
+import { RUN_JOURNALS } from "./interpreters/operations/run-journals.ts";
 import { RUN_LISTS } from "./runs/operations/run-lists.ts";
 import { RUN_MOVES } from "./functions/operations/run-moves.ts";
 import {
@@ -44,7 +44,7 @@ import { linkKey } from "./approvals/store/link-key.ts";
 import { runTreePrune } from "./runs/store/run-tree.ts";
 import { ApprovalLinks } from "./approvals/transactions/approval-links.ts";
 import { HistoryFeed } from "./functions/transactions/history-feed.ts";
-import { Journals } from "./transactions/journals.ts";
+import { Journals } from "./interpreters/transactions/journals.ts";
 import { Programs } from "./definitions/transactions/programs.ts";
 import { ValueCache } from "./runs/transactions/read-values.ts";
 import { runOwner } from "./transactions/run-owner.ts";

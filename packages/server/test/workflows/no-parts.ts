@@ -4,7 +4,7 @@ import { NO_EFFECTS } from "../../src/engine/jobs/transactions/effects.ts";
 import { ApprovalLinks } from "../../src/workflows/approvals/transactions/approval-links.ts";
 import { deciderOf } from "../../src/workflows/transactions/deciders/choose-decider.ts";
 import { HistoryFeed } from "../../src/workflows/functions/transactions/history-feed.ts";
-import { Journals } from "../../src/workflows/transactions/journals.ts";
+import { Journals } from "../../src/workflows/interpreters/transactions/journals.ts";
 import { Programs } from "../../src/workflows/definitions/transactions/programs.ts";
 import { ValueCache } from "../../src/workflows/runs/transactions/read-values.ts";
 import type { RunParts } from "../../src/workflows/runs/transactions/run-dependencies.ts";

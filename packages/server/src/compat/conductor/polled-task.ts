@@ -2,7 +2,7 @@
 import { readJson } from "../../base/json/exact-json.ts";
 import type { JobDelivery } from "../../engine/workers/dispatch/worker-session.ts";
 import type { StepPlace } from "../../workflows/runs/domain/run-view.ts";
-import type { EntryPlace } from "../../workflows/operations/run-journals.ts";
+import type { EntryPlace } from "../../workflows/interpreters/operations/run-journals.ts";
 import { knownDefinition } from "./domain/known-definition.ts";
 import { outputSoFar } from "./domain/reported.ts";
 import { SHOWN_TASK_DEFAULTS, shownTaskDef, shownWorkflowTask } from "./domain/shown-definition.ts";

@@ -5,7 +5,7 @@
 import { CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
 import type { Config } from "../../config/config.ts";
 import type { Translations } from "../../workflows/definitions/domain/dialect.ts";
-import type { Interpreter } from "../../workflows/domain/interpreter.ts";
+import type { Interpreter } from "../../workflows/interpreters/domain/interpreter.ts";
 import { outputOf, plainTasks, type Execution, type ExecutionFacts } from "./domain/execution.ts";
 import { isBranch, outlineOf, translateGiven } from "./domain/given-workflow.ts";
 import { knownDefinition } from "./domain/known-definition.ts";

@@ -4,7 +4,7 @@ import type { InputCheck } from "../../engine/submit/dispatch/input-check.ts";
 import type { EngineContext } from "../../engine/context.ts";
 import type { LargeHistories } from "../runs/dispatch/large-histories.ts";
 import type { RunStarts } from "../dispatch/run-starts.ts";
-import type { StepPlaces } from "../dispatch/step-places.ts";
+import type { StepPlaces } from "../interpreters/dispatch/polled-steps.ts";
 import type { WorkflowLookup } from "../definitions/dispatch/workflow-lookup.ts";
 import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 import type { Checkpoints } from "../dispatch/checkpoints.ts";

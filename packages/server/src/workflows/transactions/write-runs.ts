@@ -8,7 +8,7 @@ import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transa
 import { reactToEnds, type EndedJob, type OwnedJob } from "../../engine/jobs/transactions/job-owner.ts";
 import type { JobDefaults, RunState } from "../runs/domain/run-state.ts";
 import { recordInsert } from "../functions/store/function-record.ts";
-import { entryWrite } from "../store/run-entry.ts";
+import { entryWrite } from "../interpreters/store/run-entry.ts";
 import {
   runChildren,
   runDescendantsAdd,

@@ -1,6 +1,6 @@
 /** What workers have done and said, as the attempts of jobs keep it. The output of one that failed is in place of its stack. */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
+import type { JobProgress } from "../../../workflows/interpreters/domain/interpreter.ts";
 import { asObject, parseJson } from "./system-output.ts";
 
 const NO_REASON = "The worker gave no reason.";

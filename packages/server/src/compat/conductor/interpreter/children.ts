@@ -3,7 +3,7 @@ import { rounded } from "../../../base/json/exact-json.ts";
 import { checkWorkName } from "../../../base/names.ts";
 import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { WorkPlace } from "../../../workflows/domain/interpreter.ts";
+import type { WorkPlace } from "../../../workflows/interpreters/domain/interpreter.ts";
 import type { ChildEnd } from "../../../workflows/runs/domain/run-state.ts";
 import { ConductorWorkflow, type ConductorTask } from "../domain/definition.ts";
 import { childQueues } from "../domain/domains.ts";

@@ -4,7 +4,7 @@
  */
 import { buffer, remember } from "../../../workflows/graphs/domain/wait.ts";
 import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/runs/domain/decision.ts";
-import type { RunHost } from "../../../workflows/domain/interpreter.ts";
+import type { RunHost } from "../../../workflows/interpreters/domain/interpreter.ts";
 import { unpackStep, isOutline } from "../../../workflows/definitions/domain/program.ts";
 import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
 import { knownDefinition } from "../domain/known-definition.ts";

@@ -6,7 +6,7 @@ import { cutText } from "../../../base/cut-text.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { Ended } from "../../../workflows/runs/domain/decision.ts";
-import type { WorkPlace } from "../../../workflows/domain/interpreter.ts";
+import type { WorkPlace } from "../../../workflows/interpreters/domain/interpreter.ts";
 import { memberOf, splitPath } from "../domain/references.ts";
 import { scriptJob, type SystemJob } from "../domain/system-call.ts";
 import type { Execution } from "./execution.ts";

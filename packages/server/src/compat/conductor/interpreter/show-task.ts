@@ -1,5 +1,5 @@
 /** A task as Conductor's clients read it. */
-import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
+import type { JobProgress } from "../../../workflows/interpreters/domain/interpreter.ts";
 import type { ShownTask } from "../domain/execution.ts";
 import { memberOf } from "../domain/references.ts";
 import { pollsOf, reportedReason, reportedSeconds, type Polls } from "../domain/reported.ts";

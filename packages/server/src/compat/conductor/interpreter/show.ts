@@ -1,8 +1,8 @@
 /** An execution as Conductor's clients read it. */
 import { readJson } from "../../../base/json/exact-json.ts";
-import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
-import { Journal, type Entry } from "../../../workflows/domain/journal.ts";
-import type { JournalView } from "../../../workflows/operations/run-journals.ts";
+import type { JobProgress } from "../../../workflows/interpreters/domain/interpreter.ts";
+import { Journal, type Entry } from "../../../workflows/interpreters/domain/journal.ts";
+import type { JournalView } from "../../../workflows/interpreters/operations/run-journals.ts";
 import { allTasks, mapTasks, readTask, typeOf, type ConductorTask } from "../domain/definition.ts";
 import { workflowStatus, type ShownTask, type WorkflowStatus } from "../domain/execution.ts";
 import type { ShownExecution } from "../domain/failure.ts";

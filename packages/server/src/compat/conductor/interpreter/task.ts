@@ -1,6 +1,6 @@
 /** The tasks of an execution, as they are stored. Each attempt is a task. */
-import type { WorkPlace } from "../../../workflows/domain/interpreter.ts";
-import type { EntryHead } from "../../../workflows/domain/journal.ts";
+import type { WorkPlace } from "../../../workflows/interpreters/domain/interpreter.ts";
+import type { EntryHead } from "../../../workflows/interpreters/domain/journal.ts";
 
 export type Status =
   | "SCHEDULED"

@@ -2,7 +2,7 @@
  * The timeouts of tasks and of the execution, and the ends of waits. An execution does not hear of polls, so it looks at a task's
  * job when a timeout can be over at the earliest. The engine watches `responseTimeoutSeconds`.
  */
-import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
+import type { JobProgress } from "../../../workflows/interpreters/domain/interpreter.ts";
 import type { ConductorTaskDef } from "../domain/definition.ts";
 import { outputSoFar, pollsOf, reportedSeconds } from "../domain/reported.ts";
 import { Failure, type Execution } from "./execution.ts";

@@ -8,7 +8,7 @@ import { DELAY_MS_MAX } from "../../../base/limits.ts";
 import { commandText } from "../../../base/shell/command-line.ts";
 import type { AttemptRef } from "../../../engine/jobs/domain/job.ts";
 import type { ReportedOutcome } from "../../../engine/outcomes/domain/outcome.ts";
-import type { JobProgress } from "../../../workflows/domain/interpreter.ts";
+import type { JobProgress } from "../../../workflows/interpreters/domain/interpreter.ts";
 import { flag, option, Payload } from "../domain/json-schemas.ts";
 import {
   outputSoFar,

@@ -5,7 +5,7 @@ import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { Ended, RunEnd, RunFacts } from "../../runs/domain/decision.ts";
 import type { WorkflowDefinition } from "./definition.ts";
-import type { Interpreter } from "../../domain/interpreter.ts";
+import type { Interpreter } from "../../interpreters/domain/interpreter.ts";
 import type { Computation, Program, Step } from "./program.ts";
 import { StepProblem } from "./step-problem.ts";
 

@@ -14,7 +14,7 @@ import {
 import { OF_WORKER, withoutOutput } from "../../../engine/jobs/operations/job-policy.ts";
 import { codeVersionQueues } from "../../../engine/workers/store/code-version.ts";
 import { SMALL_HISTORY_RECORDS_MAX } from "../dispatch/large-histories.ts";
-import { StepPlaces, type PlacedRun } from "../../dispatch/step-places.ts";
+import { StepPlaces, type PlacedRun } from "../../interpreters/dispatch/polled-steps.ts";
 import { keylessWarning } from "../../definitions/domain/event-rules.ts";
 import { readState, startsAtMs } from "../domain/run-state.ts";
 import type {

@@ -14,12 +14,12 @@ import type {
   JobProgress,
   RunHost,
   WorkPlace,
-} from "../../domain/interpreter.ts";
-import type { Journal, ReadPayloads } from "../../domain/journal.ts";
+} from "../../interpreters/domain/interpreter.ts";
+import type { Journal, ReadPayloads } from "../../interpreters/domain/journal.ts";
 import { packStep, type Program } from "../../definitions/domain/program.ts";
 import { StepStates, type RunState, type StepState } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
-import { entryPayloads, isTaskServed, jobEndRead, jobProgress } from "../../store/run-entry.ts";
+import { entryPayloads, isTaskServed, jobEndRead, jobProgress } from "../../interpreters/store/run-entry.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import { runInput, runStartSet, type RunRow } from "../../runs/store/run.ts";
 import { resumeTimer, timerDeleteCancels } from "../../runs/store/timer.ts";

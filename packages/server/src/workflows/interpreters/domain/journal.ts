@@ -1,5 +1,5 @@
 /** The entries of an interpreted run in memory, and what has changed since they were written. */
-import { readJson } from "../../base/json/exact-json.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
 
 /** What an interpreter keeps about one piece of work, without payloads. */
 export interface EntryHead {

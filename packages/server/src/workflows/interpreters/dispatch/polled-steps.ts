@@ -2,10 +2,10 @@
  * Where jobs belong that are given to workers which poll. All calls of one moment make one statement, and what does not change
  * while a run goes on is remembered: a step of a chain needs none.
  */
-import { isolate } from "../../db/isolate.ts";
-import { unpackStep, type Program } from "../definitions/domain/program.ts";
-import type { StepPlace } from "../runs/domain/run-view.ts";
-import type { RunPlaceRow } from "../runs/store/run-read.ts";
+import { isolate } from "../../../db/isolate.ts";
+import { unpackStep, type Program } from "../../definitions/domain/program.ts";
+import type { StepPlace } from "../../runs/domain/run-view.ts";
+import type { RunPlaceRow } from "../../runs/store/run-read.ts";
 
 export interface PlacedRun {
   readonly row: RunPlaceRow;

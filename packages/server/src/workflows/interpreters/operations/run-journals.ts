@@ -1,18 +1,18 @@
 /** Operations on the journals of interpreted runs, for the compatibility API whose interpreter writes them. */
-import { RUN_GATHERED_BYTES_MAX } from "../../base/limits.ts";
-import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
-import { omitted, type Payloads } from "../../base/payloads.ts";
-import { withRetry } from "../../db/retry.ts";
-import { OF_WORKER, withoutOutput } from "../../engine/jobs/operations/job-policy.ts";
-import { placeOfRun } from "../dispatch/step-places.ts";
+import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
+import { IN_NAMESPACE, itself, operation } from "../../../base/operation.ts";
+import { omitted, type Payloads } from "../../../base/payloads.ts";
+import { withRetry } from "../../../db/retry.ts";
+import { OF_WORKER, withoutOutput } from "../../../engine/jobs/operations/job-policy.ts";
+import { placeOfRun } from "../dispatch/polled-steps.ts";
 import type { JobProgress } from "../domain/interpreter.ts";
 import type { Entry, EntryHead } from "../domain/journal.ts";
-import type { RunSummary, StepPlace } from "../runs/domain/run-view.ts";
+import type { RunSummary, StepPlace } from "../../runs/domain/run-view.ts";
 import { entryFind, entryListWhole, entryNote, jobProgress } from "../store/run-entry.ts";
-import { runFull, toSummary } from "../runs/store/run-read.ts";
-import { deciderOf } from "../transactions/deciders/choose-decider.ts";
-import type { WorkflowContext } from "./context.ts";
-import { requireRun } from "../runs/operations/run-reads.ts";
+import { runFull, toSummary } from "../../runs/store/run-read.ts";
+import { deciderOf } from "../../transactions/deciders/choose-decider.ts";
+import type { WorkflowContext } from "../../operations/context.ts";
+import { requireRun } from "../../runs/operations/run-reads.ts";
 
 export interface JournalView extends RunSummary {
   readonly origin: unknown;

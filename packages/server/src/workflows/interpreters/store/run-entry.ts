@@ -1,9 +1,9 @@
 /** Statements about the journals of interpreted runs, and about the jobs that their entries name. */
-import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
-import { ms } from "../../db/clock.ts";
-import type { Db } from "../../db/db.ts";
-import { sql, type Statement } from "../../db/sql.ts";
-import type { FinalState, JobError } from "../../engine/jobs/domain/job.ts";
+import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import { ms } from "../../../db/clock.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import type { FinalState, JobError } from "../../../engine/jobs/domain/job.ts";
 import type { JobProgress } from "../domain/interpreter.ts";
 import { readHead, SMALL_PAYLOAD_BYTES_MAX, type Entry, type Side } from "../domain/journal.ts";
 

@@ -4,11 +4,11 @@
  */
 import { randomUUID } from "node:crypto";
 
-import type { Db } from "../../db/db.ts";
+import type { Db } from "../../../db/db.ts";
 import { Journal, type EntryHead } from "../domain/journal.ts";
-import type { Program } from "../definitions/domain/program.ts";
+import type { Program } from "../../definitions/domain/program.ts";
 import { entryList } from "../store/run-entry.ts";
-import type { RunRow } from "../runs/store/run.ts";
+import type { RunRow } from "../../runs/store/run.ts";
 
 type KnownRun = Pick<
   RunRow,

@@ -2,13 +2,13 @@
  * Runs of another system's workflows are decided by an interpreter of that system's definition, which is the program's `origin`.
  * It keeps its own list of work in a journal. The program's steps are only an outline, by which Baton shows the run.
  */
-import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
-import type { JobError, JobState } from "../../engine/jobs/domain/job.ts";
-import type { TaskDefinition } from "../../engine/queues/domain/task-view.ts";
-import type { Ended, Happening, RunEnd, StartedRun } from "../runs/domain/decision.ts";
+import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
+import type { JobError, JobState } from "../../../engine/jobs/domain/job.ts";
+import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
+import type { Ended, Happening, RunEnd, StartedRun } from "../../runs/domain/decision.ts";
 import type { Journal, ReadPayloads } from "./journal.ts";
-import type { Program } from "../definitions/domain/program.ts";
-import type { RunState, StepState } from "../runs/domain/run-state.ts";
+import type { Program } from "../../definitions/domain/program.ts";
+import type { RunState, StepState } from "../../runs/domain/run-state.ts";
 
 export interface Interpreter {
   /** Of the inputs and outputs of its runs. @default the server's */

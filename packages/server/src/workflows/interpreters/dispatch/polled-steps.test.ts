@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { StepPlaces } from "./step-places.ts";
+import { StepPlaces } from "./polled-steps.ts";
 
 it("a run that cannot be read fails no other call of the same moment", async () => {
   const places = new StepPlaces(async (ids) =>
