@@ -18,8 +18,8 @@ import { eventPrune } from "./store/app-event.ts";
 import { deliveryNextRuns } from "./store/delivery.ts";
 import { DELIVERED_MAX, deliverPending } from "./transactions/deliver.ts";
 import { subscriptionPart } from "./operations/subscription-part.ts";
-import { ruleChangeNext } from "../workflows/store/rule-change.ts";
-import { spreadRules } from "../workflows/transactions/messages/take-rules.ts";
+import { ruleChangeNext } from "../workflows/subscriptions/store/rule-change.ts";
+import { spreadRules } from "../workflows/subscriptions/transactions/take-rules.ts";
 
 export const APP_EVENT_OPERATIONS = { ...APP_EVENTS, ...APP_SUBSCRIPTIONS, ...MISSED_EVENTS };
 

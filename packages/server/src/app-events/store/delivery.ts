@@ -2,7 +2,7 @@
 import { isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { uuidArray } from "../../db/array-parameter.ts";
 import { queryViews, sql, type Db } from "../../db/sql.ts";
-import { hasOtherKey } from "../../workflows/store/run-subscription.ts";
+import { hasOtherKey } from "../../workflows/subscriptions/store/run-subscription.ts";
 import type { DeliveryView, RelatedEventView } from "../domain/app-event.ts";
 import type { Delivery, Outcome } from "../domain/delivery.ts";
 

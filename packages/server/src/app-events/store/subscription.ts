@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 
 import { queryViews, sql, type Db } from "../../db/sql.ts";
-import { isDisplaced } from "../../workflows/store/rule-change.ts";
-import type { RuleRow } from "../../workflows/store/run-subscription.ts";
+import { isDisplaced } from "../../workflows/subscriptions/store/rule-change.ts";
+import type { RuleRow } from "../../workflows/subscriptions/store/run-subscription.ts";
 import { type Subscription, declaredTemplate } from "../domain/subscription.ts";
 import { isCatchingUp, isInactive } from "./gap.ts";
 

@@ -3,7 +3,7 @@ import { AppError } from "../../base/errors.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
 import { ruleId, rulesOf, withRules } from "../../workflows/definitions/domain/event-rules.ts";
-import { nameLock } from "../../workflows/store/missed-event.ts";
+import { nameLock } from "../../workflows/subscriptions/store/missed-event.ts";
 import { workflowFind } from "../../workflows/definitions/store/workflow.ts";
 import { putWorkflow } from "../../workflows/transactions/put-workflow.ts";
 import type { Deactivation } from "../domain/gap.ts";

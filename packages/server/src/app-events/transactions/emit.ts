@@ -14,7 +14,7 @@ import type { Transaction } from "../../db/transaction.ts";
 import { isHeld, receiptInsert } from "../../engine/jobs/store/receipt.ts";
 import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
 import { isOtherPayload } from "../../workflows/runs/domain/message.ts";
-import { nameLock } from "../../workflows/store/missed-event.ts";
+import { nameLock } from "../../workflows/subscriptions/store/missed-event.ts";
 import { runLock } from "../../workflows/runs/store/run.ts";
 import { lockForEnds } from "../../workflows/transactions/run-limits.ts";
 import type { Emitted } from "../domain/app-event.ts";

@@ -6,8 +6,8 @@ import type { Transaction } from "../../db/transaction.ts";
 import { limitKeyLock } from "../../engine/limits/store/permit.ts";
 import { locksOf } from "../../engine/limits/transactions/key-locks.ts";
 import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
-import { nameLock } from "../../workflows/store/missed-event.ts";
-import { runSubscriptionList } from "../../workflows/store/run-subscription.ts";
+import { nameLock } from "../../workflows/subscriptions/store/missed-event.ts";
+import { runSubscriptionList } from "../../workflows/subscriptions/store/run-subscription.ts";
 import {
   quarantined,
   ruleDelivery,

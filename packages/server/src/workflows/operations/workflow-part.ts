@@ -13,8 +13,8 @@ import { readUsable, ruleNeedsOf, type DeclaredWorkflow } from "../definitions/o
 import { targetForget } from "../../engine/deployments/store/override.ts";
 import { workflowFind } from "../definitions/store/workflow.ts";
 import { lingeringRules, ruleId, rulesOf, withRules } from "../definitions/domain/event-rules.ts";
-import { publishRules, rulesOfWorkers, spreadRules } from "../transactions/messages/take-rules.ts";
-import { lastEventNumber, rulesDisplace, type FunctionName } from "../store/rule-change.ts";
+import { publishRules, rulesOfWorkers, spreadRules } from "../subscriptions/transactions/take-rules.ts";
+import { lastEventNumber, rulesDisplace, type FunctionName } from "../subscriptions/store/rule-change.ts";
 import {
   storedTemplates,
   type Templates,

@@ -11,7 +11,7 @@ import {
   type Message,
 } from "../runs/domain/message.ts";
 import { runIdAt } from "./run-key.ts";
-import { hasOtherKey, type RunSubscription } from "./run-subscription.ts";
+import { hasOtherKey, type RunSubscription } from "../subscriptions/store/run-subscription.ts";
 import type { RunRow } from "../runs/store/run.ts";
 
 export interface MessageRow {

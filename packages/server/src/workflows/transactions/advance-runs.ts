@@ -24,8 +24,8 @@ import { programOf } from "../definitions/transactions/programs.ts";
 import type { Children, DecidedRun, RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
 import { writeRuns } from "./write-runs.ts";
 import { closeMailbox } from "./messages/settle-messages.ts";
-import { resumeEvents } from "./messages/missed-events.ts";
-import { subscribeRuns } from "./messages/subscribe-runs.ts";
+import { resumeEvents } from "../subscriptions/transactions/missed-events.ts";
+import { subscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
 import { passAwaitedTick } from "./repairs/awaited-tick.ts";
 
 /** Starts runs, and their first steps with them. @param known if this transaction has read them */

@@ -29,7 +29,7 @@ import { resumeTimer, timerDeleteCancels } from "../runs/store/timer.ts";
 import { programFind, workflowProgram, type WorkflowProgram } from "../definitions/store/workflow.ts";
 import { keepProgram } from "../definitions/transactions/keep-program.ts";
 import type { Children, RunParts } from "../runs/transactions/run-dependencies.ts";
-import { resubscribeRuns } from "./messages/subscribe-runs.ts";
+import { resubscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
 
 interface Problem {
   readonly error: JobError;

@@ -6,7 +6,7 @@ import type { Database, Db } from "../../db/db.ts";
 import type { WorkflowDefinition } from "../definitions/domain/definition.ts";
 import { readDefinition } from "../definitions/domain/read-definition.ts";
 import { rulesBeyond, rulesOf, withRules } from "../definitions/domain/event-rules.ts";
-import { rulePut } from "../store/run-subscription.ts";
+import { rulePut } from "../subscriptions/store/run-subscription.ts";
 import { workflowFind, workflowHad, workflowInsert, type WorkflowRow } from "../definitions/store/workflow.ts";
 import { changeVersions } from "./change-versions.ts";
 import { isOutlineOf, keepNewProgram, mustWait } from "../definitions/transactions/keep-program.ts";

@@ -27,7 +27,7 @@ import { replaceDebouncedRuns } from "./debounce-runs.ts";
 import type { RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
 import { claimUniqueKeys } from "./messages/unique-keys.ts";
-import { subscribeRuns } from "./messages/subscribe-runs.ts";
+import { subscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
 
 export interface RunKeys {
   readonly idempotency:

@@ -12,7 +12,7 @@ import { ROOT, startRuns } from "./advance-runs.ts";
 import { programOf } from "../definitions/transactions/programs.ts";
 import { limitReached, lockLimits, nameOf } from "./run-limits.ts";
 import type { RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
-import { subscribeRuns } from "./messages/subscribe-runs.ts";
+import { subscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
 
 export interface LimitedStart {
   readonly start: RunStart;

@@ -31,7 +31,7 @@ import { rootOf } from "./child-runs.ts";
 import { passDeadTurns } from "./dead-turns.ts";
 import { lockForEnds, wakeWaiting } from "./run-limits.ts";
 import type { DecidedRun, RunParts } from "../runs/transactions/run-dependencies.ts";
-import { subscribeRuns, unsubscribeRuns } from "./messages/subscribe-runs.ts";
+import { subscribeRuns, unsubscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
 
 /** @param options `isNew`: the caller inserts the runs with their states */
 export async function writeRuns(

@@ -26,7 +26,7 @@ import type {
   StepWorkView,
 } from "../domain/run-view.ts";
 import * as runs from "../store/run-read.ts";
-import { runSubscriptionList } from "../../store/run-subscription.ts";
+import { runSubscriptionList } from "../../subscriptions/store/run-subscription.ts";
 import { runOutcome } from "../store/run.ts";
 import { runNotFound } from "../../transactions/change-runs.ts";
 import { deciderOf } from "../../transactions/deciders/choose-decider.ts";

@@ -54,7 +54,7 @@ import { leaveLines } from "../step-limits.ts";
 import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_STEPS } from "./function-steps.ts";
 import { pinToWorker, writePin } from "./pin-runs.ts";
-import { subscribeRuns } from "../messages/subscribe-runs.ts";
+import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 import { skipDeadJob } from "../../../engine/limits/transactions/wake-ordered-keys.ts";
 
 export const FUNCTION_DECIDER: Decider = {

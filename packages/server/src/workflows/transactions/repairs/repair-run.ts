@@ -43,9 +43,9 @@ import { guardRepair, guardRestart } from "./guard-repair.ts";
 import { planRelatives } from "./plan-relatives.ts";
 import { requireRoom } from "../run-limits.ts";
 import type { DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
-import { resumeEventsOrRefuse } from "../messages/missed-events.ts";
+import { resumeEventsOrRefuse } from "../../subscriptions/transactions/missed-events.ts";
 import { reclaimUniqueKey } from "../messages/unique-keys.ts";
-import { subscribeRuns } from "../messages/subscribe-runs.ts";
+import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 import { lockRun, unlessRefused, type ChangedRun } from "../change-runs.ts";
 
 /**

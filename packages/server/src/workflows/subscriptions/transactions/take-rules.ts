@@ -18,9 +18,9 @@ import {
 } from "../../definitions/domain/event-rules.ts";
 import type { EventRule } from "../../definitions/domain/program.ts";
 import { readDefinition } from "../../definitions/domain/read-definition.ts";
-import { missedEventsQueue, nameLock } from "../../store/missed-event.ts";
-import * as store from "../../store/rule-change.ts";
-import { runSubscriptionReplace } from "../../store/run-subscription.ts";
+import { missedEventsQueue, nameLock } from "../store/missed-event.ts";
+import * as store from "../store/rule-change.ts";
+import { runSubscriptionReplace } from "../store/run-subscription.ts";
 import { runInput, runLock, type RunRow } from "../../runs/store/run.ts";
 import type { WorkflowRow } from "../../definitions/store/workflow.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";

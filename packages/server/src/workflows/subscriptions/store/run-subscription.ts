@@ -1,10 +1,10 @@
 /** Statements about the rules of `cancelOn` and `signalOn`, and the keys that runs have for them. */
-import { textArray, uuidArray } from "../../db/array-parameter.ts";
-import { sql, type Db, type Statement } from "../../db/sql.ts";
-import { ruleId, rulesOf } from "../definitions/domain/event-rules.ts";
-import type { EventRule } from "../definitions/domain/program.ts";
-import type { RunRow } from "../runs/store/run.ts";
-import type { WorkflowRow } from "../definitions/store/workflow.ts";
+import { textArray, uuidArray } from "../../../db/array-parameter.ts";
+import { sql, type Db, type Statement } from "../../../db/sql.ts";
+import { ruleId, rulesOf } from "../../definitions/domain/event-rules.ts";
+import type { EventRule } from "../../definitions/domain/program.ts";
+import type { RunRow } from "../../runs/store/run.ts";
+import type { WorkflowRow } from "../../definitions/store/workflow.ts";
 
 /** Stores the rules of a workflow's version. @param declared those that its caller has sent */
 export async function rulePut(

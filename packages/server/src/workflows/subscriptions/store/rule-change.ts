@@ -1,11 +1,11 @@
 /** Statements about the rules of a function's code, and about the runs that have yet to take them. */
-import { isAmong, type Among, type DueItem } from "../../db/among.ts";
-import { bigintArray, textArray, uuidArray } from "../../db/array-parameter.ts";
-import { sql, type Db, type Statement } from "../../db/sql.ts";
-import { ruleId } from "../definitions/domain/event-rules.ts";
-import type { EventRule } from "../definitions/domain/program.ts";
-import { RESTART_MS_MAX } from "../../engine/deployments/domain/manifest.ts";
-import type { Templates } from "../../engine/deployments/domain/templates.ts";
+import { isAmong, type Among, type DueItem } from "../../../db/among.ts";
+import { bigintArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import { sql, type Db, type Statement } from "../../../db/sql.ts";
+import { ruleId } from "../../definitions/domain/event-rules.ts";
+import type { EventRule } from "../../definitions/domain/program.ts";
+import { RESTART_MS_MAX } from "../../../engine/deployments/domain/manifest.ts";
+import type { Templates } from "../../../engine/deployments/domain/templates.ts";
 
 /** Runs of any workflow that one statement looks at. */
 const SCANNED_MAX = 10_000;

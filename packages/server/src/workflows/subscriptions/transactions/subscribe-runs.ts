@@ -1,8 +1,8 @@
 /** Keeps the keys by which app events find runs. Whatever creates or revives a run, or changes its input, calls one of these. */
 import type { Transaction } from "../../../db/transaction.ts";
 import { ruleId, keysOfRun, rulesOfRun } from "../../definitions/domain/event-rules.ts";
-import { nameLock, passedEventsQueue } from "../../store/missed-event.ts";
-import * as store from "../../store/run-subscription.ts";
+import { nameLock, passedEventsQueue } from "../store/missed-event.ts";
+import * as store from "../store/run-subscription.ts";
 import { programOf } from "../../definitions/transactions/programs.ts";
 import type { DecidedRun, RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
 import type { RunState } from "../../runs/domain/run-state.ts";

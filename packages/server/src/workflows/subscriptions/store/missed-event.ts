@@ -1,6 +1,6 @@
 /** Statements about the app events that had a run's key and have not reached it. */
-import { textArray } from "../../db/array-parameter.ts";
-import { sql, type Db, type Statement } from "../../db/sql.ts";
+import { textArray } from "../../../db/array-parameter.ts";
+import { sql, type Db, type Statement } from "../../../db/sql.ts";
 
 /** Takes advisory locks until the end of the transaction. */
 export async function nameLock(
