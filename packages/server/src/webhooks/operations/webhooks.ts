@@ -23,7 +23,7 @@ import type {
 } from "../domain/webhook.ts";
 import { deliveryList, type DeliveryRow } from "../store/delivery.ts";
 import * as store from "../store/webhook.ts";
-import { requireNewServers } from "../../workflows/store/run-key.ts";
+import { requireNewServers } from "../../workflows/mailboxes/store/run-key.ts";
 import { requireAppEvents } from "../../engine/jobs/store/old-server.ts";
 
 export interface WebhookContext extends EngineContext {

@@ -26,8 +26,8 @@ import {
   type Message,
   type Sent,
 } from "../runs/domain/message.ts";
-import { runIdFind } from "../store/run-key.ts";
-import { messageFind, publishedList, type MessageRow } from "../store/run-message.ts";
+import { runIdFind } from "../mailboxes/store/run-key.ts";
+import { messageFind, publishedList, type MessageRow } from "../mailboxes/store/run-message.ts";
 import { runOutcome } from "../runs/store/run.ts";
 import {
   atAddress,

@@ -23,7 +23,7 @@ import { batchBudget, decideRun } from "./decide-run.ts";
 import { programOf } from "../definitions/transactions/programs.ts";
 import type { Children, DecidedRun, RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
 import { writeRuns } from "./write-runs.ts";
-import { closeMailbox } from "./messages/settle-messages.ts";
+import { closeMailbox } from "../mailboxes/transactions/settle-messages.ts";
 import { resumeEvents } from "../subscriptions/transactions/missed-events.ts";
 import { subscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
 import { passAwaitedTick } from "./repairs/awaited-tick.ts";

@@ -8,7 +8,7 @@ import { runChildFailure } from "../runs/store/run-tree.ts";
 import { chooseDecider } from "./deciders/choose-decider.ts";
 import { RUN_BUDGET_MIN, type LockedRun } from "./deciders/decider.ts";
 import type { BatchBudget, DecidedRun, RunParts } from "../runs/transactions/run-dependencies.ts";
-import { closeMailbox } from "./messages/settle-messages.ts";
+import { closeMailbox } from "../mailboxes/transactions/settle-messages.ts";
 
 /** What the runs of one transaction share. */
 export function batchBudget(): BatchBudget {

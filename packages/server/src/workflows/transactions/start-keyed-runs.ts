@@ -26,7 +26,7 @@ import { startRuns } from "./advance-runs.ts";
 import { replaceDebouncedRuns } from "./debounce-runs.ts";
 import type { RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
-import { claimUniqueKeys } from "./messages/unique-keys.ts";
+import { claimUniqueKeys } from "../mailboxes/transactions/unique-keys.ts";
 import { subscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
 
 export interface RunKeys {

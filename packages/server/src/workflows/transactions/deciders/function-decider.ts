@@ -34,7 +34,7 @@ import {
   SELF,
 } from "../../functions/store/function-record.ts";
 import { runCommandInsert } from "../../runs/store/run-command.ts";
-import { outgoingInsert } from "../../store/run-outgoing.ts";
+import { outgoingInsert } from "../../mailboxes/store/run-outgoing.ts";
 import { runDescendantsForget, runsEndedWith } from "../../runs/store/run-tree.ts";
 import {
   runEndRead,
@@ -47,8 +47,8 @@ import {
 import { claimTakeDue } from "../../store/step-claim.ts";
 import { timerDeleteTimeouts, timerDeleteWaits } from "../../runs/store/timer.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
-import { offerMessages, restoreMessages } from "../messages/read-messages.ts";
-import { settleMessages } from "../messages/settle-messages.ts";
+import { offerMessages, restoreMessages } from "../../mailboxes/transactions/read-messages.ts";
+import { settleMessages } from "../../mailboxes/transactions/settle-messages.ts";
 import type { Children, RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { leaveLines } from "../step-limits.ts";
 import type { Decider, LockedRun } from "./decider.ts";

@@ -9,7 +9,7 @@ import { packStep } from "../../definitions/domain/program.ts";
 import { readState } from "../../runs/domain/run-state.ts";
 import { runValueSave } from "../../runs/store/run-value.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
-import { messageForGraph } from "../messages/read-messages.ts";
+import { messageForGraph } from "../../mailboxes/transactions/read-messages.ts";
 import { ValueReader } from "../../runs/transactions/read-values.ts";
 import type { Children, DecidedRun, RunParts, Writes } from "../../runs/transactions/run-dependencies.ts";
 import { RUN_BUDGET_MIN, type Decider } from "./decider.ts";

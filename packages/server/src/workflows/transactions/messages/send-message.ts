@@ -20,7 +20,7 @@ import {
   MAILBOX_COUNT_MAX,
 } from "../../functions/domain/mailbox.ts";
 import { addressNotFound, isOtherPayload, type Message } from "../../runs/domain/message.ts";
-import { requireNewServers, runIdAt, runIdFind } from "../../store/run-key.ts";
+import { requireNewServers, runIdAt, runIdFind } from "../../mailboxes/store/run-key.ts";
 import {
   mailboxSet,
   messageFind,
@@ -28,7 +28,7 @@ import {
   messagePayload,
   type MessageRow,
   type OfEvent,
-} from "../../store/run-message.ts";
+} from "../../mailboxes/store/run-message.ts";
 import { runLock, runLockOne, runOutcome, type RunRow } from "../../runs/store/run.ts";
 import { advanceRuns } from "../advance-runs.ts";
 import { runFinished } from "../change-runs.ts";
@@ -36,7 +36,7 @@ import { deciderOf } from "../deciders/choose-decider.ts";
 import { handSignals } from "../hand-signals.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns } from "../start-limited-runs.ts";
-import { claimUniqueKeys, prepareStart } from "./unique-keys.ts";
+import { claimUniqueKeys, prepareStart } from "../../mailboxes/transactions/unique-keys.ts";
 
 export interface Delivery extends Message, OfEvent {
   readonly id: string;

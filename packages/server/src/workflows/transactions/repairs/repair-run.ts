@@ -44,7 +44,7 @@ import { planRelatives } from "./plan-relatives.ts";
 import { requireRoom } from "../run-limits.ts";
 import type { DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { resumeEventsOrRefuse } from "../../subscriptions/transactions/missed-events.ts";
-import { reclaimUniqueKey } from "../messages/unique-keys.ts";
+import { reclaimUniqueKey } from "../../mailboxes/transactions/unique-keys.ts";
 import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 import { lockRun, unlessRefused, type ChangedRun } from "../change-runs.ts";
 

@@ -19,7 +19,7 @@ import { programOf } from "../../definitions/transactions/programs.ts";
 import { lockForEnds, wakeWaiting } from "../run-limits.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { resumeEventsOrRefuse } from "../../subscriptions/transactions/missed-events.ts";
-import { reclaimUniqueKey } from "../messages/unique-keys.ts";
+import { reclaimUniqueKey } from "../../mailboxes/transactions/unique-keys.ts";
 import { resubscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 import { unlessRefused, type ChangedRun } from "../change-runs.ts";
 import { readmitTick } from "./awaited-tick.ts";

@@ -8,7 +8,7 @@ import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import { keyHashOf, type KeyAddress, type KeyedStart } from "../../runs/domain/message.ts";
 import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
-import { keyClaim, requireNewServers } from "../../store/run-key.ts";
+import { keyClaim, requireNewServers } from "../store/run-key.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { workflowProgram } from "../../definitions/store/workflow.ts";
 import type { RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";

@@ -1,8 +1,8 @@
 /** Statements about the steps by which functions send to, ask and join other runs. */
-import { dueIn, isAmong, type Among, type DueItem } from "../../db/among.ts";
-import { sql, type Db } from "../../db/sql.ts";
-import type { Outgoing } from "../runs/domain/message.ts";
-import type { RunRow } from "../runs/store/run.ts";
+import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
+import { sql, type Db } from "../../../db/sql.ts";
+import type { Outgoing } from "../../runs/domain/message.ts";
+import type { RunRow } from "../../runs/store/run.ts";
 
 export interface OutgoingRow {
   readonly id: string;

@@ -1,18 +1,18 @@
 /** Statements about the messages and the published state of runs. Only a transaction that holds the run's lock changes them. */
-import { bigintArray } from "../../db/array-parameter.ts";
-import { sql, type Db } from "../../db/sql.ts";
-import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
-import type { Mailbox } from "../functions/domain/mailbox.ts";
+import { bigintArray } from "../../../db/array-parameter.ts";
+import { sql, type Db } from "../../../db/sql.ts";
+import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
+import type { Mailbox } from "../../functions/domain/mailbox.ts";
 import {
   keyHashOf,
   startOf,
   type Address,
   type KeyedStart,
   type Message,
-} from "../runs/domain/message.ts";
+} from "../../runs/domain/message.ts";
 import { runIdAt } from "./run-key.ts";
-import { hasOtherKey, type RunSubscription } from "../subscriptions/store/run-subscription.ts";
-import type { RunRow } from "../runs/store/run.ts";
+import { hasOtherKey, type RunSubscription } from "../../subscriptions/store/run-subscription.ts";
+import type { RunRow } from "../../runs/store/run.ts";
 
 export interface MessageRow {
   readonly run_id: string;

@@ -15,7 +15,7 @@ import {
   messagesUnanswered,
   messagesUnread,
   messageTake,
-} from "../../store/run-message.ts";
+} from "../store/run-message.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 
 /** @param state is changed */
