@@ -25,8 +25,8 @@ import {
 } from "./runs/store/run-retention.ts";
 import { unresolvedPrune } from "./runs/store/run-unresolved.ts";
 import { LargeHistories } from "./runs/dispatch/large-histories.ts";
-import { StepLines } from "./dispatch/step-lines.ts";
-import { claimPrune, stepKeyPrune } from "./store/step-claim.ts";
+import { StepLines } from "./limits/dispatch/step-queues.ts";
+import { claimPrune, stepKeyPrune } from "./limits/store/step-claim.ts";
 import { timerNextDue } from "./runs/store/timer.ts";
 import { deciderOf } from "./transactions/deciders/choose-decider.ts";
 import { failWaking, fireDueTimers } from "./transactions/fire-timers.ts";

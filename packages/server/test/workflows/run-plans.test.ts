@@ -10,7 +10,7 @@ import {
   runLimited,
   runLimitUse,
   runsHoldingUp,
-} from "../../src/workflows/store/run-limit.ts";
+} from "../../src/workflows/limits/store/run-limit.ts";
 import { runInsert, runLock, type NewRun } from "../../src/workflows/runs/store/run.ts";
 import { endDeadlocks } from "../../src/workflows/transactions/end-deadlocks.ts";
 import { keepProgram } from "../../src/workflows/definitions/transactions/keep-program.ts";

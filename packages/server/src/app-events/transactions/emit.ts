@@ -16,7 +16,7 @@ import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
 import { isOtherPayload } from "../../workflows/runs/domain/message.ts";
 import { nameLock } from "../../workflows/subscriptions/store/missed-event.ts";
 import { runLock } from "../../workflows/runs/store/run.ts";
-import { lockForEnds } from "../../workflows/transactions/run-limits.ts";
+import { lockForEnds } from "../../workflows/limits/transactions/run-limits.ts";
 import type { Emitted } from "../domain/app-event.ts";
 import {
   quarantined,

@@ -16,8 +16,8 @@ import { runAncestors, runChildren, type AncestorRow } from "../runs/store/run-t
 import * as store from "../runs/store/run.ts";
 import { resumeTimer, timerInsert } from "../runs/store/timer.ts";
 import { startFollower } from "./child-runs.ts";
-import { adoptDeadTurns } from "./dead-turns.ts";
-import { behindEarlierRuns } from "./debounce-runs.ts";
+import { adoptDeadTurns } from "../limits/transactions/dead-tickets.ts";
+import { behindEarlierRuns } from "../limits/transactions/debounce-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { batchBudget, decideRun } from "./decide-run.ts";
 import { programOf } from "../definitions/transactions/programs.ts";

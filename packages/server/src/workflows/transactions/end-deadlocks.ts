@@ -7,7 +7,7 @@
 import type { Transaction } from "../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { findDeadlocks } from "../definitions/domain/run-limit.ts";
-import * as store from "../store/run-limit.ts";
+import * as store from "../limits/store/run-limit.ts";
 import type { RunRow } from "../runs/store/run.ts";
 import { timerInsert } from "../runs/store/timer.ts";
 import { breakRuns } from "./advance-runs.ts";

@@ -15,7 +15,7 @@ import { limitKeyLock } from "../../engine/limits/store/permit.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
 import { locksOf } from "../../engine/limits/transactions/key-locks.ts";
 import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
-import { waitsToPass } from "../domain/key-deadlocks.ts";
+import { waitsToPass } from "../limits/domain/key-deadlocks.ts";
 import { warn } from "../runs/domain/unresolved.ts";
 import { runLock } from "../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";

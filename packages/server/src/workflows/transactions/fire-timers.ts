@@ -19,7 +19,7 @@ import { advanceRuns, failRuns, PARENT_ENDS } from "./advance-runs.ts";
 import { childEnded } from "./child-runs.ts";
 import { endDeadlocks } from "./end-deadlocks.ts";
 import { handSignals } from "./hand-signals.ts";
-import { passLimits } from "./run-limits.ts";
+import { passLimits } from "../limits/transactions/run-limits.ts";
 import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 
 /** Advances up to `limit` runs whose timers are due. @returns how many there were, and what that caused */

@@ -15,7 +15,7 @@ import {
 import { runLock } from "../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
 import type { RunParts } from "../runs/transactions/run-dependencies.ts";
-import { exchangePermits, type LimitedCheckpoint } from "./step-limits.ts";
+import { exchangePermits, type LimitedCheckpoint } from "../limits/transactions/step-limits.ts";
 
 /** May be repeated when its answer was lost. @param checkpoints of different runs @returns the fences that held, as they were before */
 export async function writeCheckpoints(

@@ -28,8 +28,8 @@ import {
   type NewTimer,
 } from "../runs/store/timer.ts";
 import { rootOf } from "./child-runs.ts";
-import { passDeadTurns } from "./dead-turns.ts";
-import { lockForEnds, wakeWaiting } from "./run-limits.ts";
+import { passDeadTurns } from "../limits/transactions/dead-tickets.ts";
+import { lockForEnds, wakeWaiting } from "../limits/transactions/run-limits.ts";
 import type { DecidedRun, RunParts } from "../runs/transactions/run-dependencies.ts";
 import { subscribeRuns, unsubscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
 

@@ -122,7 +122,7 @@ export interface Step {
   readonly mayRead?: readonly number[] | undefined;
 }
 
-/** What the failure of a step does with the ordered keys that its dead job blocks. See transactions/dead-turns.ts. */
+/** What the failure of a step does with the ordered keys that its dead job blocks. See limits/transactions/dead-tickets.ts. */
 export const KEY_ON_FAILURE = ["release", "keep"] as const;
 export type KeyOnFailure = (typeof KEY_ON_FAILURE)[number];
 

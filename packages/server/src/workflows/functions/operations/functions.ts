@@ -17,7 +17,7 @@ import { compensationOf, planOf } from "../domain/history.ts";
 import { recordList, recordPages } from "../store/function-record.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import { runStartRead } from "../../runs/store/run-tree.ts";
-import { claimUse } from "../../store/step-claim.ts";
+import { claimUse } from "../../limits/store/step-claim.ts";
 import { wakeFunction } from "../../transactions/write-checkpoints.ts";
 import type { WorkflowContext } from "../../operations/context.ts";
 import { requireRun } from "../../runs/operations/run-reads.ts";

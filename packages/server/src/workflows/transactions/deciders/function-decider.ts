@@ -44,13 +44,13 @@ import {
   runResume,
   type RunRow,
 } from "../../runs/store/run.ts";
-import { claimTakeDue } from "../../store/step-claim.ts";
+import { claimTakeDue } from "../../limits/store/step-claim.ts";
 import { timerDeleteTimeouts, timerDeleteWaits } from "../../runs/store/timer.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
 import { offerMessages, restoreMessages } from "../../mailboxes/transactions/read-messages.ts";
 import { settleMessages } from "../../mailboxes/transactions/settle-messages.ts";
 import type { Children, RunParts } from "../../runs/transactions/run-dependencies.ts";
-import { leaveLines } from "../step-limits.ts";
+import { leaveLines } from "../../limits/transactions/step-limits.ts";
 import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_STEPS } from "./function-steps.ts";
 import { pinToWorker, writePin } from "./pin-runs.ts";

@@ -1,7 +1,7 @@
 /** A repaired run of a tick is paused while its schedule's `overlap` does not let it run. See schedules/transactions/redriven-ticks.ts. */
 import type { Transaction } from "../../../db/transaction.ts";
 import { TICK_AWAITED, TICK_AWAITED_POLL_MS } from "../../../engine/jobs/domain/job.ts";
-import { runEndTickWait } from "../../store/run-limit.ts";
+import { runEndTickWait } from "../../limits/store/run-limit.ts";
 import { runPause, type RunRow } from "../../runs/store/run.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";

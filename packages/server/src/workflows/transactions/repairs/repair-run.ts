@@ -41,7 +41,7 @@ import type { LockedRun } from "../deciders/decider.ts";
 import { readmitTick } from "./awaited-tick.ts";
 import { guardRepair, guardRestart } from "./guard-repair.ts";
 import { planRelatives } from "./plan-relatives.ts";
-import { requireRoom } from "../run-limits.ts";
+import { requireRoom } from "../../limits/transactions/run-limits.ts";
 import type { DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { resumeEventsOrRefuse } from "../../subscriptions/transactions/missed-events.ts";
 import { reclaimUniqueKey } from "../../mailboxes/transactions/unique-keys.ts";

@@ -16,7 +16,7 @@ import { workflowFind } from "../../definitions/store/workflow.ts";
 import { advanceRuns } from "../advance-runs.ts";
 import { guardRestart } from "./guard-repair.ts";
 import { programOf } from "../../definitions/transactions/programs.ts";
-import { lockForEnds, wakeWaiting } from "../run-limits.ts";
+import { lockForEnds, wakeWaiting } from "../../limits/transactions/run-limits.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { resumeEventsOrRefuse } from "../../subscriptions/transactions/missed-events.ts";
 import { reclaimUniqueKey } from "../../mailboxes/transactions/unique-keys.ts";

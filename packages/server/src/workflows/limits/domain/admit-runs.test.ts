@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import type { WhenFull } from "../../engine/limits/domain/when-full.ts";
+import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import { admitRuns } from "./admit-runs.ts";
 
 describe("new runs with a limit", () => {

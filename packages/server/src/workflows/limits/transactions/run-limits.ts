@@ -4,14 +4,14 @@
  * Locks are taken in this order: runs, their schedules, the keys of their limits, jobs that start. So these functions never lock a
  * run that waits: a run that ends sends the next ones a timer, and each finds out for itself whether there is room.
  */
-import { AppError } from "../../base/errors.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import { lockOwners, type JobOwners } from "../../engine/jobs/transactions/job-owner.ts";
-import { locksOf } from "../../engine/limits/transactions/key-locks.ts";
+import { AppError } from "../../../base/errors.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { lockOwners, type JobOwners } from "../../../engine/jobs/transactions/job-owner.ts";
+import { locksOf } from "../../../engine/limits/transactions/key-locks.ts";
 import { runsWithRoom } from "../domain/admit-runs.ts";
 import * as store from "../store/run-limit.ts";
-import type { RunRow } from "../runs/store/run.ts";
-import { timerInsert } from "../runs/store/timer.ts";
+import type { RunRow } from "../../runs/store/run.ts";
+import { timerInsert } from "../../runs/store/timer.ts";
 
 /** Locks what changes when these locked runs end: first their schedules, then the keys of their limits. @param others are locked with those */
 export async function lockForEnds(

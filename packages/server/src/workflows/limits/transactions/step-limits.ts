@@ -3,21 +3,21 @@
  *
  * Only a checkpoint takes permits, so a worker is there to use them at once. They count only while the job that sent it runs, so
  * none can leak. A step that gets none waits in a line. When its turn comes, a timer wakes its run, which records `due`, and its
- * worker asks again. Checkpoints move the lines of their keys; dispatch/step-lines.ts finds what has changed without one.
+ * worker asks again. Checkpoints move the lines of their keys; limits/dispatch/step-queues.ts finds what has changed without one.
  *
  * A namespace has one lock for this, taken after runs and jobs: a step's keys lead to the keys of others, in any order.
  */
-import type { Db } from "../../db/db.ts";
-import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { limitsToClose, type PermitKey } from "../../engine/limits/domain/permits.ts";
-import type { CheckedRecord } from "../functions/domain/checked-record.ts";
-import type { FunctionDraft } from "../functions/domain/function-draft.ts";
-import { isFinal } from "../functions/domain/history.ts";
-import { answerTo, keyOf } from "../functions/domain/step-limit.ts";
-import { decideTurns, type Claim } from "../domain/functions/step-turns.ts";
-import type { HeldCheckpoint } from "../functions/store/function-record.ts";
+import type { Db } from "../../../db/db.ts";
+import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import { limitsToClose, type PermitKey } from "../../../engine/limits/domain/permits.ts";
+import type { CheckedRecord } from "../../functions/domain/checked-record.ts";
+import type { FunctionDraft } from "../../functions/domain/function-draft.ts";
+import { isFinal } from "../../functions/domain/history.ts";
+import { answerTo, keyOf } from "../../functions/domain/step-limit.ts";
+import { decideTurns, type Claim } from "../domain/step-admission.ts";
+import type { HeldCheckpoint } from "../../functions/store/function-record.ts";
 import * as store from "../store/step-claim.ts";
-import { resumeTimer, timerInsert } from "../runs/store/timer.ts";
+import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 
 /** Steps of one line that a transaction looks at. */
 const LINE_MAX = 100;

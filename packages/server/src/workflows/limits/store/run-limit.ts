@@ -1,12 +1,12 @@
-/** Statements about limits of runs. How they work: workflows/transactions/run-limits.ts. */
-import { integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
-import type { Db } from "../../db/db.ts";
-import { sql } from "../../db/sql.ts";
-import { KEY_LOCK } from "../../engine/limits/store/permit.ts";
+/** Statements about limits of runs. How they work: workflows/limits/transactions/run-limits.ts. */
+import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql } from "../../../db/sql.ts";
+import { KEY_LOCK } from "../../../engine/limits/store/permit.ts";
 import type { WaitingRun } from "../domain/admit-runs.ts";
-import type { RunLimit } from "../runs/store/run.ts";
-import { TICK_AWAITED } from "../../engine/jobs/domain/job.ts";
-import { awaitsTick } from "../../engine/jobs/store/awaited-tick.ts";
+import type { RunLimit } from "../../runs/store/run.ts";
+import { TICK_AWAITED } from "../../../engine/jobs/domain/job.ts";
+import { awaitsTick } from "../../../engine/jobs/store/awaited-tick.ts";
 
 /** A run that has a limit key and does not wait. */
 export interface RunHolder {

@@ -1,5 +1,5 @@
 /** Moves the lines of limited steps after what no checkpoint tells of: a lost worker, a pause, a resume, a run that has ended. */
-import type { LoopParts } from "../../engine/background/dispatch/due-batches.ts";
+import type { LoopParts } from "../../../engine/background/dispatch/due-batches.ts";
 import { claimLines, claimLock, type Line } from "../store/step-claim.ts";
 import { moveLines } from "../transactions/step-limits.ts";
 

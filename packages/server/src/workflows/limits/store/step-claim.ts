@@ -1,10 +1,10 @@
 /** Statements about the steps that have permits of limits, or wait for them. */
-import { integerArray, textArray } from "../../db/array-parameter.ts";
-import { ms } from "../../db/clock.ts";
-import type { Db } from "../../db/db.ts";
-import { sql, type Statement } from "../../db/sql.ts";
-import type { StepLimitUseView } from "../../engine/limits/domain/limit-view.ts";
-import type { StepLimit } from "../functions/domain/checked-record.ts";
+import { integerArray, textArray } from "../../../db/array-parameter.ts";
+import { ms } from "../../../db/clock.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import type { StepLimitUseView } from "../../../engine/limits/domain/limit-view.ts";
+import type { StepLimit } from "../../functions/domain/checked-record.ts";
 
 /** The class of the advisory locks: "step" in ASCII. */
 const CLAIM_LOCK = 0x73746570;

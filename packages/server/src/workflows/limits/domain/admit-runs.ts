@@ -1,5 +1,5 @@
 /** Decides which of several new runs start, where at most so many with one key run at the same time. */
-import type { WhenFull } from "../../engine/limits/domain/when-full.ts";
+import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 
 export interface NewLimitedRun {
   readonly id: string;

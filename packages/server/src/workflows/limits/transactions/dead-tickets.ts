@@ -5,21 +5,21 @@
  * those of its descendants pass. All others wait until the failure is known to be handled, which a step can declare with `keyOnFailure`.
  * If that makes runs wait for each other, end-key-deadlocks.ts lets one of them pass.
  */
-import type { Db } from "../../db/db.ts";
+import type { Db } from "../../../db/db.ts";
 import {
   deadTurnAdopt,
   deadTurnPass,
   DECLARED_STEPS,
   type Handled,
-} from "../../engine/ordering/store/dead-ticket.ts";
-import { NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
-import type { Happening } from "../runs/domain/decision.ts";
-import { isRepair } from "../functions/domain/decide-function.ts";
-import { waitsOf } from "../functions/domain/function-state.ts";
-import { unpackStep, type KeyOnFailure, type Program } from "../definitions/domain/program.ts";
-import type { RunState } from "../runs/domain/run-state.ts";
-import type { DecidedRun } from "../runs/transactions/run-dependencies.ts";
+} from "../../../engine/ordering/store/dead-ticket.ts";
+import { NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import { wakeFirst } from "../../../engine/ordering/transactions/tickets.ts";
+import type { Happening } from "../../runs/domain/decision.ts";
+import { isRepair } from "../../functions/domain/decide-function.ts";
+import { waitsOf } from "../../functions/domain/function-state.ts";
+import { unpackStep, type KeyOnFailure, type Program } from "../../definitions/domain/program.ts";
+import type { RunState } from "../../runs/domain/run-state.ts";
+import type { DecidedRun } from "../../runs/transactions/run-dependencies.ts";
 
 interface UndecidedRun {
   readonly id: string;

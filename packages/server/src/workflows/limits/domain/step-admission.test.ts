@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { decideTurns, type Claim } from "./step-turns.ts";
+import { decideTurns, type Claim } from "./step-admission.ts";
 
 const DAY_MS = 86_400_000;
 

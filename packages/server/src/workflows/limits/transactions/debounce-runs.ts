@@ -1,16 +1,16 @@
 /** Lets new runs with debounce keys replace the runs that have the same keys and have not started. The keys work as those of jobs. */
-import type { Db } from "../../db/db.ts";
-import type { Debounce } from "../../engine/jobs/domain/job-spec.ts";
+import type { Db } from "../../../db/db.ts";
+import type { Debounce } from "../../../engine/jobs/domain/job-spec.ts";
 import {
   debounceHold,
   debounceLock,
   idempotencyRedirect,
-} from "../../engine/submit/store/debounce.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { startsAtMs, type RunDelay } from "../runs/domain/run-state.ts";
-import { runLock, runOutcome, runReplace, type RunRow } from "../runs/store/run.ts";
-import { resumeTimer, timerInsert } from "../runs/store/timer.ts";
-import type { RunStart } from "../runs/transactions/run-dependencies.ts";
+} from "../../../engine/submit/store/debounce.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import { startsAtMs, type RunDelay } from "../../runs/domain/run-state.ts";
+import { runLock, runOutcome, runReplace, type RunRow } from "../../runs/store/run.ts";
+import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
+import type { RunStart } from "../../runs/transactions/run-dependencies.ts";
 
 export interface DebouncedRun {
   readonly start: RunStart;
