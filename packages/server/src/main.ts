@@ -37,7 +37,7 @@ import type { StartOptions } from "./startup/startup.ts";
 import { streamModule } from "./streams/module.ts";
 import { valueModule } from "./values/module.ts";
 import { webhookModule } from "./webhooks/module.ts";
-import { passTime, type PassedTime } from "./workflows/dispatch/pass-time.ts";
+import { passTime, type PassedTime } from "./workflows/decisions/dispatch/pass-time.ts";
 import { workflowModule } from "./workflows/module.ts";
 
 export interface RunningServer extends Ports {

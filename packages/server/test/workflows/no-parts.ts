@@ -2,7 +2,7 @@ import { CONDUCTOR_TRANSLATIONS } from "../../src/compat/conductor/translations.
 import { Untidy } from "../../src/engine/jobs/domain/untidy.ts";
 import { NO_EFFECTS } from "../../src/engine/jobs/transactions/effects.ts";
 import { ApprovalLinks } from "../../src/workflows/approvals/transactions/approval-links.ts";
-import { deciderOf } from "../../src/workflows/transactions/deciders/choose-decider.ts";
+import { deciderOf } from "../../src/workflows/decisions/transactions/deciders/choose-decider.ts";
 import { HistoryFeed } from "../../src/workflows/functions/transactions/history-feed.ts";
 import { Journals } from "../../src/workflows/interpreters/transactions/journals.ts";
 import { Programs } from "../../src/workflows/definitions/transactions/programs.ts";

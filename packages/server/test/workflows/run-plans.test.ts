@@ -12,7 +12,7 @@ import {
   runsHoldingUp,
 } from "../../src/workflows/limits/store/run-limit.ts";
 import { runInsert, runLock, type NewRun } from "../../src/workflows/runs/store/run.ts";
-import { endDeadlocks } from "../../src/workflows/transactions/end-deadlocks.ts";
+import { endDeadlocks } from "../../src/workflows/decisions/transactions/end-deadlocks.ts";
 import { keepProgram } from "../../src/workflows/definitions/transactions/keep-program.ts";
 import { aroundQueries } from "../around-queries.ts";
 import { aDatabase } from "../database.ts";

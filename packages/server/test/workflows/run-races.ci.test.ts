@@ -8,7 +8,7 @@ import { sql } from "../../src/db/sql.ts";
 import type { JobDelivery } from "../../src/engine/workers/dispatch/worker-session.ts";
 import type { RunView } from "../../src/workflows/runs/domain/run-view.ts";
 import { runFinish, runLock } from "../../src/workflows/runs/store/run.ts";
-import { pauseRun } from "../../src/workflows/transactions/change-runs.ts";
+import { pauseRun } from "../../src/workflows/decisions/transactions/change-runs.ts";
 import { anEngine, aPlayedWorker, type PlayedWorker, type StartedEngine } from "../an-engine.ts";
 import { aroundQueries } from "../around-queries.ts";
 import { aDatabase } from "../database.ts";

@@ -7,7 +7,7 @@ import type { RunStarts } from "../dispatch/run-starts.ts";
 import type { StepPlaces } from "../interpreters/dispatch/polled-steps.ts";
 import type { WorkflowLookup } from "../definitions/dispatch/workflow-lookup.ts";
 import type { RunParts } from "../runs/transactions/run-dependencies.ts";
-import type { Checkpoints } from "../dispatch/checkpoints.ts";
+import type { Checkpoints } from "../decisions/dispatch/checkpoints.ts";
 import type { AddressQueues } from "../dispatch/address-queues.ts";
 
 export interface WorkflowParts {

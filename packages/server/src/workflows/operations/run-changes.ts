@@ -27,7 +27,7 @@ import {
   resumeRun,
   runNotFound,
   type ChangedRun,
-} from "../transactions/change-runs.ts";
+} from "../decisions/transactions/change-runs.ts";
 import {
   commandRuns,
   planRepair,
@@ -38,8 +38,8 @@ import {
 } from "../transactions/repairs/repair-run.ts";
 import { planRedrive } from "../transactions/repairs/redrive-step.ts";
 import { restartRun } from "../transactions/repairs/restart-run.ts";
-import { deciderOf } from "../transactions/deciders/choose-decider.ts";
-import type { LockedRun } from "../transactions/deciders/decider.ts";
+import { deciderOf } from "../decisions/transactions/deciders/choose-decider.ts";
+import type { LockedRun } from "../decisions/transactions/deciders/decider.ts";
 import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
 import { requireRun } from "../runs/operations/run-reads.ts";
 import { approvedStep } from "../definitions/domain/approval-signal.ts";

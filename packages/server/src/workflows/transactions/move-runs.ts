@@ -5,8 +5,8 @@ import { missingVersionText } from "../../engine/jobs/domain/code-versions.ts";
 import { codeVersionQueues } from "../../engine/workers/store/code-version.ts";
 import { jobLockMany } from "../../engine/jobs/store/job-change.ts";
 import type { Effects } from "../../engine/jobs/transactions/effects.ts";
-import { advanceRuns } from "./advance-runs.ts";
-import { lockLive, type ChangedRun } from "./change-runs.ts";
+import { advanceRuns } from "../decisions/transactions/advance-runs.ts";
+import { lockLive, type ChangedRun } from "../decisions/transactions/change-runs.ts";
 
 export interface MoveRequest {
   /** A repeat with it begins nothing. */

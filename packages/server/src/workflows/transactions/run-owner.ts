@@ -8,7 +8,7 @@ import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { EndedJob, JobOwner } from "../../engine/jobs/transactions/job-owner.ts";
 import { runHold, runLock, type RunRow } from "../runs/store/run.ts";
 import { attemptsTimedOut } from "../runs/store/step-attempt.ts";
-import { advanceRuns, failRuns } from "./advance-runs.ts";
+import { advanceRuns, failRuns } from "../decisions/transactions/advance-runs.ts";
 import { redriveStep } from "./repairs/redrive-step.ts";
 import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 

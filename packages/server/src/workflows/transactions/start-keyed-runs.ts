@@ -22,7 +22,7 @@ import type { RunFingerprints } from "../runs/domain/run-fingerprints.ts";
 import type { StartedRun } from "../runs/domain/run-view.ts";
 import { runOutcome, runsPresent, runStartFacts } from "../runs/store/run.ts";
 import { programOfRun } from "../definitions/store/workflow.ts";
-import { startRuns } from "./advance-runs.ts";
+import { startRuns } from "../decisions/transactions/advance-runs.ts";
 import { replaceDebouncedRuns } from "../limits/transactions/debounce-runs.ts";
 import type { RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";

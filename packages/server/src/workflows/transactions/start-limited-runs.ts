@@ -8,7 +8,7 @@ import { initialState, writeState } from "../runs/domain/run-state.ts";
 import { runLimited, type LimitKey } from "../limits/store/run-limit.ts";
 import { runInsert } from "../runs/store/run.ts";
 import { timerInsert } from "../runs/store/timer.ts";
-import { ROOT, startRuns } from "./advance-runs.ts";
+import { ROOT, startRuns } from "../decisions/transactions/advance-runs.ts";
 import { programOf } from "../definitions/transactions/programs.ts";
 import { limitReached, lockLimits, nameOf } from "../limits/transactions/run-limits.ts";
 import type { RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";

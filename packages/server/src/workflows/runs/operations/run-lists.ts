@@ -29,7 +29,7 @@ import type { Retry } from "../domain/retry-plan.ts";
 import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
 import { lookUpByIndex, runCount, runList, type RunCountRow } from "../store/run-list.ts";
 import { runFull, toSummary } from "../store/run-read.ts";
-import { changeRun } from "../../transactions/change-runs.ts";
+import { changeRun } from "../../decisions/transactions/change-runs.ts";
 import { CHANGES_RUN, type WorkflowContext } from "../../operations/context.ts";
 import { apply, planOf, retryOf, retryRun, RUN_CHANGES } from "../../operations/run-changes.ts";
 import { SUMMARY_PAYLOADS } from "./run-reads.ts";

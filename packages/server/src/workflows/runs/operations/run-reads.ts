@@ -28,9 +28,9 @@ import type {
 import * as runs from "../store/run-read.ts";
 import { runSubscriptionList } from "../../subscriptions/store/run-subscription.ts";
 import { runOutcome } from "../store/run.ts";
-import { runNotFound } from "../../transactions/change-runs.ts";
-import { deciderOf } from "../../transactions/deciders/choose-decider.ts";
-import type { Decider, StoredRun } from "../../transactions/deciders/decider.ts";
+import { runNotFound } from "../../decisions/transactions/change-runs.ts";
+import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
+import type { Decider, StoredRun } from "../../decisions/transactions/deciders/decider.ts";
 import { REQUEST_PAYLOADS, type WorkflowContext } from "../../operations/context.ts";
 
 export const SUMMARY_PAYLOADS = {

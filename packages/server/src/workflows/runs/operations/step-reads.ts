@@ -9,7 +9,7 @@ import { withoutOutput } from "../../../engine/jobs/operations/job-policy.ts";
 import { attemptList } from "../../../engine/jobs/store/job-read.ts";
 import type { StepDetailsView } from "../domain/run-history.ts";
 import type { StepView } from "../domain/run-view.ts";
-import { requireStep, SHOWN_ATTEMPTS_MAX } from "../../transactions/deciders/decider.ts";
+import { requireStep, SHOWN_ATTEMPTS_MAX } from "../../decisions/transactions/deciders/decider.ts";
 import type { WorkflowContext } from "../../operations/context.ts";
 import { readRun, stepsOfRun, type OpenedRun } from "./run-reads.ts";
 

@@ -9,7 +9,7 @@ import type { Transaction } from "../../../db/transaction.ts";
 import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
 import { missedCancelFind, missedSignalsQueue, nameLock } from "../store/missed-event.ts";
 import { runSubscriptionSetEnded } from "../store/run-subscription.ts";
-import type { LockedRun } from "../../transactions/deciders/decider.ts";
+import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { takeRules } from "./take-rules.ts";
 import type { EventRule } from "../../definitions/domain/program.ts";

@@ -19,7 +19,7 @@ import { requireNewServers, runIdFind } from "../../mailboxes/store/run-key.ts";
 import { mailboxSet, messageFind, messagePayload } from "../../mailboxes/store/run-message.ts";
 import * as store from "../../mailboxes/store/run-outgoing.ts";
 import { runEndRead, runLock, runOutcome } from "../../runs/store/run.ts";
-import { advanceRuns } from "../advance-runs.ts";
+import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { AddressChanged, atAddress, missingReply, sendMessage } from "./send-message.ts";
 

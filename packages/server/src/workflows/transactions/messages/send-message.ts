@@ -30,10 +30,10 @@ import {
   type OfEvent,
 } from "../../mailboxes/store/run-message.ts";
 import { runLock, runLockOne, runOutcome, type RunRow } from "../../runs/store/run.ts";
-import { advanceRuns } from "../advance-runs.ts";
-import { runFinished } from "../change-runs.ts";
-import { deciderOf } from "../deciders/choose-decider.ts";
-import { handSignals } from "../hand-signals.ts";
+import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
+import { runFinished } from "../../decisions/transactions/change-runs.ts";
+import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
+import { handSignals } from "../../decisions/transactions/hand-signals.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns } from "../start-limited-runs.ts";
 import { claimUniqueKeys, prepareStart } from "../../mailboxes/transactions/unique-keys.ts";

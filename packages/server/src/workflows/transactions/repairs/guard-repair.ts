@@ -8,7 +8,7 @@ import { runFull } from "../../runs/store/run-read.ts";
 import { runProgramsBelow } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { programFind, workflowProgram } from "../../definitions/store/workflow.ts";
-import { deciderOf } from "../deciders/choose-decider.ts";
+import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
 import type { Programs } from "../../definitions/transactions/programs.ts";
 import { recordedApprovals } from "../../functions/store/function-record.ts";
 

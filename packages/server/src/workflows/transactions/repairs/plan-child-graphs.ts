@@ -11,7 +11,7 @@ import { runIsSuperseded } from "../../runs/store/run-command.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import { runFinishedStateSet, runsFailedBelow, type FailedBelow } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
-import { isGraph } from "../deciders/choose-decider.ts";
+import { isGraph } from "../../decisions/transactions/deciders/choose-decider.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 
 /** Each takes a read of its state. */

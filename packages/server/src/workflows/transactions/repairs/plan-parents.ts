@@ -6,7 +6,7 @@ import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import type { RunRow } from "../../runs/store/run.ts";
-import { isItem } from "../advance-runs.ts";
+import { isItem } from "../../decisions/transactions/advance-runs.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { planOfGraph } from "./plan-child-graphs.ts";
 import { summaryOf } from "./function-summary.ts";

@@ -6,7 +6,7 @@ import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { Approver } from "../../approvals/domain/approvers.ts";
 import { UndecidedRepair, undecidedText } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
-import type { ChangedRun } from "../change-runs.ts";
+import type { ChangedRun } from "../../decisions/transactions/change-runs.ts";
 import { planRepair, repairRun, type DryRun } from "./repair-run.ts";
 
 /** Where the job belongs in its run. */

@@ -33,12 +33,12 @@ import { isAsListed, type ListedStep } from "../../runs/domain/dismissal.ts";
 import { runsEndedWith } from "../../runs/store/run-tree.ts";
 import * as store from "../../runs/store/run.ts";
 import { timerDeleteTimeouts } from "../../runs/store/timer.ts";
-import { advanceRuns, isItem } from "../advance-runs.ts";
-import { childEnded } from "../child-runs.ts";
-import { batchBudget, decideRun } from "../decide-run.ts";
-import { deciderOf } from "../deciders/choose-decider.ts";
-import type { LockedRun } from "../deciders/decider.ts";
-import { readmitTick } from "./awaited-tick.ts";
+import { advanceRuns, isItem } from "../../decisions/transactions/advance-runs.ts";
+import { childEnded } from "../../decisions/transactions/child-runs.ts";
+import { batchBudget, decideRun } from "../../decisions/transactions/decide-run.ts";
+import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
+import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
+import { readmitTick } from "../../decisions/transactions/awaited-tick.ts";
 import { guardRepair, guardRestart } from "./guard-repair.ts";
 import { planRelatives } from "./plan-relatives.ts";
 import { requireRoom } from "../../limits/transactions/run-limits.ts";
@@ -46,7 +46,7 @@ import type { DecidedRun, RunParts } from "../../runs/transactions/run-dependenc
 import { resumeEventsOrRefuse } from "../../subscriptions/transactions/missed-events.ts";
 import { reclaimUniqueKey } from "../../mailboxes/transactions/unique-keys.ts";
 import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
-import { lockRun, unlessRefused, type ChangedRun } from "../change-runs.ts";
+import { lockRun, unlessRefused, type ChangedRun } from "../../decisions/transactions/change-runs.ts";
 
 /**
  * A run that has ended goes on.

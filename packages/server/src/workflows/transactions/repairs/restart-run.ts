@@ -13,7 +13,7 @@ import { setUnresolved } from "../../runs/domain/unresolved.ts";
 import { runDescendantsForget } from "../../runs/store/run-tree.ts";
 import * as store from "../../runs/store/run.ts";
 import { workflowFind } from "../../definitions/store/workflow.ts";
-import { advanceRuns } from "../advance-runs.ts";
+import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
 import { guardRestart } from "./guard-repair.ts";
 import { programOf } from "../../definitions/transactions/programs.ts";
 import { lockForEnds, wakeWaiting } from "../../limits/transactions/run-limits.ts";
@@ -21,8 +21,8 @@ import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { resumeEventsOrRefuse } from "../../subscriptions/transactions/missed-events.ts";
 import { reclaimUniqueKey } from "../../mailboxes/transactions/unique-keys.ts";
 import { resubscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
-import { unlessRefused, type ChangedRun } from "../change-runs.ts";
-import { readmitTick } from "./awaited-tick.ts";
+import { unlessRefused, type ChangedRun } from "../../decisions/transactions/change-runs.ts";
+import { readmitTick } from "../../decisions/transactions/awaited-tick.ts";
 import { lockRevived, reopenParent, requireIndependent, requireOwnRoom } from "./repair-run.ts";
 
 export interface Restart {

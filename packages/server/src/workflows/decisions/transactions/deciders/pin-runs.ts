@@ -1,18 +1,18 @@
 /** Pins the locked run of a function to the code version of the worker that sends its first records. */
-import type { Transaction } from "../../../db/transaction.ts";
+import type { Transaction } from "../../../../db/transaction.ts";
 import {
   splitCodeVersions,
   withCodeVersions,
-} from "../../../engine/jobs/domain/code-versions.ts";
-import { wantsText } from "../../../engine/jobs/domain/worker-selector.ts";
-import { jobLaneSet } from "../../../engine/queues/store/job-move.ts";
-import type { FunctionDraft } from "../../functions/domain/function-draft.ts";
-import { FUNCTION_STEP } from "../../functions/domain/function-state.ts";
-import { warn } from "../../runs/domain/unresolved.ts";
-import { runCommandInsert } from "../../runs/store/run-command.ts";
-import { jobLeased, runPinSet } from "../../functions/store/run-pin.ts";
-import type { RunRow } from "../../runs/store/run.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+} from "../../../../engine/jobs/domain/code-versions.ts";
+import { wantsText } from "../../../../engine/jobs/domain/worker-selector.ts";
+import { jobLaneSet } from "../../../../engine/queues/store/job-move.ts";
+import type { FunctionDraft } from "../../../functions/domain/function-draft.ts";
+import { FUNCTION_STEP } from "../../../functions/domain/function-state.ts";
+import { warn } from "../../../runs/domain/unresolved.ts";
+import { runCommandInsert } from "../../../runs/store/run-command.ts";
+import { jobLeased, runPinSet } from "../../../functions/store/run-pin.ts";
+import type { RunRow } from "../../../runs/store/run.ts";
+import type { RunParts } from "../../../runs/transactions/run-dependencies.ts";
 
 /** For a checkpoint with records, whose job is locked. That job changes its lane too: its next attempt must have the same version. */
 export async function pinToWorker(

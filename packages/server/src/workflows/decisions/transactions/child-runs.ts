@@ -1,19 +1,19 @@
 /** The child runs that a decision starts or continues, and the run that follows a failed one. */
-import { AppError, invalidWorkflow } from "../../base/errors.ts";
-import { templateInput } from "../../base/expression/template-input.ts";
-import { newJobId } from "../../base/job-id.ts";
-import { isJsonObject, isSameJson, readJson } from "../../base/json/exact-json.ts";
-import { comparable } from "../../base/json/fingerprints.ts";
-import { RUN_DEPTH_MAX, RUN_DESCENDANTS_MAX } from "../../base/limits.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import type { JobError } from "../../engine/jobs/domain/job.ts";
-import { hasOnlyDoubts } from "../graphs/domain/compensate.ts";
-import { trackKeys } from "../graphs/domain/keys.ts";
-import type { Ended, RunEnd, StartedRun } from "../runs/domain/decision.ts";
-import { opaqueRefusal } from "../runs/domain/opaque-input.ts";
-import { impliedSchemaOf, type Program } from "../definitions/domain/program.ts";
-import { limitOfRun } from "../definitions/domain/run-limit.ts";
-import { initialState, writeState } from "../runs/domain/run-state.ts";
+import { AppError, invalidWorkflow } from "../../../base/errors.ts";
+import { templateInput } from "../../../base/expression/template-input.ts";
+import { newJobId } from "../../../base/job-id.ts";
+import { isJsonObject, isSameJson, readJson } from "../../../base/json/exact-json.ts";
+import { comparable } from "../../../base/json/fingerprints.ts";
+import { RUN_DEPTH_MAX, RUN_DESCENDANTS_MAX } from "../../../base/limits.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
+import { hasOnlyDoubts } from "../../graphs/domain/compensate.ts";
+import { trackKeys } from "../../graphs/domain/keys.ts";
+import type { Ended, RunEnd, StartedRun } from "../../runs/domain/decision.ts";
+import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
+import { impliedSchemaOf, type Program } from "../../definitions/domain/program.ts";
+import { limitOfRun } from "../../definitions/domain/run-limit.ts";
+import { initialState, writeState } from "../../runs/domain/run-state.ts";
 import {
   runAdopt,
   runChildrenOfPlaces,
@@ -22,14 +22,14 @@ import {
   runRequeue,
   runStartRead,
   type PlacedChildRow,
-} from "../runs/store/run-tree.ts";
-import { runReceivedCopy } from "../runs/store/run-value.ts";
-import * as store from "../runs/store/run.ts";
-import { resumeTimer, timerDeleteCancels } from "../runs/store/timer.ts";
-import { programFind, workflowProgram, type WorkflowProgram } from "../definitions/store/workflow.ts";
-import { keepProgram } from "../definitions/transactions/keep-program.ts";
-import type { Children, RunParts } from "../runs/transactions/run-dependencies.ts";
-import { resubscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
+} from "../../runs/store/run-tree.ts";
+import { runReceivedCopy } from "../../runs/store/run-value.ts";
+import * as store from "../../runs/store/run.ts";
+import { resumeTimer, timerDeleteCancels } from "../../runs/store/timer.ts";
+import { programFind, workflowProgram, type WorkflowProgram } from "../../definitions/store/workflow.ts";
+import { keepProgram } from "../../definitions/transactions/keep-program.ts";
+import type { Children, RunParts } from "../../runs/transactions/run-dependencies.ts";
+import { resubscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 
 interface Problem {
   readonly error: JobError;

@@ -4,22 +4,22 @@
  *
  * A sweep finds such cycles, because the runs and their children close them in separate transactions.
  */
-import type { Database } from "../../db/db.ts";
-import type { Transaction } from "../../db/transaction.ts";
+import type { Database } from "../../../db/db.ts";
+import type { Transaction } from "../../../db/transaction.ts";
 import {
   deadTurnLend,
   deadTurnReclaim,
   deadTurnWaits,
-} from "../../engine/ordering/store/dead-ticket.ts";
-import { limitKeyLock } from "../../engine/limits/store/permit.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { locksOf } from "../../engine/limits/transactions/key-locks.ts";
-import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
-import { waitsToPass } from "../limits/domain/key-deadlocks.ts";
-import { warn } from "../runs/domain/unresolved.ts";
-import { runLock } from "../runs/store/run.ts";
+} from "../../../engine/ordering/store/dead-ticket.ts";
+import { limitKeyLock } from "../../../engine/limits/store/permit.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import { locksOf } from "../../../engine/limits/transactions/key-locks.ts";
+import { wakeFirst } from "../../../engine/ordering/transactions/tickets.ts";
+import { waitsToPass } from "../../limits/domain/key-deadlocks.ts";
+import { warn } from "../../runs/domain/unresolved.ts";
+import { runLock } from "../../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
-import type { RunParts } from "../runs/transactions/run-dependencies.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 
 type Wait = Awaited<ReturnType<typeof deadTurnWaits>>[number];
 

@@ -1,9 +1,9 @@
 /** The one place that knows which decider a run has. */
-import type { Transaction } from "../../../db/transaction.ts";
-import { hasServerOf010 } from "../../../engine/jobs/store/old-server.ts";
-import { type Program, isOutline } from "../../definitions/domain/program.ts";
-import type { RunState } from "../../runs/domain/run-state.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { Transaction } from "../../../../db/transaction.ts";
+import { hasServerOf010 } from "../../../../engine/jobs/store/old-server.ts";
+import { type Program, isOutline } from "../../../definitions/domain/program.ts";
+import type { RunState } from "../../../runs/domain/run-state.ts";
+import type { RunParts } from "../../../runs/transactions/run-dependencies.ts";
 import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_DECIDER } from "./function-decider.ts";
 import { GRAPH_DECIDER } from "./graph-decider.ts";

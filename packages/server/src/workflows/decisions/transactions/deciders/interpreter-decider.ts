@@ -1,10 +1,10 @@
 /** Lets the interpreter decide about one locked run. */
 import assert from "node:assert/strict";
 
-import { begin } from "../../graphs/domain/begin.ts";
-import type { RunEnd, StartedTimer } from "../../runs/domain/decision.ts";
-import { withoutOpaque } from "../../runs/domain/opaque-input.ts";
-import { hasStarted, readState, type RunState } from "../../runs/domain/run-state.ts";
+import { begin } from "../../../graphs/domain/begin.ts";
+import type { RunEnd, StartedTimer } from "../../../runs/domain/decision.ts";
+import { withoutOpaque } from "../../../runs/domain/opaque-input.ts";
+import { hasStarted, readState, type RunState } from "../../../runs/domain/run-state.ts";
 import type { Decider } from "./decider.ts";
 import { GRAPH_STEPS } from "./graph-steps.ts";
 import { LockedRunHost } from "./run-host.ts";

@@ -2,17 +2,17 @@
  * Signals for steps inside `each`. They are sent to the run that owns the items and wait in its buffer. An item that begins to wait
  * wakes that run, so whichever comes second finds the other.
  */
-import type { Db } from "../../db/db.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../runs/domain/decision.ts";
-import { runningStep, StepStates } from "../runs/domain/run-state.ts";
-import { mailboxSet, messagesUnread } from "../mailboxes/store/run-message.ts";
-import { signalWaitDelete, signalWaitFirst } from "../runs/store/run-tree.ts";
-import { runLock, type RunRow } from "../runs/store/run.ts";
+import type { Db } from "../../../db/db.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import type { Happening } from "../../runs/domain/decision.ts";
+import { runningStep, StepStates } from "../../runs/domain/run-state.ts";
+import { mailboxSet, messagesUnread } from "../../mailboxes/store/run-message.ts";
+import { signalWaitDelete, signalWaitFirst } from "../../runs/store/run-tree.ts";
+import { runLock, type RunRow } from "../../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
-import type { RunParts } from "../runs/transactions/run-dependencies.ts";
-import { takeMessage } from "../mailboxes/transactions/read-messages.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import { takeMessage } from "../../mailboxes/transactions/read-messages.ts";
 
 /** Hands the buffered signals of a locked run to the items that wait for them. */
 export async function handSignals(

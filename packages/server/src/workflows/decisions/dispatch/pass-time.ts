@@ -1,8 +1,8 @@
 /** Moves the clock of a throw-away database from one wait to the next, and lets the runs work in between. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { Db } from "../../db/sql.ts";
-import { runActivity } from "../runs/store/run-activity.ts";
+import type { Db } from "../../../db/sql.ts";
+import { runActivity } from "../../runs/store/run-activity.ts";
 
 /** A run that is busy for longer is taken to wait for the test, or for a worker that it lacks. */
 const BUSY_MS_MAX = 5_000;

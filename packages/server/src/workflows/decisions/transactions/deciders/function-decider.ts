@@ -1,41 +1,41 @@
 /** Decides about the locked run of a durable function. */
-import { nextStepForget } from "../../../engine/lease/store/time-fit.ts";
-import { storableText } from "../../../base/cut-text.ts";
-import { newJobId } from "../../../base/job-id.ts";
-import type { Transaction } from "../../../db/transaction.ts";
-import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
-import { mergeEffects } from "../../../engine/jobs/transactions/effects.ts";
+import { nextStepForget } from "../../../../engine/lease/store/time-fit.ts";
+import { storableText } from "../../../../base/cut-text.ts";
+import { newJobId } from "../../../../base/job-id.ts";
+import type { Transaction } from "../../../../db/transaction.ts";
+import { namespaceNames } from "../../../../engine/jobs/store/namespace.ts";
+import { mergeEffects } from "../../../../engine/jobs/transactions/effects.ts";
 import {
   CHILD_COMPENSATION_FAILED,
   COMPENSATION_FAILED,
   hasOnlyDoubts,
-} from "../../graphs/domain/compensate.ts";
+} from "../../../graphs/domain/compensate.ts";
 import {
   activate,
   isDue,
   isRepair,
   needsHistory,
   takeHappening,
-} from "../../functions/domain/decide-function.ts";
-import { close } from "../../functions/domain/endings.ts";
-import { FunctionDraft, type FunctionFacts } from "../../functions/domain/function-draft.ts";
-import { WAITS_MAX } from "../../functions/domain/function-state.ts";
-import { resetsOf, stepsOf } from "../../functions/domain/history.ts";
-import { account } from "../../functions/domain/ledger.ts";
-import { routeJob, startCheck, updatePin } from "../../functions/domain/pins.ts";
-import { turnsCame } from "../../functions/domain/waits.ts";
-import { pauseReason } from "../../repair-rules/domain/retry-hint.ts";
-import { breakOff, copyState, readState } from "../../runs/domain/run-state.ts";
+} from "../../../functions/domain/decide-function.ts";
+import { close } from "../../../functions/domain/endings.ts";
+import { FunctionDraft, type FunctionFacts } from "../../../functions/domain/function-draft.ts";
+import { WAITS_MAX } from "../../../functions/domain/function-state.ts";
+import { resetsOf, stepsOf } from "../../../functions/domain/history.ts";
+import { account } from "../../../functions/domain/ledger.ts";
+import { routeJob, startCheck, updatePin } from "../../../functions/domain/pins.ts";
+import { turnsCame } from "../../../functions/domain/waits.ts";
+import { pauseReason } from "../../../repair-rules/domain/retry-hint.ts";
+import { breakOff, copyState, readState } from "../../../runs/domain/run-state.ts";
 import {
   isSameDeployment,
   recordDelete,
   recordListForDecider,
   runIsMismatched,
   SELF,
-} from "../../functions/store/function-record.ts";
-import { runCommandInsert } from "../../runs/store/run-command.ts";
-import { outgoingInsert } from "../../mailboxes/store/run-outgoing.ts";
-import { runDescendantsForget, runsEndedWith } from "../../runs/store/run-tree.ts";
+} from "../../../functions/store/function-record.ts";
+import { runCommandInsert } from "../../../runs/store/run-command.ts";
+import { outgoingInsert } from "../../../mailboxes/store/run-outgoing.ts";
+import { runDescendantsForget, runsEndedWith } from "../../../runs/store/run-tree.ts";
 import {
   runEndRead,
   runInput,
@@ -43,19 +43,19 @@ import {
   runRestart,
   runResume,
   type RunRow,
-} from "../../runs/store/run.ts";
-import { claimTakeDue } from "../../limits/store/step-claim.ts";
-import { timerDeleteTimeouts, timerDeleteWaits } from "../../runs/store/timer.ts";
+} from "../../../runs/store/run.ts";
+import { claimTakeDue } from "../../../limits/store/step-claim.ts";
+import { timerDeleteTimeouts, timerDeleteWaits } from "../../../runs/store/timer.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
-import { offerMessages, restoreMessages } from "../../mailboxes/transactions/read-messages.ts";
-import { settleMessages } from "../../mailboxes/transactions/settle-messages.ts";
-import type { Children, RunParts } from "../../runs/transactions/run-dependencies.ts";
-import { leaveLines } from "../../limits/transactions/step-limits.ts";
+import { offerMessages, restoreMessages } from "../../../mailboxes/transactions/read-messages.ts";
+import { settleMessages } from "../../../mailboxes/transactions/settle-messages.ts";
+import type { Children, RunParts } from "../../../runs/transactions/run-dependencies.ts";
+import { leaveLines } from "../../../limits/transactions/step-limits.ts";
 import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_STEPS } from "./function-steps.ts";
 import { pinToWorker, writePin } from "./pin-runs.ts";
-import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
-import { skipDeadJob } from "../../../engine/limits/transactions/wake-ordered-keys.ts";
+import { subscribeRuns } from "../../../subscriptions/transactions/subscribe-runs.ts";
+import { skipDeadJob } from "../../../../engine/limits/transactions/wake-ordered-keys.ts";
 
 export const FUNCTION_DECIDER: Decider = {
   ...FUNCTION_STEPS,

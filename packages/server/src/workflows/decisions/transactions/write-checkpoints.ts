@@ -1,21 +1,21 @@
 /** Checkpoints that need a decision: they ask for something, or their run has changed since their worker last heard of it. */
-import type { Caller } from "../../base/scope.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../runs/domain/decision.ts";
-import type { CheckedRecord, WakeUp } from "../functions/domain/checked-record.ts";
-import { admitted, isLimited } from "../functions/domain/checkpoint.ts";
-import { TOO_LARGE } from "../functions/domain/history.ts";
+import type { Caller } from "../../../base/scope.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import type { Happening } from "../../runs/domain/decision.ts";
+import type { CheckedRecord, WakeUp } from "../../functions/domain/checked-record.ts";
+import { admitted, isLimited } from "../../functions/domain/checkpoint.ts";
+import { TOO_LARGE } from "../../functions/domain/history.ts";
 import {
   checkpointLock,
   recordList,
   type FenceRow,
   type HeldCheckpoint,
-} from "../functions/store/function-record.ts";
-import { runLock } from "../runs/store/run.ts";
+} from "../../functions/store/function-record.ts";
+import { runLock } from "../../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
-import type { RunParts } from "../runs/transactions/run-dependencies.ts";
-import { exchangePermits, type LimitedCheckpoint } from "../limits/transactions/step-limits.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import { exchangePermits, type LimitedCheckpoint } from "../../limits/transactions/step-limits.ts";
 
 /** May be repeated when its answer was lost. @param checkpoints of different runs @returns the fences that held, as they were before */
 export async function writeCheckpoints(

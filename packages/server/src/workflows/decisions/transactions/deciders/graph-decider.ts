@@ -1,17 +1,17 @@
 /** The decider of graphs: gives `decide` the values that it asks for, and the ends of children that cannot start. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
-import { decide, decideBroken } from "../../graphs/domain/decide.ts";
-import type { RunEnd } from "../../runs/domain/decision.ts";
-import type { DialectFacts } from "../../definitions/domain/dialect.ts";
-import { packStep } from "../../definitions/domain/program.ts";
-import { readState } from "../../runs/domain/run-state.ts";
-import { runValueSave } from "../../runs/store/run-value.ts";
+import { isAtMostOnce } from "../../../../engine/jobs/domain/at-most-once.ts";
+import { decide, decideBroken } from "../../../graphs/domain/decide.ts";
+import type { RunEnd } from "../../../runs/domain/decision.ts";
+import type { DialectFacts } from "../../../definitions/domain/dialect.ts";
+import { packStep } from "../../../definitions/domain/program.ts";
+import { readState } from "../../../runs/domain/run-state.ts";
+import { runValueSave } from "../../../runs/store/run-value.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
-import { messageForGraph } from "../../mailboxes/transactions/read-messages.ts";
-import { ValueReader } from "../../runs/transactions/read-values.ts";
-import type { Children, DecidedRun, RunParts, Writes } from "../../runs/transactions/run-dependencies.ts";
+import { messageForGraph } from "../../../mailboxes/transactions/read-messages.ts";
+import { ValueReader } from "../../../runs/transactions/read-values.ts";
+import type { Children, DecidedRun, RunParts, Writes } from "../../../runs/transactions/run-dependencies.ts";
 import { RUN_BUDGET_MIN, type Decider } from "./decider.ts";
 import { GRAPH_STEPS } from "./graph-steps.ts";
 

@@ -1,13 +1,13 @@
 /** The steps of a run whose program lists them. */
-import * as runs from "../../runs/store/run-read.ts";
+import * as runs from "../../../runs/store/run-read.ts";
 
-import { RUN_HISTORY_MAX } from "../../../base/limits.ts";
-import { page, positionOf } from "../../../base/pages.ts";
-import type { Db } from "../../../db/db.ts";
-import { read } from "../../../db/read.ts";
-import { jobGet } from "../../../engine/jobs/store/job-read.ts";
-import { APPROVAL_LINK_MS, type Approval } from "../../approvals/domain/approval-link.ts";
-import { graphOf } from "../../runs/domain/program-graph.ts";
+import { RUN_HISTORY_MAX } from "../../../../base/limits.ts";
+import { page, positionOf } from "../../../../base/pages.ts";
+import type { Db } from "../../../../db/db.ts";
+import { read } from "../../../../db/read.ts";
+import { jobGet } from "../../../../engine/jobs/store/job-read.ts";
+import { APPROVAL_LINK_MS, type Approval } from "../../../approvals/domain/approval-link.ts";
+import { graphOf } from "../../../runs/domain/program-graph.ts";
 import {
   approvalOf,
   childOf,
@@ -16,14 +16,14 @@ import {
   packStep,
   unpackStep,
   type Program,
-} from "../../definitions/domain/program.ts";
-import { executionsOf } from "../../runs/domain/run-history.ts";
-import { isLinkVoid, readState, requestOf, StepStates } from "../../runs/domain/run-state.ts";
-import type { StepView } from "../../runs/domain/run-view.ts";
-import { stepNumber, viewSteps, type StepBranches } from "../../graphs/domain/view-steps.ts";
-import { runIncidents, stepFailures, stepWorkList } from "../../runs/store/run-history.ts";
-import { runValueRead, runValueSizes } from "../../runs/store/run-value.ts";
-import { runEndRead, type RunRow } from "../../runs/store/run.ts";
+} from "../../../definitions/domain/program.ts";
+import { executionsOf } from "../../../runs/domain/run-history.ts";
+import { isLinkVoid, readState, requestOf, StepStates } from "../../../runs/domain/run-state.ts";
+import type { StepView } from "../../../runs/domain/run-view.ts";
+import { stepNumber, viewSteps, type StepBranches } from "../../../graphs/domain/view-steps.ts";
+import { runIncidents, stepFailures, stepWorkList } from "../../../runs/store/run-history.ts";
+import { runValueRead, runValueSizes } from "../../../runs/store/run-value.ts";
+import { runEndRead, type RunRow } from "../../../runs/store/run.ts";
 import { requireStep, type StepReader } from "./decider.ts";
 
 /** Failed branches that a step names. */

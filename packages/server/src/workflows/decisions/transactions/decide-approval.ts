@@ -1,22 +1,22 @@
 /** What can be done with an approval link. */
-import { AppError } from "../../base/errors.ts";
-import { hashText } from "../../base/hash-text.ts";
-import { isUuid } from "../../base/job-id.ts";
-import type { Caller } from "../../base/scope.ts";
-import type { Database, Db } from "../../db/db.ts";
-import { namespaceNames } from "../../engine/jobs/store/namespace.ts";
-import type { Effects } from "../../engine/jobs/transactions/effects.ts";
-import type { Approval } from "../approvals/domain/approval-link.ts";
-import { readDecision } from "../approvals/domain/approvers.ts";
-import type { Decision } from "../runs/domain/decision.ts";
-import type { ApprovalView } from "../runs/domain/run-view.ts";
-import { runFull } from "../runs/store/run-read.ts";
-import { runRead, type RunRow } from "../runs/store/run.ts";
+import { AppError } from "../../../base/errors.ts";
+import { hashText } from "../../../base/hash-text.ts";
+import { isUuid } from "../../../base/job-id.ts";
+import type { Caller } from "../../../base/scope.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
+import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
+import type { Approval } from "../../approvals/domain/approval-link.ts";
+import { readDecision } from "../../approvals/domain/approvers.ts";
+import type { Decision } from "../../runs/domain/decision.ts";
+import type { ApprovalView } from "../../runs/domain/run-view.ts";
+import { runFull } from "../../runs/store/run-read.ts";
+import { runRead, type RunRow } from "../../runs/store/run.ts";
 import { changeRun, runNotFound } from "./change-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { lockWaitingItem } from "./hand-signals.ts";
-import type { RunParts } from "../runs/transactions/run-dependencies.ts";
-import { approvalSignal } from "../definitions/domain/approval-signal.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import { approvalSignal } from "../../definitions/domain/approval-signal.ts";
 
 export type DecidedApproval = Pick<ApprovalView, "namespace" | "runId" | "step"> &
   Pick<Decision, "isApproved">;

@@ -1,8 +1,8 @@
 /** Executions that schema 0075 has translated pass their rules on to the children that they wait for. */
-import type { Transaction } from "../../../db/transaction.ts";
-import { runFull } from "../../runs/store/run-read.ts";
-import type { RunRow } from "../../runs/store/run.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { Transaction } from "../../../../db/transaction.ts";
+import { runFull } from "../../../runs/store/run-read.ts";
+import type { RunRow } from "../../../runs/store/run.ts";
+import type { RunParts } from "../../../runs/transactions/run-dependencies.ts";
 
 /** Whether the decider runs the parent of a run, from a translation. */
 export async function hasTranslatedParent(

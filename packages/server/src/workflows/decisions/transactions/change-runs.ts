@@ -1,23 +1,23 @@
 /** What people do to live runs. */
-import type { RequestId } from "../../base/job-id.ts";
-import { runCommandInsert } from "../runs/store/run-command.ts";
-import { runFull } from "../runs/store/run-read.ts";
-import { AppError } from "../../base/errors.ts";
-import type { Database, Db } from "../../db/db.ts";
-import { receiptInsert } from "../../engine/jobs/store/receipt.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
+import type { RequestId } from "../../../base/job-id.ts";
+import { runCommandInsert } from "../../runs/store/run-command.ts";
+import { runFull } from "../../runs/store/run-read.ts";
+import { AppError } from "../../../base/errors.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { receiptInsert } from "../../../engine/jobs/store/receipt.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import {
   ForbiddenChange,
   RefusedChange,
   UnchangedRun,
   type Happening,
-} from "../runs/domain/decision.ts";
-import * as store from "../runs/store/run.ts";
+} from "../../runs/domain/decision.ts";
+import * as store from "../../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
-import type { RunParts } from "../runs/transactions/run-dependencies.ts";
-import { approvedStep } from "../definitions/domain/approval-signal.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import { approvedStep } from "../../definitions/domain/approval-signal.ts";
 
 /** The run that a caller changes. */
 export interface ChangedRun {

@@ -4,24 +4,24 @@
  * Most hold only results of steps, and their run has not changed: one statement appends them. The others, and what that statement
  * leaves out, take a transaction. What their worker does not know yet comes from the history feed, or else is read.
  */
-import { Batcher } from "../../base/batcher.ts";
-import { BATCH_BYTES_MAX, OUTCOME_BATCH_MAX } from "../../base/limits.ts";
-import { isDatabaseTrouble, isStatementTimeout } from "../../db/errors.ts";
-import { isolate } from "../../db/isolate.ts";
-import { withEndlessRetry } from "../../db/retry.ts";
-import { Strikes } from "../../db/strikes.ts";
-import { isLimited, isPlain, type CheckpointAck } from "../functions/domain/checkpoint.ts";
+import { Batcher } from "../../../base/batcher.ts";
+import { BATCH_BYTES_MAX, OUTCOME_BATCH_MAX } from "../../../base/limits.ts";
+import { isDatabaseTrouble, isStatementTimeout } from "../../../db/errors.ts";
+import { isolate } from "../../../db/isolate.ts";
+import { withEndlessRetry } from "../../../db/retry.ts";
+import { Strikes } from "../../../db/strikes.ts";
+import { isLimited, isPlain, type CheckpointAck } from "../../functions/domain/checkpoint.ts";
 import {
   checkpointAppend,
   checkpointFences,
   recordPages,
   type FenceRow,
   type HeldCheckpoint,
-} from "../functions/store/function-record.ts";
+} from "../../functions/store/function-record.ts";
 import { failWaking } from "../transactions/fire-timers.ts";
-import type { Follower } from "../functions/transactions/history-feed.ts";
+import type { Follower } from "../../functions/transactions/history-feed.ts";
 import { writeCheckpoints } from "../transactions/write-checkpoints.ts";
-import type { RunBatchOptions } from "./run-starts.ts";
+import type { RunBatchOptions } from "../../dispatch/run-starts.ts";
 
 interface Call {
   readonly checkpoint: HeldCheckpoint;

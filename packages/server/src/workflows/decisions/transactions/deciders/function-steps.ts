@@ -1,17 +1,17 @@
 /** The steps of a durable function. They have no numbers, and only its history knows them. */
-import { RUN_HISTORY_MAX } from "../../../base/limits.ts";
-import type { Db } from "../../../db/db.ts";
+import { RUN_HISTORY_MAX } from "../../../../base/limits.ts";
+import type { Db } from "../../../../db/db.ts";
 import {
   CLEAN_UP_STEP,
   FUNCTION_STEP,
   waitingApproval,
-} from "../../functions/domain/function-state.ts";
-import { attemptsIn, incidentsIn, viewFunction } from "../../functions/domain/view-function.ts";
-import { unpackStep, FUNCTION_NAME } from "../../definitions/domain/program.ts";
-import { readState } from "../../runs/domain/run-state.ts";
-import { NO_HISTORY, viewSteps } from "../../graphs/domain/view-steps.ts";
-import { recordList, recordsOfStep } from "../../functions/store/function-record.ts";
-import { runStepJobs, runStepProgress, toSummary } from "../../runs/store/run-read.ts";
+} from "../../../functions/domain/function-state.ts";
+import { attemptsIn, incidentsIn, viewFunction } from "../../../functions/domain/view-function.ts";
+import { unpackStep, FUNCTION_NAME } from "../../../definitions/domain/program.ts";
+import { readState } from "../../../runs/domain/run-state.ts";
+import { NO_HISTORY, viewSteps } from "../../../graphs/domain/view-steps.ts";
+import { recordList, recordsOfStep } from "../../../functions/store/function-record.ts";
+import { runStepJobs, runStepProgress, toSummary } from "../../../runs/store/run-read.ts";
 import {
   requireStep,
   SHOWN_ATTEMPTS_MAX,

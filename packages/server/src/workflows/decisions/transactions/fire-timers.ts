@@ -1,11 +1,11 @@
 /** Wakes runs whose timers are due: waits, timeouts, and news of parents and children. */
-import type { Database } from "../../db/db.ts";
-import { reasonOf } from "../../base/error-reason.ts";
-import type { Among } from "../../db/among.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../runs/domain/decision.ts";
-import { runEndRead, runLock, runLockFree, type RunEndRow, type RunRow } from "../runs/store/run.ts";
+import type { Database } from "../../../db/db.ts";
+import { reasonOf } from "../../../base/error-reason.ts";
+import type { Among } from "../../../db/among.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import type { Happening } from "../../runs/domain/decision.ts";
+import { runEndRead, runLock, runLockFree, type RunEndRow, type RunRow } from "../../runs/store/run.ts";
 import {
   CANCELLED_AGAIN,
   FORCED,
@@ -14,13 +14,13 @@ import {
   timerDueRuns,
   timerTake,
   type TimerRow,
-} from "../runs/store/timer.ts";
+} from "../../runs/store/timer.ts";
 import { advanceRuns, failRuns, PARENT_ENDS } from "./advance-runs.ts";
 import { childEnded } from "./child-runs.ts";
 import { endDeadlocks } from "./end-deadlocks.ts";
 import { handSignals } from "./hand-signals.ts";
-import { passLimits } from "../limits/transactions/run-limits.ts";
-import type { RunParts } from "../runs/transactions/run-dependencies.ts";
+import { passLimits } from "../../limits/transactions/run-limits.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 
 /** Advances up to `limit` runs whose timers are due. @returns how many there were, and what that caused */
 export async function fireDueTimers(

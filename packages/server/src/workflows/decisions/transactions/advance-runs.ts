@@ -3,30 +3,30 @@
  * run's lock. So two servers that end the last two branches of a fork at once see each other, and no crash comes between the end
  * of a step and the start of the next one.
  */
-import { isDatabaseTrouble } from "../../db/errors.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import type { JobError } from "../../engine/jobs/domain/job.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../runs/domain/decision.ts";
-import { EXECUTIONS_MAX, unpackStep, type Program } from "../definitions/domain/program.ts";
-import { breakOff, initialState, readState, writeState } from "../runs/domain/run-state.ts";
-import { runCommandInsert } from "../runs/store/run-command.ts";
-import { runStepWork } from "../runs/store/run-read.ts";
-import { runAncestors, runChildren, type AncestorRow } from "../runs/store/run-tree.ts";
-import * as store from "../runs/store/run.ts";
-import { resumeTimer, timerInsert } from "../runs/store/timer.ts";
+import { isDatabaseTrouble } from "../../../db/errors.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import type { Happening } from "../../runs/domain/decision.ts";
+import { EXECUTIONS_MAX, unpackStep, type Program } from "../../definitions/domain/program.ts";
+import { breakOff, initialState, readState, writeState } from "../../runs/domain/run-state.ts";
+import { runCommandInsert } from "../../runs/store/run-command.ts";
+import { runStepWork } from "../../runs/store/run-read.ts";
+import { runAncestors, runChildren, type AncestorRow } from "../../runs/store/run-tree.ts";
+import * as store from "../../runs/store/run.ts";
+import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 import { startFollower } from "./child-runs.ts";
-import { adoptDeadTurns } from "../limits/transactions/dead-tickets.ts";
-import { behindEarlierRuns } from "../limits/transactions/debounce-runs.ts";
+import { adoptDeadTurns } from "../../limits/transactions/dead-tickets.ts";
+import { behindEarlierRuns } from "../../limits/transactions/debounce-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { batchBudget, decideRun } from "./decide-run.ts";
-import { programOf } from "../definitions/transactions/programs.ts";
-import type { Children, DecidedRun, RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
+import { programOf } from "../../definitions/transactions/programs.ts";
+import type { Children, DecidedRun, RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
 import { writeRuns } from "./write-runs.ts";
-import { closeMailbox } from "../mailboxes/transactions/settle-messages.ts";
-import { resumeEvents } from "../subscriptions/transactions/missed-events.ts";
-import { subscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
-import { passAwaitedTick } from "./repairs/awaited-tick.ts";
+import { closeMailbox } from "../../mailboxes/transactions/settle-messages.ts";
+import { resumeEvents } from "../../subscriptions/transactions/missed-events.ts";
+import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
+import { passAwaitedTick } from "./awaited-tick.ts";
 
 /** Starts runs, and their first steps with them. @param known if this transaction has read them */
 export async function startRuns(

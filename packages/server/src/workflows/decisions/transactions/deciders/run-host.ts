@@ -1,31 +1,31 @@
 /** What an interpreter can read and do while it decides about one locked run. */
-import { newJobId } from "../../../base/job-id.ts";
-import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
-import type { Transaction } from "../../../db/transaction.ts";
-import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
-import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
-import { taskList } from "../../../engine/queues/store/lane.ts";
-import type { OwnedJob } from "../../../engine/jobs/transactions/job-owner.ts";
-import type { Ended, StepChange } from "../../runs/domain/decision.ts";
+import { newJobId } from "../../../../base/job-id.ts";
+import { RUN_GATHERED_BYTES_MAX } from "../../../../base/limits.ts";
+import type { Transaction } from "../../../../db/transaction.ts";
+import type { JobTarget } from "../../../../engine/jobs/domain/job-target.ts";
+import type { JobError } from "../../../../engine/jobs/domain/job.ts";
+import type { TaskDefinition } from "../../../../engine/queues/domain/task-view.ts";
+import { taskList } from "../../../../engine/queues/store/lane.ts";
+import type { OwnedJob } from "../../../../engine/jobs/transactions/job-owner.ts";
+import type { Ended, StepChange } from "../../../runs/domain/decision.ts";
 import type {
   ChildStart,
   InterpretedRun,
   JobProgress,
   RunHost,
   WorkPlace,
-} from "../../interpreters/domain/interpreter.ts";
-import type { Journal, ReadPayloads } from "../../interpreters/domain/journal.ts";
-import { packStep, type Program } from "../../definitions/domain/program.ts";
-import { StepStates, type RunState, type StepState } from "../../runs/domain/run-state.ts";
-import { StepProblem } from "../../definitions/domain/step-problem.ts";
-import { entryPayloads, isTaskServed, jobEndRead, jobProgress } from "../../interpreters/store/run-entry.ts";
-import { runFull } from "../../runs/store/run-read.ts";
-import { runInput, runStartSet, type RunRow } from "../../runs/store/run.ts";
-import { resumeTimer, timerDeleteCancels } from "../../runs/store/timer.ts";
-import { workflowProgram } from "../../definitions/store/workflow.ts";
+} from "../../../interpreters/domain/interpreter.ts";
+import type { Journal, ReadPayloads } from "../../../interpreters/domain/journal.ts";
+import { packStep, type Program } from "../../../definitions/domain/program.ts";
+import { StepStates, type RunState, type StepState } from "../../../runs/domain/run-state.ts";
+import { StepProblem } from "../../../definitions/domain/step-problem.ts";
+import { entryPayloads, isTaskServed, jobEndRead, jobProgress } from "../../../interpreters/store/run-entry.ts";
+import { runFull } from "../../../runs/store/run-read.ts";
+import { runInput, runStartSet, type RunRow } from "../../../runs/store/run.ts";
+import { resumeTimer, timerDeleteCancels } from "../../../runs/store/timer.ts";
+import { workflowProgram } from "../../../definitions/store/workflow.ts";
 import { startChildren } from "../child-runs.ts";
-import type { Children, RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { Children, RunParts } from "../../../runs/transactions/run-dependencies.ts";
 import { hasTranslatedParent } from "./translated-parent.ts";
 
 /** Of the large payloads that one decision reads. */

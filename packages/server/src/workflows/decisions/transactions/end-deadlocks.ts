@@ -4,14 +4,14 @@
  * Only the start of a run by a step can close such a circle. That run waits, and is woken once after its start was committed. So the last
  * one that is woken sees the whole circle, whichever servers start the others.
  */
-import type { Transaction } from "../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { findDeadlocks } from "../definitions/domain/run-limit.ts";
-import * as store from "../limits/store/run-limit.ts";
-import type { RunRow } from "../runs/store/run.ts";
-import { timerInsert } from "../runs/store/timer.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import { findDeadlocks } from "../../definitions/domain/run-limit.ts";
+import * as store from "../../limits/store/run-limit.ts";
+import type { RunRow } from "../../runs/store/run.ts";
+import { timerInsert } from "../../runs/store/timer.ts";
 import { breakRuns } from "./advance-runs.ts";
-import type { RunParts } from "../runs/transactions/run-dependencies.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 
 /** @param waiting locked runs that were woken and found no room */
 export async function endDeadlocks(

@@ -1,24 +1,24 @@
 /** Writes what was decided about locked runs, and starts and stops their work. */
-import { newJobId } from "../../base/job-id.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
-import { valuesOwn, type Owned } from "../../engine/jobs/store/value-owner.ts";
-import { cancelJobsIn } from "../../engine/changes/transactions/change-jobs.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { reactToEnds, type EndedJob, type OwnedJob } from "../../engine/jobs/transactions/job-owner.ts";
-import type { JobDefaults, RunState } from "../runs/domain/run-state.ts";
-import { recordInsert } from "../functions/store/function-record.ts";
-import { entryWrite } from "../interpreters/store/run-entry.ts";
+import { newJobId } from "../../../base/job-id.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
+import { valuesOwn, type Owned } from "../../../engine/jobs/store/value-owner.ts";
+import { cancelJobsIn } from "../../../engine/changes/transactions/change-jobs.ts";
+import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import { reactToEnds, type EndedJob, type OwnedJob } from "../../../engine/jobs/transactions/job-owner.ts";
+import type { JobDefaults, RunState } from "../../runs/domain/run-state.ts";
+import { recordInsert } from "../../functions/store/function-record.ts";
+import { entryWrite } from "../../interpreters/store/run-entry.ts";
 import {
   runChildren,
   runDescendantsAdd,
   signalWaitInsert,
   type SignalWait,
-} from "../runs/store/run-tree.ts";
-import { runsFailedNote } from "../runs/store/run-risk.ts";
-import { unresolvedPut } from "../runs/store/run-unresolved.ts";
-import { runValueSave } from "../runs/store/run-value.ts";
-import * as store from "../runs/store/run.ts";
+} from "../../runs/store/run-tree.ts";
+import { runsFailedNote } from "../../runs/store/run-risk.ts";
+import { unresolvedPut } from "../../runs/store/run-unresolved.ts";
+import { runValueSave } from "../../runs/store/run-value.ts";
+import * as store from "../../runs/store/run.ts";
 import {
   CANCELLED_AGAIN,
   FORCED,
@@ -26,12 +26,12 @@ import {
   timerDelete,
   timerInsert,
   type NewTimer,
-} from "../runs/store/timer.ts";
+} from "../../runs/store/timer.ts";
 import { rootOf } from "./child-runs.ts";
-import { passDeadTurns } from "../limits/transactions/dead-tickets.ts";
-import { lockForEnds, wakeWaiting } from "../limits/transactions/run-limits.ts";
-import type { DecidedRun, RunParts } from "../runs/transactions/run-dependencies.ts";
-import { subscribeRuns, unsubscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
+import { passDeadTurns } from "../../limits/transactions/dead-tickets.ts";
+import { lockForEnds, wakeWaiting } from "../../limits/transactions/run-limits.ts";
+import type { DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
+import { subscribeRuns, unsubscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 
 /** @param options `isNew`: the caller inserts the runs with their states */
 export async function writeRuns(

@@ -2,26 +2,26 @@
  * All in which the runs of graphs, of durable functions and of another system's workflows differ. Locks, timers, children and writes
  * are the same for all. `choose-decider.ts` says which decider a run has.
  */
-import { AppError } from "../../../base/errors.ts";
-import type { Page } from "../../../base/page.ts";
-import type { PageOptions } from "../../../base/pages.ts";
-import type { Database, Db } from "../../../db/db.ts";
-import type { Transaction } from "../../../db/transaction.ts";
-import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { Approval } from "../../approvals/domain/approval-link.ts";
-import type { ApprovalListView } from "../../approvals/domain/approval-view.ts";
-import type { Happening } from "../../runs/domain/decision.ts";
-import type { Program } from "../../definitions/domain/program.ts";
+import { AppError } from "../../../../base/errors.ts";
+import type { Page } from "../../../../base/page.ts";
+import type { PageOptions } from "../../../../base/pages.ts";
+import type { Database, Db } from "../../../../db/db.ts";
+import type { Transaction } from "../../../../db/transaction.ts";
+import type { JobError } from "../../../../engine/jobs/domain/job.ts";
+import type { Approval } from "../../../approvals/domain/approval-link.ts";
+import type { ApprovalListView } from "../../../approvals/domain/approval-view.ts";
+import type { Happening } from "../../../runs/domain/decision.ts";
+import type { Program } from "../../../definitions/domain/program.ts";
 import type {
   RunHistoryEntryView,
   StepDetailsView,
   StepExecutionView,
-} from "../../runs/domain/run-history.ts";
-import type { RunState } from "../../runs/domain/run-state.ts";
-import type { ApprovalView, StepView } from "../../runs/domain/run-view.ts";
-import type { RunFullRow } from "../../runs/store/run-read.ts";
-import type { ApprovalRow } from "../../approvals/store/waiting-approval.ts";
-import type { BatchBudget, DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
+} from "../../../runs/domain/run-history.ts";
+import type { RunState } from "../../../runs/domain/run-state.ts";
+import type { ApprovalView, StepView } from "../../../runs/domain/run-view.ts";
+import type { RunFullRow } from "../../../runs/store/run-read.ts";
+import type { ApprovalRow } from "../../../approvals/store/waiting-approval.ts";
+import type { BatchBudget, DecidedRun, RunParts } from "../../../runs/transactions/run-dependencies.ts";
 
 export interface Decider extends StepReader {
   /**

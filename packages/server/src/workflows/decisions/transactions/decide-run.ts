@@ -1,14 +1,14 @@
 /** Decides about one locked run, within its share of a budget. */
-import { RUN_STATE_CHARACTERS_MAX } from "../../base/limits.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../runs/domain/decision.ts";
-import { writeState } from "../runs/domain/run-state.ts";
-import { runChildFailure } from "../runs/store/run-tree.ts";
+import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { mergeEffects, NO_EFFECTS } from "../../../engine/jobs/transactions/effects.ts";
+import type { Happening } from "../../runs/domain/decision.ts";
+import { writeState } from "../../runs/domain/run-state.ts";
+import { runChildFailure } from "../../runs/store/run-tree.ts";
 import { chooseDecider } from "./deciders/choose-decider.ts";
 import { RUN_BUDGET_MIN, type LockedRun } from "./deciders/decider.ts";
-import type { BatchBudget, DecidedRun, RunParts } from "../runs/transactions/run-dependencies.ts";
-import { closeMailbox } from "../mailboxes/transactions/settle-messages.ts";
+import type { BatchBudget, DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
+import { closeMailbox } from "../../mailboxes/transactions/settle-messages.ts";
 
 /** What the runs of one transaction share. */
 export function batchBudget(): BatchBudget {
