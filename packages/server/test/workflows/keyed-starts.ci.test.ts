@@ -14,7 +14,7 @@ import { sql } from "../../src/db/sql.ts";
 import {
   startSingleRuns,
   type SingleStart,
-} from "../../src/workflows/transactions/start-keyed-runs.ts";
+} from "../../src/workflows/starts/transactions/start-keyed-runs.ts";
 import { anEngine } from "../an-engine.ts";
 import { aroundQueries } from "../around-queries.ts";
 import { aDatabase } from "../database.ts";

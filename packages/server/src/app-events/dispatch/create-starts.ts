@@ -9,7 +9,7 @@ import { inRounds } from "../../engine/submit/dispatch/in-rounds.ts";
 import type { Placement } from "../../engine/submit/dispatch/start-jobs.ts";
 import type { CheckedJob } from "../../engine/submit/dispatch/submit-check.ts";
 import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
-import { startKeyedRuns, type KeyedRun } from "../../workflows/transactions/start-keyed-runs.ts";
+import { startKeyedRuns, type KeyedRun } from "../../workflows/starts/transactions/start-keyed-runs.ts";
 import { quarantined, type Outcome } from "../domain/delivery.ts";
 import type { Start } from "../transactions/deliver-starts.ts";
 import type { DeliveryParts } from "../transactions/deliver.ts";

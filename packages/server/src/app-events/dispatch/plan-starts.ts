@@ -11,7 +11,7 @@ import { lateFailure } from "../../db/retry.ts";
 import type { Lanes } from "../../engine/queues/dispatch/lanes.ts";
 import type { CheckedJob, SubmitCheck } from "../../engine/submit/dispatch/submit-check.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
-import { subscribedRun, type SubscribedRunParts } from "../../workflows/dispatch/keyed-run.ts";
+import { subscribedRun, type SubscribedRunParts } from "../../workflows/starts/dispatch/keyed-run.ts";
 import type { SubscriptionSpec } from "../domain/app-event.ts";
 import { quarantined, startTags, valuesOf, type NamedEvent } from "../domain/delivery.ts";
 import { fillStartOptions } from "../domain/start-options.ts";

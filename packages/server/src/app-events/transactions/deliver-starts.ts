@@ -2,7 +2,7 @@
 import { newJobId } from "../../base/job-id.ts";
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { KeyedRun } from "../../workflows/transactions/start-keyed-runs.ts";
+import type { KeyedRun } from "../../workflows/starts/transactions/start-keyed-runs.ts";
 import { quarantined, type Delivery, type Outcome } from "../domain/delivery.ts";
 import { turnHold } from "../store/held-turn.ts";
 import type { DeliveryParts } from "./deliver.ts";

@@ -3,7 +3,7 @@ import { isPermitted, type Caller, type Permission } from "../../base/scope.ts";
 import type { InputCheck } from "../../engine/submit/dispatch/input-check.ts";
 import type { EngineContext } from "../../engine/context.ts";
 import type { LargeHistories } from "../runs/dispatch/large-histories.ts";
-import type { RunStarts } from "../dispatch/run-starts.ts";
+import type { RunStarts } from "../starts/dispatch/run-starts.ts";
 import type { StepPlaces } from "../interpreters/dispatch/polled-steps.ts";
 import type { WorkflowLookup } from "../definitions/dispatch/workflow-lookup.ts";
 import type { RunParts } from "../runs/transactions/run-dependencies.ts";

@@ -21,7 +21,7 @@ import {
 import { failWaking } from "../transactions/fire-timers.ts";
 import type { Follower } from "../../functions/transactions/history-feed.ts";
 import { writeCheckpoints } from "../transactions/write-checkpoints.ts";
-import type { RunBatchOptions } from "../../dispatch/run-starts.ts";
+import type { RunBatchOptions } from "../../starts/dispatch/run-starts.ts";
 
 interface Call {
   readonly checkpoint: HeldCheckpoint;

@@ -24,8 +24,8 @@ import { changeVersions } from "../../transactions/change-versions.ts";
 import { putWorkflow, storedBefore } from "../../transactions/put-workflow.ts";
 import { wakeForNewCode } from "../../transactions/wake-for-code.ts";
 import type { WorkflowContext } from "../../operations/context.ts";
-import { refuseWorkflow } from "../../dispatch/keyed-run.ts";
-import { readDefinition } from "../../operations/run-starts.ts";
+import { refuseWorkflow } from "../../starts/dispatch/keyed-run.ts";
+import { readDefinition } from "../../starts/operations/run-starts.ts";
 import type { Permission } from "../../../base/scope.ts";
 import { targetOf } from "../../../engine/deployments/domain/manifest.ts";
 

@@ -35,7 +35,7 @@ import { runFinished } from "../../decisions/transactions/change-runs.ts";
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
 import { handSignals } from "../../decisions/transactions/hand-signals.ts";
 import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
-import { startLimitedRuns } from "../start-limited-runs.ts";
+import { startLimitedRuns } from "../../starts/transactions/start-limited-runs.ts";
 import { claimUniqueKeys, prepareStart } from "../../mailboxes/transactions/unique-keys.ts";
 
 export interface Delivery extends Message, OfEvent {

@@ -1,18 +1,18 @@
 /** Starts runs in batches: those that come while a transaction is under way start with the next one. */
-import { isolateCalls } from "../../db/isolate.ts";
-import { Batcher, type BatcherOptions } from "../../base/batcher.ts";
-import { AppError } from "../../base/errors.ts";
+import { isolateCalls } from "../../../db/isolate.ts";
+import { Batcher, type BatcherOptions } from "../../../base/batcher.ts";
+import { AppError } from "../../../base/errors.ts";
 import {
   BATCH_BYTES_MAX,
   INTAKE_PENDING_BYTES_MAX,
   INTAKE_PENDING_MAX,
   RUN_BATCH_MAX,
-} from "../../base/limits.ts";
-import type { Database } from "../../db/db.ts";
-import { withRetry } from "../../db/retry.ts";
-import type { Effects } from "../../engine/jobs/transactions/effects.ts";
-import type { StartedRun } from "../runs/domain/run-view.ts";
-import type { RunParts } from "../runs/transactions/run-dependencies.ts";
+} from "../../../base/limits.ts";
+import type { Database } from "../../../db/db.ts";
+import { withRetry } from "../../../db/retry.ts";
+import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
+import type { StartedRun } from "../../runs/domain/run-view.ts";
+import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
 import { startSingleRuns, type SingleStart } from "../transactions/start-keyed-runs.ts";
 
 export interface RunBatchOptions {

@@ -1,20 +1,20 @@
 /** From a request to the run that it starts, with its keys. */
-import { AppError } from "../../base/errors.ts";
-import { newJobId } from "../../base/job-id.ts";
-import { refuse } from "../../base/pages.ts";
-import type { Database } from "../../db/db.ts";
-import { withRetry } from "../../db/retry.ts";
-import { checkRunOptions } from "../../engine/jobs/domain/check-spec.ts";
-import { delayLeftMs } from "../../engine/jobs/domain/new-job.ts";
-import { opaqueRefusal } from "../runs/domain/opaque-input.ts";
-import { impliedSchemaOf, type Program } from "../definitions/domain/program.ts";
-import { runFingerprints } from "../runs/domain/run-fingerprints.ts";
-import { limitOfRun } from "../definitions/domain/run-limit.ts";
-import type { RunRequest } from "../runs/domain/run-request.ts";
-import type { RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
+import { AppError } from "../../../base/errors.ts";
+import { newJobId } from "../../../base/job-id.ts";
+import { refuse } from "../../../base/pages.ts";
+import type { Database } from "../../../db/db.ts";
+import { withRetry } from "../../../db/retry.ts";
+import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
+import { delayLeftMs } from "../../../engine/jobs/domain/new-job.ts";
+import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
+import { impliedSchemaOf, type Program } from "../../definitions/domain/program.ts";
+import { runFingerprints } from "../../runs/domain/run-fingerprints.ts";
+import { limitOfRun } from "../../definitions/domain/run-limit.ts";
+import type { RunRequest } from "../../runs/domain/run-request.ts";
+import type { RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
 import type { KeyedRun } from "../transactions/start-keyed-runs.ts";
-import type { WorkflowLookup } from "../definitions/dispatch/workflow-lookup.ts";
-import { runMapping, type Mapping } from "../../engine/deployments/domain/templates.ts";
+import type { WorkflowLookup } from "../../definitions/dispatch/workflow-lookup.ts";
+import { runMapping, type Mapping } from "../../../engine/deployments/domain/templates.ts";
 
 export type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;
 

@@ -1,17 +1,17 @@
 /** Runs that schedules start: what a tick's job is to other schedules, a run is to these. */
-import { AppError } from "../../base/errors.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import { workflowOf } from "../../engine/jobs/domain/job-target.ts";
-import { mergeEffects } from "../../engine/jobs/transactions/effects.ts";
-import type { OwnedJob, OwnedWork } from "../../engine/jobs/transactions/job-owner.ts";
-import { opaqueRefusal } from "../runs/domain/opaque-input.ts";
-import { impliedSchemaOf } from "../definitions/domain/program.ts";
-import { limitOfRun } from "../definitions/domain/run-limit.ts";
-import { resumeTimer, timerInsert } from "../runs/store/timer.ts";
-import { workflowFind } from "../definitions/store/workflow.ts";
-import type { RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
+import { AppError } from "../../../base/errors.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import { workflowOf } from "../../../engine/jobs/domain/job-target.ts";
+import { mergeEffects } from "../../../engine/jobs/transactions/effects.ts";
+import type { OwnedJob, OwnedWork } from "../../../engine/jobs/transactions/job-owner.ts";
+import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
+import { impliedSchemaOf } from "../../definitions/domain/program.ts";
+import { limitOfRun } from "../../definitions/domain/run-limit.ts";
+import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
+import { workflowFind } from "../../definitions/store/workflow.ts";
+import type { RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
-import { runMapping } from "../../engine/deployments/domain/templates.ts";
+import { runMapping } from "../../../engine/deployments/domain/templates.ts";
 
 /**
  * Inserts the jobs of ticks, and starts runs in place of those whose task is a workflow. When a run is refused it throws the

@@ -1,35 +1,35 @@
 /** The operations that start runs. */
 import { setImmediate } from "node:timers/promises";
 
-import { AppError, invalidWorkflow, refuseBadJobs, type BadJob } from "../../base/errors.ts";
-import { uuidOf, type RequestId } from "../../base/job-id.ts";
-import { BULK_RUNS_MAX, RUN_DEPTH_MAX } from "../../base/limits.ts";
-import { checkWorkName, type SpecProblem } from "../../base/names.ts";
-import { DEFINES, itsName, namesText, operation } from "../../base/operation.ts";
-import { refuse } from "../../base/pages.ts";
-import { validTraceParent } from "../../base/trace-parent.ts";
-import { withRetry } from "../../db/retry.ts";
-import { untidyRunOptions } from "../../engine/jobs/domain/check-options.ts";
-import { checkRunOptions } from "../../engine/jobs/domain/check-spec.ts";
-import { numberedSpecs, repeatedKey } from "../../engine/jobs/domain/new-job.ts";
-import { entryIdOf, settleRequest, withRequestId } from "../../engine/submit/transactions/request-ids.ts";
-import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
+import { AppError, invalidWorkflow, refuseBadJobs, type BadJob } from "../../../base/errors.ts";
+import { uuidOf, type RequestId } from "../../../base/job-id.ts";
+import { BULK_RUNS_MAX, RUN_DEPTH_MAX } from "../../../base/limits.ts";
+import { checkWorkName, type SpecProblem } from "../../../base/names.ts";
+import { DEFINES, itsName, namesText, operation } from "../../../base/operation.ts";
+import { refuse } from "../../../base/pages.ts";
+import { validTraceParent } from "../../../base/trace-parent.ts";
+import { withRetry } from "../../../db/retry.ts";
+import { untidyRunOptions } from "../../../engine/jobs/domain/check-options.ts";
+import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
+import { numberedSpecs, repeatedKey } from "../../../engine/jobs/domain/new-job.ts";
+import { entryIdOf, settleRequest, withRequestId } from "../../../engine/submit/transactions/request-ids.ts";
+import { requireValues } from "../../../engine/jobs/dispatch/require-values.ts";
 import { keyedRun, refuseWorkflow, type RunProgram } from "../dispatch/keyed-run.ts";
-import { checkWorkflow } from "../definitions/domain/check-workflow.ts";
-import type { WorkflowDefinition } from "../definitions/domain/definition.ts";
-import { opaqueRefusal } from "../runs/domain/opaque-input.ts";
-import { RULES_OF_0075 } from "../definitions/domain/program.ts";
-import type { RunRequest } from "../runs/domain/run-request.ts";
-import type { StartedRun } from "../runs/domain/run-view.ts";
-import { keepNewProgram } from "../definitions/transactions/keep-program.ts";
+import { checkWorkflow } from "../../definitions/domain/check-workflow.ts";
+import type { WorkflowDefinition } from "../../definitions/domain/definition.ts";
+import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
+import { RULES_OF_0075 } from "../../definitions/domain/program.ts";
+import type { RunRequest } from "../../runs/domain/run-request.ts";
+import type { StartedRun } from "../../runs/domain/run-view.ts";
+import { keepNewProgram } from "../../definitions/transactions/keep-program.ts";
 import {
   isBatchable,
   isLimitedBulk,
   startKeyedRuns,
   type KeyedRun,
 } from "../transactions/start-keyed-runs.ts";
-import type { WorkflowContext } from "./context.ts";
-import { runningVersionsIn } from "../../engine/submit/dispatch/running-versions.ts";
+import type { WorkflowContext } from "../../operations/context.ts";
+import { runningVersionsIn } from "../../../engine/submit/dispatch/running-versions.ts";
 
 const STARTS = {
   ...DEFINES,

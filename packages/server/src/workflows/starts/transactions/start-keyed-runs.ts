@@ -1,13 +1,13 @@
 /** Starts runs that have keys: one that makes a repeated call safe, and one that limits how many run at the same time. */
 import assert from "node:assert/strict";
 
-import { AppError } from "../../base/errors.ts";
-import type { RequestId } from "../../base/job-id.ts";
-import type { Database } from "../../db/db.ts";
-import { requireReplicated } from "../../db/replication.ts";
-import type { Transaction } from "../../db/transaction.ts";
-import type { Debounce } from "../../engine/jobs/domain/job-spec.ts";
-import type { WhenFull } from "../../engine/limits/domain/when-full.ts";
+import { AppError } from "../../../base/errors.ts";
+import type { RequestId } from "../../../base/job-id.ts";
+import type { Database } from "../../../db/db.ts";
+import { requireReplicated } from "../../../db/replication.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import type { Debounce } from "../../../engine/jobs/domain/job-spec.ts";
+import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import {
   idempotencyClaim,
   idempotencyHeld,
@@ -15,19 +15,19 @@ import {
   isHeldFor,
   type HeldKey,
   type IdempotencyClaim,
-} from "../../engine/submit/store/job-enqueue.ts";
-import { receiptInsert, type ReceiptItem } from "../../engine/jobs/store/receipt.ts";
-import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import type { RunFingerprints } from "../runs/domain/run-fingerprints.ts";
-import type { StartedRun } from "../runs/domain/run-view.ts";
-import { runOutcome, runsPresent, runStartFacts } from "../runs/store/run.ts";
-import { programOfRun } from "../definitions/store/workflow.ts";
-import { startRuns } from "../decisions/transactions/advance-runs.ts";
-import { replaceDebouncedRuns } from "../limits/transactions/debounce-runs.ts";
-import type { RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
+} from "../../../engine/submit/store/job-enqueue.ts";
+import { receiptInsert, type ReceiptItem } from "../../../engine/jobs/store/receipt.ts";
+import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import type { RunFingerprints } from "../../runs/domain/run-fingerprints.ts";
+import type { StartedRun } from "../../runs/domain/run-view.ts";
+import { runOutcome, runsPresent, runStartFacts } from "../../runs/store/run.ts";
+import { programOfRun } from "../../definitions/store/workflow.ts";
+import { startRuns } from "../../decisions/transactions/advance-runs.ts";
+import { replaceDebouncedRuns } from "../../limits/transactions/debounce-runs.ts";
+import type { RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
-import { claimUniqueKeys } from "../mailboxes/transactions/unique-keys.ts";
-import { subscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
+import { claimUniqueKeys } from "../../mailboxes/transactions/unique-keys.ts";
+import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 
 export interface RunKeys {
   readonly idempotency:

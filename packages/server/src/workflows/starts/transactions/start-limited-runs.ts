@@ -1,18 +1,18 @@
 /** Starts runs as far as their limits let them. */
-import type { Transaction } from "../../db/transaction.ts";
-import type { WhenFull } from "../../engine/limits/domain/when-full.ts";
-import { mergeEffects, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { lockOwners } from "../../engine/jobs/transactions/job-owner.ts";
-import { admitRuns, liveRunsNeeded, type NewLimitedRun } from "../limits/domain/admit-runs.ts";
-import { initialState, writeState } from "../runs/domain/run-state.ts";
-import { runLimited, type LimitKey } from "../limits/store/run-limit.ts";
-import { runInsert } from "../runs/store/run.ts";
-import { timerInsert } from "../runs/store/timer.ts";
-import { ROOT, startRuns } from "../decisions/transactions/advance-runs.ts";
-import { programOf } from "../definitions/transactions/programs.ts";
-import { limitReached, lockLimits, nameOf } from "../limits/transactions/run-limits.ts";
-import type { RunParts, RunStart } from "../runs/transactions/run-dependencies.ts";
-import { subscribeRuns } from "../subscriptions/transactions/subscribe-runs.ts";
+import type { Transaction } from "../../../db/transaction.ts";
+import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
+import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import { lockOwners } from "../../../engine/jobs/transactions/job-owner.ts";
+import { admitRuns, liveRunsNeeded, type NewLimitedRun } from "../../limits/domain/admit-runs.ts";
+import { initialState, writeState } from "../../runs/domain/run-state.ts";
+import { runLimited, type LimitKey } from "../../limits/store/run-limit.ts";
+import { runInsert } from "../../runs/store/run.ts";
+import { timerInsert } from "../../runs/store/timer.ts";
+import { ROOT, startRuns } from "../../decisions/transactions/advance-runs.ts";
+import { programOf } from "../../definitions/transactions/programs.ts";
+import { limitReached, lockLimits, nameOf } from "../../limits/transactions/run-limits.ts";
+import type { RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
+import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 
 export interface LimitedStart {
   readonly start: RunStart;
