@@ -56,12 +56,12 @@ import { wakeAfterRollout } from "./transactions/wake-for-code.ts";
 import { clockMs } from "../db/clock.ts";
 import { Checkpoints } from "./decisions/dispatch/checkpoints.ts";
 import { FUNCTIONS } from "./functions/operations/functions.ts";
-import { AddressQueues } from "./dispatch/address-queues.ts";
-import { MESSAGES } from "./operations/messages.ts";
+import { AddressQueues } from "./messages/dispatch/address-queues.ts";
+import { MESSAGES } from "./messages/operations/messages.ts";
 import { messagePrune } from "./mailboxes/store/run-message.ts";
 import { rolloutNextEnded } from "./functions/store/function-rollout.ts";
 import { outgoingNextDue } from "./mailboxes/store/run-outgoing.ts";
-import { relayDue } from "./transactions/messages/relay-outgoing.ts";
+import { relayDue } from "./messages/transactions/relay-outgoing.ts";
 import type { Db } from "../db/sql.ts";
 import { workflowPart } from "./operations/workflow-part.ts";
 

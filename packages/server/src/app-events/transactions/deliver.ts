@@ -7,7 +7,7 @@ import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import { runCommandInsert } from "../../workflows/runs/store/run-command.ts";
 import { runHold, runLock } from "../../workflows/runs/store/run.ts";
 import { advanceRuns } from "../../workflows/decisions/transactions/advance-runs.ts";
-import { sendMessage } from "../../workflows/transactions/messages/send-message.ts";
+import { sendMessage } from "../../workflows/messages/transactions/send-message.ts";
 import { lockForEnds } from "../../workflows/limits/transactions/run-limits.ts";
 import type { RunParts } from "../../workflows/runs/transactions/run-dependencies.ts";
 import { quarantined, type Outcome, type StoredEvent } from "../domain/delivery.ts";

@@ -8,7 +8,7 @@ import type { StepPlaces } from "../interpreters/dispatch/polled-steps.ts";
 import type { WorkflowLookup } from "../definitions/dispatch/workflow-lookup.ts";
 import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 import type { Checkpoints } from "../decisions/dispatch/checkpoints.ts";
-import type { AddressQueues } from "../dispatch/address-queues.ts";
+import type { AddressQueues } from "../messages/dispatch/address-queues.ts";
 
 export interface WorkflowParts {
   readonly runs: RunParts;

@@ -1,6 +1,6 @@
 /** Sends to one address in turn. At once they would wait for one lock, and hold all connections meanwhile. */
-import { AppError } from "../../base/errors.ts";
-import { INTAKE_PENDING_BYTES_MAX } from "../../base/limits.ts";
+import { AppError } from "../../../base/errors.ts";
+import { INTAKE_PENDING_BYTES_MAX } from "../../../base/limits.ts";
 
 /** About what a waiting call weighs beside its payload. */
 const CALL_BYTES = 4_096;

@@ -1,18 +1,18 @@
 /** Operations on the messages and the published state of runs. */
 import { randomUUID } from "node:crypto";
 
-import { heldBytesOf } from "../../base/json/json-outline.ts";
-import { KEY_CHARACTERS_MAX } from "../../base/limits.ts";
-import { PROCESS_BUDGET } from "../../base/memory/memory-budget.ts";
-import { checkText } from "../../base/names.ts";
-import { IN_NAMESPACE, operation } from "../../base/operation.ts";
-import { refuse } from "../../base/pages.ts";
-import type { Permission } from "../../base/scope.ts";
-import { withRetry } from "../../db/retry.ts";
-import { receiptInsert } from "../../engine/jobs/store/receipt.ts";
-import { withRequestId } from "../../engine/submit/transactions/request-ids.ts";
-import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
-import { replyHint } from "../functions/domain/mailbox.ts";
+import { heldBytesOf } from "../../../base/json/json-outline.ts";
+import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { PROCESS_BUDGET } from "../../../base/memory/memory-budget.ts";
+import { checkText } from "../../../base/names.ts";
+import { IN_NAMESPACE, operation } from "../../../base/operation.ts";
+import { refuse } from "../../../base/pages.ts";
+import type { Permission } from "../../../base/scope.ts";
+import { withRetry } from "../../../db/retry.ts";
+import { receiptInsert } from "../../../engine/jobs/store/receipt.ts";
+import { withRequestId } from "../../../engine/submit/transactions/request-ids.ts";
+import { requireValues } from "../../../engine/jobs/dispatch/require-values.ts";
+import { replyHint } from "../../functions/domain/mailbox.ts";
 import {
   addressNotFound,
   ASK_WAIT_MS,
@@ -25,17 +25,17 @@ import {
   type AskOptions,
   type Message,
   type Sent,
-} from "../runs/domain/message.ts";
-import { runIdFind } from "../mailboxes/store/run-key.ts";
-import { messageFind, publishedList, type MessageRow } from "../mailboxes/store/run-message.ts";
-import { runOutcome } from "../runs/store/run.ts";
+} from "../../runs/domain/message.ts";
+import { runIdFind } from "../../mailboxes/store/run-key.ts";
+import { messageFind, publishedList, type MessageRow } from "../../mailboxes/store/run-message.ts";
+import { runOutcome } from "../../runs/store/run.ts";
 import {
   atAddress,
   missingReply,
   sendMessage,
   type Delivery,
-} from "../transactions/messages/send-message.ts";
-import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
+} from "../transactions/send-message.ts";
+import { CHANGES_RUN, type WorkflowContext } from "../../operations/context.ts";
 
 const SENDS = {
   ...CHANGES_RUN,
