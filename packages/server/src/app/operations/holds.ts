@@ -25,7 +25,7 @@ import { beginPause, endPause } from "../../engine/changes/transactions/change-p
 import { SCHEDULE_CHANGES } from "../../schedules/operations/schedule-changes.ts";
 import type { ScheduleContext } from "../../schedules/operations/schedule-views.ts";
 import type { WorkflowContext } from "../../workflows/operations/context.ts";
-import { RUN_CHANGES } from "../../workflows/operations/run-changes.ts";
+import { RUN_CHANGES } from "../../workflows/repairs/operations/run-changes.ts";
 import { runGet } from "../../workflows/runs/operations/run-reads.ts";
 import { WORKFLOWS } from "../../workflows/definitions/operations/workflows.ts";
 

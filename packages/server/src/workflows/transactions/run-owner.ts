@@ -9,7 +9,7 @@ import type { EndedJob, JobOwner } from "../../engine/jobs/transactions/job-owne
 import { runHold, runLock, type RunRow } from "../runs/store/run.ts";
 import { attemptsTimedOut } from "../runs/store/step-attempt.ts";
 import { advanceRuns, failRuns } from "../decisions/transactions/advance-runs.ts";
-import { redriveStep } from "./repairs/redrive-step.ts";
+import { redriveStep } from "../repairs/transactions/redrive-step.ts";
 import type { RunParts } from "../runs/transactions/run-dependencies.ts";
 
 export function runOwner(parts: RunParts): JobOwner {

@@ -1,18 +1,18 @@
 /** Operations that list and dismiss the unresolved steps of many runs. */
-import { IN_NAMESPACE, operation } from "../../base/operation.ts";
-import { checkLimit, refuse, type PageOptions } from "../../base/pages.ts";
-import { read } from "../../db/read.ts";
+import { IN_NAMESPACE, operation } from "../../../base/operation.ts";
+import { checkLimit, refuse, type PageOptions } from "../../../base/pages.ts";
+import { read } from "../../../db/read.ts";
 import type {
   DismissalsView,
   ListedStep,
   UnresolvedPageView,
-} from "../runs/domain/dismissal.ts";
-import { checkNoneEmpty, type RunFilter } from "../runs/domain/run-filter.ts";
-import { unresolvedRead } from "../runs/store/run-unresolved.ts";
-import { resolveStep } from "../transactions/repairs/repair-run.ts";
-import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
+} from "../../runs/domain/dismissal.ts";
+import { checkNoneEmpty, type RunFilter } from "../../runs/domain/run-filter.ts";
+import { unresolvedRead } from "../../runs/store/run-unresolved.ts";
+import { resolveStep } from "../transactions/repair-run.ts";
+import { CHANGES_RUN, type WorkflowContext } from "../../operations/context.ts";
 import { apply } from "./run-changes.ts";
-import { CHANGED_MAX, listRuns, refusalText } from "../runs/operations/run-lists.ts";
+import { CHANGED_MAX, listRuns, refusalText } from "../../runs/operations/run-lists.ts";
 
 export interface UnresolvedListOptions extends PageOptions {
   readonly filter: RunFilter;

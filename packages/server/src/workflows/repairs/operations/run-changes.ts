@@ -1,33 +1,33 @@
 /** Operations that steer and repair runs. All throw AppError run_not_found. */
-import { AppError } from "../../base/errors.ts";
-import { isUuid, type RequestId } from "../../base/job-id.ts";
-import { readJson } from "../../base/json/exact-json.ts";
-import { parsedBytesOf } from "../../base/json/json-outline.ts";
-import { operation } from "../../base/operation.ts";
-import { refuse } from "../../base/pages.ts";
-import { withConflictRetry, withRetry } from "../../db/retry.ts";
-import { checkReason } from "../../engine/jobs/domain/check-spec.ts";
-import type { JobError } from "../../engine/jobs/domain/job.ts";
-import { repeatingOwner } from "../../engine/changes/operations/job-changes.ts";
-import { OF_JOB } from "../../engine/jobs/operations/job-policy.ts";
-import { checkRedrive } from "../../engine/changes/transactions/change-jobs.ts";
-import type { Effects } from "../../engine/jobs/transactions/effects.ts";
-import { withRequestId } from "../../engine/submit/transactions/request-ids.ts";
-import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
-import { decisionText } from "../approvals/domain/approvers.ts";
-import type { RetryPlanView } from "../runs/domain/run-view.ts";
-import { readDecisions, type GivenDecision } from "../repair-rules/domain/decisions.ts";
-import type { RepairKind, RepairOptions, Retry } from "../runs/domain/retry-plan.ts";
-import { unresolvedText } from "../runs/domain/unresolved.ts";
-import type { Repair } from "../runs/domain/run-state.ts";
-import { runRemove } from "../runs/store/run-remove.ts";
+import { AppError } from "../../../base/errors.ts";
+import { isUuid, type RequestId } from "../../../base/job-id.ts";
+import { readJson } from "../../../base/json/exact-json.ts";
+import { parsedBytesOf } from "../../../base/json/json-outline.ts";
+import { operation } from "../../../base/operation.ts";
+import { refuse } from "../../../base/pages.ts";
+import { withConflictRetry, withRetry } from "../../../db/retry.ts";
+import { checkReason } from "../../../engine/jobs/domain/check-spec.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
+import { repeatingOwner } from "../../../engine/changes/operations/job-changes.ts";
+import { OF_JOB } from "../../../engine/jobs/operations/job-policy.ts";
+import { checkRedrive } from "../../../engine/changes/transactions/change-jobs.ts";
+import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
+import { withRequestId } from "../../../engine/submit/transactions/request-ids.ts";
+import { requireValues } from "../../../engine/jobs/dispatch/require-values.ts";
+import { decisionText } from "../../approvals/domain/approvers.ts";
+import type { RetryPlanView } from "../../runs/domain/run-view.ts";
+import { readDecisions, type GivenDecision } from "../../repair-rules/domain/decisions.ts";
+import type { RepairKind, RepairOptions, Retry } from "../../runs/domain/retry-plan.ts";
+import { unresolvedText } from "../../runs/domain/unresolved.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
+import { runRemove } from "../../runs/store/run-remove.ts";
 import {
   changeRun,
   pauseRun,
   resumeRun,
   runNotFound,
   type ChangedRun,
-} from "../decisions/transactions/change-runs.ts";
+} from "../../decisions/transactions/change-runs.ts";
 import {
   commandRuns,
   planRepair,
@@ -35,14 +35,14 @@ import {
   resolveStep,
   type DryRun,
   type RunCommand,
-} from "../transactions/repairs/repair-run.ts";
-import { planRedrive } from "../transactions/repairs/redrive-step.ts";
-import { restartRun } from "../transactions/repairs/restart-run.ts";
-import { deciderOf } from "../decisions/transactions/deciders/choose-decider.ts";
-import type { LockedRun } from "../decisions/transactions/deciders/decider.ts";
-import { CHANGES_RUN, type WorkflowContext } from "./context.ts";
-import { requireRun } from "../runs/operations/run-reads.ts";
-import { approvedStep } from "../definitions/domain/approval-signal.ts";
+} from "../transactions/repair-run.ts";
+import { planRedrive } from "../transactions/redrive-step.ts";
+import { restartRun } from "../transactions/restart-run.ts";
+import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
+import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
+import { CHANGES_RUN, type WorkflowContext } from "../../operations/context.ts";
+import { requireRun } from "../../runs/operations/run-reads.ts";
+import { approvedStep } from "../../definitions/domain/approval-signal.ts";
 
 export interface Signal {
   readonly name: string;
