@@ -52,7 +52,7 @@ import type { ReadEnvironment, RunParts } from "./runs/transactions/run-dependen
 import { withScheduledRuns } from "./starts/transactions/start-scheduled-runs.ts";
 import { runApart } from "../engine/background/dispatch/run-apart.ts";
 import { keyDeadlockSteps } from "./decisions/transactions/end-key-deadlocks.ts";
-import { wakeAfterRollout } from "./transactions/wake-for-code.ts";
+import { wakeAfterRollout } from "./deployments/transactions/wake-for-code.ts";
 import { clockMs } from "../db/clock.ts";
 import { Checkpoints } from "./decisions/dispatch/checkpoints.ts";
 import { FUNCTIONS } from "./functions/operations/functions.ts";
@@ -63,7 +63,7 @@ import { rolloutNextEnded } from "./functions/store/function-rollout.ts";
 import { outgoingNextDue } from "./mailboxes/store/run-outgoing.ts";
 import { relayDue } from "./messages/transactions/relay-outgoing.ts";
 import type { Db } from "../db/sql.ts";
-import { workflowPart } from "./operations/workflow-part.ts";
+import { workflowPart } from "./deployments/operations/workflow-section.ts";
 
 export const WORKFLOW_OPERATIONS = {
   ...WORKFLOWS,

@@ -5,7 +5,7 @@ import type { Database } from "../../db/db.ts";
 import { ruleId, rulesOf, withRules } from "../../workflows/definitions/domain/event-rules.ts";
 import { nameLock } from "../../workflows/subscriptions/store/missed-event.ts";
 import { workflowFind } from "../../workflows/definitions/store/workflow.ts";
-import { putWorkflow } from "../../workflows/transactions/put-workflow.ts";
+import { putWorkflow } from "../../workflows/deployments/transactions/put-workflow.ts";
 import type { Deactivation } from "../domain/gap.ts";
 import type { Subscription } from "../domain/subscription.ts";
 import { gapBegin, gapDelete, gapEnd } from "../store/gap.ts";

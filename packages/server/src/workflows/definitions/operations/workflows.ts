@@ -20,9 +20,9 @@ import {
   workflowVersionList,
   type WorkflowRow,
 } from "../store/workflow.ts";
-import { changeVersions } from "../../transactions/change-versions.ts";
-import { putWorkflow, storedBefore } from "../../transactions/put-workflow.ts";
-import { wakeForNewCode } from "../../transactions/wake-for-code.ts";
+import { changeVersions } from "../../deployments/transactions/change-versions.ts";
+import { putWorkflow, storedBefore } from "../../deployments/transactions/put-workflow.ts";
+import { wakeForNewCode } from "../../deployments/transactions/wake-for-code.ts";
 import type { WorkflowContext } from "../../operations/context.ts";
 import { refuseWorkflow } from "../../starts/dispatch/keyed-run.ts";
 import { readDefinition } from "../../starts/operations/run-starts.ts";

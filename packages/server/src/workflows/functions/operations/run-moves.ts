@@ -9,7 +9,7 @@ import { checkCodeVersion } from "../../../engine/jobs/domain/code-versions.ts";
 import { CHECK_MS_MAX } from "../domain/pins.ts";
 import { checkNoneEmpty, type RunChangesView, type RunFilter } from "../../runs/domain/run-filter.ts";
 import { runMoves } from "../store/run-pin.ts";
-import { beginMove, type MoveRequest } from "../../transactions/move-runs.ts";
+import { beginMove, type MoveRequest } from "../../deployments/transactions/move-runs.ts";
 import { CHANGES_RUN, type WorkflowContext } from "../../operations/context.ts";
 import { CHANGED_MAX, listRuns, refusalText } from "../../runs/operations/run-lists.ts";
 

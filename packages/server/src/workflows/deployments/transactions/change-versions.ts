@@ -1,10 +1,10 @@
 /** Every change of a workflow's versions. The latest version decides which app events cancel and signal new runs. */
-import { AppError } from "../../base/errors.ts";
-import { show } from "../../base/names.ts";
-import { isPermitted, type Scope } from "../../base/scope.ts";
-import type { Database, Db } from "../../db/db.ts";
-import { ruleId, rulesOf } from "../definitions/domain/event-rules.ts";
-import { workflowFind, workflowLock } from "../definitions/store/workflow.ts";
+import { AppError } from "../../../base/errors.ts";
+import { show } from "../../../base/names.ts";
+import { isPermitted, type Scope } from "../../../base/scope.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { ruleId, rulesOf } from "../../definitions/domain/event-rules.ts";
+import { workflowFind, workflowLock } from "../../definitions/store/workflow.ts";
 
 const PERMISSION = "app_events:change";
 

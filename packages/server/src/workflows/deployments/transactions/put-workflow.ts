@@ -1,15 +1,15 @@
 /** Saves definitions as versions of workflows. */
-import { checkWorkName } from "../../base/names.ts";
-import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
-import type { Scope } from "../../base/scope.ts";
-import type { Database, Db } from "../../db/db.ts";
-import type { WorkflowDefinition } from "../definitions/domain/definition.ts";
-import { readDefinition } from "../definitions/domain/read-definition.ts";
-import { rulesBeyond, rulesOf, withRules } from "../definitions/domain/event-rules.ts";
-import { rulePut } from "../subscriptions/store/run-subscription.ts";
-import { workflowFind, workflowHad, workflowInsert, type WorkflowRow } from "../definitions/store/workflow.ts";
+import { checkWorkName } from "../../../base/names.ts";
+import { requirePrecondition, type Precondition } from "../../../base/precondition.ts";
+import type { Scope } from "../../../base/scope.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import type { WorkflowDefinition } from "../../definitions/domain/definition.ts";
+import { readDefinition } from "../../definitions/domain/read-definition.ts";
+import { rulesBeyond, rulesOf, withRules } from "../../definitions/domain/event-rules.ts";
+import { rulePut } from "../../subscriptions/store/run-subscription.ts";
+import { workflowFind, workflowHad, workflowInsert, type WorkflowRow } from "../../definitions/store/workflow.ts";
 import { changeVersions } from "./change-versions.ts";
-import { isOutlineOf, keepNewProgram, mustWait } from "../definitions/transactions/keep-program.ts";
+import { isOutlineOf, keepNewProgram, mustWait } from "../../definitions/transactions/keep-program.ts";
 
 export interface PutOptions extends Precondition {
   readonly isNewOnly?: boolean | undefined;

@@ -1,12 +1,12 @@
 /** Begins the move of a pinned run to another code version. functions/domain/pins.ts carries it out. */
-import { AppError } from "../../base/errors.ts";
-import { LIVE_STATES } from "../../engine/jobs/domain/job.ts";
-import { missingVersionText } from "../../engine/jobs/domain/code-versions.ts";
-import { codeVersionQueues } from "../../engine/workers/store/code-version.ts";
-import { jobLockMany } from "../../engine/jobs/store/job-change.ts";
-import type { Effects } from "../../engine/jobs/transactions/effects.ts";
-import { advanceRuns } from "../decisions/transactions/advance-runs.ts";
-import { lockLive, type ChangedRun } from "../decisions/transactions/change-runs.ts";
+import { AppError } from "../../../base/errors.ts";
+import { LIVE_STATES } from "../../../engine/jobs/domain/job.ts";
+import { missingVersionText } from "../../../engine/jobs/domain/code-versions.ts";
+import { codeVersionQueues } from "../../../engine/workers/store/code-version.ts";
+import { jobLockMany } from "../../../engine/jobs/store/job-change.ts";
+import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
+import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
+import { lockLive, type ChangedRun } from "../../decisions/transactions/change-runs.ts";
 
 export interface MoveRequest {
   /** A repeat with it begins nothing. */

@@ -2,12 +2,12 @@
  * Wakes the runs that new code may let go on: those that other code has paused, and those that wait in a removed step. During a
  * rolling deployment, old code can take the job of such a run, or begin that wait. So they are woken again when it has ended.
  */
-import type { Among } from "../../db/among.ts";
-import type { Database, Db } from "../../db/db.ts";
-import { NO_EFFECTS, type Effects } from "../../engine/jobs/transactions/effects.ts";
-import { runsMismatched, runsWaitingIn } from "../functions/store/function-record.ts";
-import { rolloutPut, rolloutTakeEnded, type Rollout } from "../functions/store/function-rollout.ts";
-import { resumeTimer, timerInsert } from "../runs/store/timer.ts";
+import type { Among } from "../../../db/among.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import { runsMismatched, runsWaitingIn } from "../../functions/store/function-record.ts";
+import { rolloutPut, rolloutTakeEnded, type Rollout } from "../../functions/store/function-rollout.ts";
+import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 
 /** Called when a worker registers a function. */
 export async function wakeForNewCode(db: Db, rollout: Rollout): Promise<Effects> {
