@@ -33,7 +33,7 @@ import { failWaking, fireDueTimers } from "./decisions/transactions/fire-timers.
 import { WorkflowLookup } from "./definitions/dispatch/workflow-lookup.ts";
 import { NO_TRANSLATIONS, type Translations } from "./definitions/domain/dialect.ts";
 import { APPROVALS } from "./approvals/operations/approvals.ts";
-import type { WorkflowParts } from "./operations/context.ts";
+import type { WorkflowParts } from "./context.ts";
 import { RUN_CHANGES } from "./repairs/operations/run-changes.ts";
 import { RUN_READS } from "./runs/operations/run-reads.ts";
 import { RUN_STARTS } from "./starts/operations/run-starts.ts";
@@ -47,7 +47,7 @@ import { HistoryFeed } from "./functions/transactions/history-feed.ts";
 import { Journals } from "./interpreters/transactions/journals.ts";
 import { Programs } from "./definitions/transactions/programs.ts";
 import { ValueCache } from "./runs/transactions/read-values.ts";
-import { runOwner } from "./transactions/run-owner.ts";
+import { runOwner } from "./run-owner.ts";
 import type { ReadEnvironment, RunParts } from "./runs/transactions/run-dependencies.ts";
 import { withScheduledRuns } from "./starts/transactions/start-scheduled-runs.ts";
 import { runApart } from "../engine/background/dispatch/run-apart.ts";

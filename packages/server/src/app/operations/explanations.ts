@@ -16,7 +16,7 @@ import { queueLimited } from "../../engine/diagnosis/store/wait-facts.ts";
 import { jobsAhead, queueMoments, queueWaiting } from "../../engine/diagnosis/store/pace.ts";
 import { pauseFind } from "../../engine/pauses/store/pause.ts";
 import { laneKey } from "../../engine/queues/transactions/make-lanes.ts";
-import type { WorkflowContext } from "../../workflows/operations/context.ts";
+import type { WorkflowContext } from "../../workflows/context.ts";
 import { runGet } from "../../workflows/runs/operations/run-reads.ts";
 import {
   explainJob,

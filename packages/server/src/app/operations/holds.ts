@@ -24,7 +24,7 @@ import { workerIsKnown } from "../../engine/workers/store/worker.ts";
 import { beginPause, endPause } from "../../engine/changes/transactions/change-pauses.ts";
 import { SCHEDULE_CHANGES } from "../../schedules/operations/schedule-changes.ts";
 import type { ScheduleContext } from "../../schedules/operations/schedule-views.ts";
-import type { WorkflowContext } from "../../workflows/operations/context.ts";
+import type { WorkflowContext } from "../../workflows/context.ts";
 import { RUN_CHANGES } from "../../workflows/repairs/operations/run-changes.ts";
 import { runGet } from "../../workflows/runs/operations/run-reads.ts";
 import { WORKFLOWS } from "../../workflows/definitions/operations/workflows.ts";

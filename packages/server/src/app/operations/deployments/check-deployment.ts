@@ -31,7 +31,7 @@ import { limitList } from "../../../engine/limits/store/job-limit.ts";
 import { declaredAround } from "../../../engine/deployments/store/declared.ts";
 import { manifestRanks } from "../../../engine/deployments/store/manifest.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
-import type { WorkflowContext } from "../../../workflows/operations/context.ts";
+import type { WorkflowContext } from "../../../workflows/context.ts";
 import { counted } from "../../domain/deployments/counted.ts";
 import type { Danger, DeploymentCheckView } from "../../domain/deployments/deployment-view.ts";
 import { changeView, titleOf, type Difference } from "../../domain/deployments/difference.ts";

@@ -28,7 +28,7 @@ import {
 } from "../../../engine/deployments/store/override.ts";
 import { inForceList } from "../../../engine/deployments/store/state.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
-import type { WorkflowContext } from "../../../workflows/operations/context.ts";
+import type { WorkflowContext } from "../../../workflows/context.ts";
 import { workflowFind } from "../../../workflows/definitions/store/workflow.ts";
 import { checkDeployment } from "./check-deployment.ts";
 import { listDeployments, overrideViews } from "./list-deployments.ts";

@@ -7,7 +7,7 @@ import { fitOf, templatesIn } from "../../../engine/deployments/domain/templates
 import type { WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
 import { inputSchemasOf, schemaIn } from "../../../engine/workers/domain/input-schemas.ts";
 import { taskList } from "../../../engine/queues/store/lane.ts";
-import type { WorkflowContext } from "../../../workflows/operations/context.ts";
+import type { WorkflowContext } from "../../../workflows/context.ts";
 import { workflowFind } from "../../../workflows/definitions/store/workflow.ts";
 import { counted } from "../../domain/deployments/counted.ts";
 import type { Danger } from "../../domain/deployments/deployment-view.ts";

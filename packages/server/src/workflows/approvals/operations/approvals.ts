@@ -17,7 +17,7 @@ import {
 } from "../store/waiting-approval.ts";
 import { approvalLink, decideApproval, findApproval } from "../../decisions/transactions/decide-approval.ts";
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
-import { CHANGES_RUN, REQUEST_PAYLOADS, type WorkflowContext } from "../../operations/context.ts";
+import { CHANGES_RUN, REQUEST_PAYLOADS, type WorkflowContext } from "../../context.ts";
 
 /** The first argument is the token of a link: the only credential that these need, and no object for the audit log. */
 const BY_LINK = {

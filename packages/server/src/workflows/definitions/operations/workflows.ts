@@ -23,7 +23,7 @@ import {
 import { changeVersions } from "../../deployments/transactions/change-versions.ts";
 import { putWorkflow, storedBefore } from "../../deployments/transactions/put-workflow.ts";
 import { wakeForNewCode } from "../../deployments/transactions/wake-for-code.ts";
-import type { WorkflowContext } from "../../operations/context.ts";
+import type { WorkflowContext } from "../../context.ts";
 import { refuseWorkflow } from "../../starts/dispatch/keyed-run.ts";
 import { readDefinition } from "../../starts/operations/run-starts.ts";
 import type { Permission } from "../../../base/scope.ts";

@@ -8,7 +8,7 @@ import type { EventRule } from "../../definitions/domain/program.ts";
 import { readDefinition as readShape } from "../../definitions/domain/read-definition.ts";
 import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
 import { wakeForNewCode } from "../transactions/wake-for-code.ts";
-import type { WorkflowContext, WorkflowParts } from "../../operations/context.ts";
+import type { WorkflowContext, WorkflowParts } from "../../context.ts";
 import { readUsable, ruleNeedsOf, type DeclaredWorkflow } from "../../definitions/operations/workflows.ts";
 import { targetForget } from "../../../engine/deployments/store/override.ts";
 import { workflowFind } from "../../definitions/store/workflow.ts";

@@ -19,7 +19,7 @@ import { runFull } from "../../runs/store/run-read.ts";
 import { runStartRead } from "../../runs/store/run-tree.ts";
 import { claimUse } from "../../limits/store/step-claim.ts";
 import { wakeFunction } from "../../decisions/transactions/write-checkpoints.ts";
-import type { WorkflowContext } from "../../operations/context.ts";
+import type { WorkflowContext } from "../../context.ts";
 import { requireRun } from "../../runs/operations/run-reads.ts";
 import { replayInput, type ReplayInput, type SentTemplate } from "./replay-input.ts";
 

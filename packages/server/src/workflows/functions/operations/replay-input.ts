@@ -10,7 +10,7 @@ import {
   WHOLE_PAYLOAD,
 } from "../../../engine/deployments/domain/templates.ts";
 import type { RunFullRow } from "../../runs/store/run-read.ts";
-import type { WorkflowContext } from "../../operations/context.ts";
+import type { WorkflowContext } from "../../context.ts";
 
 export interface SentTemplate {
   readonly kind: string;

@@ -10,7 +10,7 @@ import { CHECK_MS_MAX } from "../domain/pins.ts";
 import { checkNoneEmpty, type RunChangesView, type RunFilter } from "../../runs/domain/run-filter.ts";
 import { runMoves } from "../store/run-pin.ts";
 import { beginMove, type MoveRequest } from "../../deployments/transactions/move-runs.ts";
-import { CHANGES_RUN, type WorkflowContext } from "../../operations/context.ts";
+import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
 import { CHANGED_MAX, listRuns, refusalText } from "../../runs/operations/run-lists.ts";
 
 export interface RunMoveOptions extends PageOptions {

@@ -11,7 +11,7 @@ import type { RunSummary, StepPlace } from "../../runs/domain/run-view.ts";
 import { entryFind, entryListWhole, entryNote, jobProgress } from "../store/run-entry.ts";
 import { runFull, toSummary } from "../../runs/store/run-read.ts";
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
-import type { WorkflowContext } from "../../operations/context.ts";
+import type { WorkflowContext } from "../../context.ts";
 import { requireRun } from "../../runs/operations/run-reads.ts";
 
 export interface JournalView extends RunSummary {

@@ -35,7 +35,7 @@ import {
   sendMessage,
   type Delivery,
 } from "../transactions/send-message.ts";
-import { CHANGES_RUN, type WorkflowContext } from "../../operations/context.ts";
+import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
 
 const SENDS = {
   ...CHANGES_RUN,

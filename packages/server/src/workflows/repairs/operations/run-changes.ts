@@ -40,7 +40,7 @@ import { planRedrive } from "../transactions/redrive-step.ts";
 import { restartRun } from "../transactions/restart-run.ts";
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
 import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
-import { CHANGES_RUN, type WorkflowContext } from "../../operations/context.ts";
+import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
 import { requireRun } from "../../runs/operations/run-reads.ts";
 import { approvedStep } from "../../definitions/domain/approval-signal.ts";
 

@@ -10,7 +10,7 @@ import type {
 import { checkNoneEmpty, type RunFilter } from "../../runs/domain/run-filter.ts";
 import { unresolvedRead } from "../../runs/store/run-unresolved.ts";
 import { resolveStep } from "../transactions/repair-run.ts";
-import { CHANGES_RUN, type WorkflowContext } from "../../operations/context.ts";
+import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
 import { apply } from "./run-changes.ts";
 import { CHANGED_MAX, listRuns, refusalText } from "../../runs/operations/run-lists.ts";
 

@@ -7,7 +7,7 @@ import { omitted } from "../../../base/payloads.ts";
 import { read } from "../../../db/read.ts";
 import type { RunHistoryView, StepExecutionView } from "../domain/run-history.ts";
 import { runCommandList } from "../store/run-command.ts";
-import { REQUEST_PAYLOADS, type WorkflowContext } from "../../operations/context.ts";
+import { REQUEST_PAYLOADS, type WorkflowContext } from "../../context.ts";
 import { openRun, readRun, runGet } from "./run-reads.ts";
 
 const ENTRIES_MAX = 200;

@@ -31,7 +31,7 @@ import { runOutcome } from "../store/run.ts";
 import { runNotFound } from "../../decisions/transactions/change-runs.ts";
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
 import type { Decider, StoredRun } from "../../decisions/transactions/deciders/decider.ts";
-import { REQUEST_PAYLOADS, type WorkflowContext } from "../../operations/context.ts";
+import { REQUEST_PAYLOADS, type WorkflowContext } from "../../context.ts";
 
 export const SUMMARY_PAYLOADS = {
   input: omitted,

@@ -9,7 +9,7 @@ import type { UnresolvedStep } from "../domain/unresolved.ts";
 import { runsDeadlocked, runsFailed, runsPausedByServer } from "../store/run-risk.ts";
 import { unresolvedRead, unresolvedRuns } from "../store/run-unresolved.ts";
 import { waitingApprovals } from "../../approvals/operations/approvals.ts";
-import type { WorkflowContext } from "../../operations/context.ts";
+import type { WorkflowContext } from "../../context.ts";
 
 export function runRisks(runs: WorkflowContext["runs"]): readonly RiskSource[] {
   const incidents = incidentSource({

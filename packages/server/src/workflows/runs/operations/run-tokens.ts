@@ -13,7 +13,7 @@ import {
   type TokenRequest,
 } from "../domain/run-token.ts";
 import { checkAddress } from "../domain/message.ts";
-import type { WorkflowContext } from "../../operations/context.ts";
+import type { WorkflowContext } from "../../context.ts";
 import { requireRun } from "./run-reads.ts";
 
 /** With those of its creator's roles that it depends on. Absent: it depends on none. */

@@ -10,7 +10,7 @@ import { attemptList } from "../../../engine/jobs/store/job-read.ts";
 import type { StepDetailsView } from "../domain/run-history.ts";
 import type { StepView } from "../domain/run-view.ts";
 import { requireStep, SHOWN_ATTEMPTS_MAX } from "../../decisions/transactions/deciders/decider.ts";
-import type { WorkflowContext } from "../../operations/context.ts";
+import type { WorkflowContext } from "../../context.ts";
 import { readRun, stepsOfRun, type OpenedRun } from "./run-reads.ts";
 
 export const STEP_READS = {

@@ -28,7 +28,7 @@ import {
   startKeyedRuns,
   type KeyedRun,
 } from "../transactions/start-keyed-runs.ts";
-import type { WorkflowContext } from "../../operations/context.ts";
+import type { WorkflowContext } from "../../context.ts";
 import { runningVersionsIn } from "../../../engine/submit/dispatch/running-versions.ts";
 
 const STARTS = {

@@ -1,16 +1,16 @@
 /** What a run does when jobs of its steps end: the next steps start in the same transaction. */
 import assert from "node:assert/strict";
 
-import type { Transaction } from "../../db/transaction.ts";
-import { isRefusal } from "../../engine/jobs/domain/at-most-once.ts";
-import { attemptsFailed } from "../../engine/jobs/store/job-change.ts";
-import type { Effects } from "../../engine/jobs/transactions/effects.ts";
-import type { EndedJob, JobOwner } from "../../engine/jobs/transactions/job-owner.ts";
-import { runHold, runLock, type RunRow } from "../runs/store/run.ts";
-import { attemptsTimedOut } from "../runs/store/step-attempt.ts";
-import { advanceRuns, failRuns } from "../decisions/transactions/advance-runs.ts";
-import { redriveStep } from "../repairs/transactions/redrive-step.ts";
-import type { RunParts } from "../runs/transactions/run-dependencies.ts";
+import type { Transaction } from "../db/transaction.ts";
+import { isRefusal } from "../engine/jobs/domain/at-most-once.ts";
+import { attemptsFailed } from "../engine/jobs/store/job-change.ts";
+import type { Effects } from "../engine/jobs/transactions/effects.ts";
+import type { EndedJob, JobOwner } from "../engine/jobs/transactions/job-owner.ts";
+import { runHold, runLock, type RunRow } from "./runs/store/run.ts";
+import { attemptsTimedOut } from "./runs/store/step-attempt.ts";
+import { advanceRuns, failRuns } from "./decisions/transactions/advance-runs.ts";
+import { redriveStep } from "./repairs/transactions/redrive-step.ts";
+import type { RunParts } from "./runs/transactions/run-dependencies.ts";
 
 export function runOwner(parts: RunParts): JobOwner {
   const advance = async (

@@ -1,14 +1,14 @@
-import { IN_NAMESPACE, itself } from "../../base/operation.ts";
-import { isPermitted, type Caller, type Permission } from "../../base/scope.ts";
-import type { InputCheck } from "../../engine/submit/dispatch/input-check.ts";
-import type { EngineContext } from "../../engine/context.ts";
-import type { LargeHistories } from "../runs/dispatch/large-histories.ts";
-import type { RunStarts } from "../starts/dispatch/run-starts.ts";
-import type { StepPlaces } from "../interpreters/dispatch/polled-steps.ts";
-import type { WorkflowLookup } from "../definitions/dispatch/workflow-lookup.ts";
-import type { RunParts } from "../runs/transactions/run-dependencies.ts";
-import type { Checkpoints } from "../decisions/dispatch/checkpoints.ts";
-import type { AddressQueues } from "../messages/dispatch/address-queues.ts";
+import { IN_NAMESPACE, itself } from "../base/operation.ts";
+import { isPermitted, type Caller, type Permission } from "../base/scope.ts";
+import type { InputCheck } from "../engine/submit/dispatch/input-check.ts";
+import type { EngineContext } from "../engine/context.ts";
+import type { LargeHistories } from "./runs/dispatch/large-histories.ts";
+import type { RunStarts } from "./starts/dispatch/run-starts.ts";
+import type { StepPlaces } from "./interpreters/dispatch/polled-steps.ts";
+import type { WorkflowLookup } from "./definitions/dispatch/workflow-lookup.ts";
+import type { RunParts } from "./runs/transactions/run-dependencies.ts";
+import type { Checkpoints } from "./decisions/dispatch/checkpoints.ts";
+import type { AddressQueues } from "./messages/dispatch/address-queues.ts";
 
 export interface WorkflowParts {
   readonly runs: RunParts;
