@@ -117,29 +117,35 @@ function imports(from: string, to: string): Fault {
 
 const FORBIDDEN_IMPORTS = [
   ["base", "../db/db.ts"],
-  ["db/embedded", "../../engine/domain/job.ts"],
-  ["engine", "../workflows/domain/program.ts"],
-  ["schedules/transactions", "../../workflows/store/timer.ts"],
-  ["workflows/domain/decider", "../../../compat/conductor/domain/outline.ts"],
+  ["db/embedded", "../../engine/jobs/domain/job.ts"],
+  ["engine", "../workflows/definitions/domain/program.ts"],
+  ["schedules/transactions", "../../workflows/runs/store/timer.ts"],
+  ["workflows/graphs/domain", "../../../compat/conductor/domain/outline.ts"],
   ["compat/conductor/interpreter", "../legacy/dialect.ts"],
-  ["workflows/operations", "../transactions/deciders/graph-decider.ts"],
+  ["workflows/runs/operations", "../../decisions/transactions/deciders/graph-decider.ts"],
   ["notifications/dispatch", "../../schedules/store/tick.ts"],
-  ["engine/domain", "../store/lane.ts"],
-  ["engine/domain", "node:fs"],
+  ["engine/queues/domain", "../store/lane.ts"],
+  ["engine/jobs/domain", "node:fs"],
   ["compat/conductor/domain", "../../../api/http/http.ts"],
-  ["engine/store", "../transactions/turns.ts"],
-  ["engine/store", "fastify"],
-  ["engine/transactions", "../dispatch/lanes.ts"],
-  ["engine/transactions", "../store/jobs/job-finish.ts"],
-  ["engine/dispatch", "../../db/sql.ts"],
-  ["engine/dispatch", "pg"],
-  ["engine/dispatch", "../operations/tasks.ts"],
+  ["engine/ordering/store", "../transactions/tickets.ts"],
+  ["engine/jobs/store", "fastify"],
+  ["engine/queues/transactions", "../dispatch/lanes.ts"],
+  ["engine/outcomes/transactions", "../store/job-finish.ts"],
+  ["engine/queues/dispatch", "../../../db/sql.ts"],
+  ["engine/queues/dispatch", "pg"],
+  ["engine/queues/dispatch", "../operations/tasks.ts"],
+  ["engine/jobs/domain", "../../limits/domain/permits.ts"],
+  ["workflows/graphs/domain", "../../functions/domain/history.ts"],
+  ["engine/unlisted", "../jobs/domain/job.ts"],
+  ["embed", "../cli/failure.ts"],
+  ["torture", "../cli/failure.ts"],
+  ["outbox", "../api/ports.ts"],
   ["app", "../api/http/http.ts"],
-  ["api/rest", "../../engine/store/lane.ts"],
-  ["api/rest", "../../engine/operations/tasks.ts"],
+  ["api/rest", "../../engine/queues/store/lane.ts"],
+  ["api/rest", "../../engine/queues/operations/tasks.ts"],
   ["api/http", "../../compat/apis.ts"],
   ["kafka", "../compat/apis.ts"],
-  ["cli", "../engine/store/lane.ts"],
+  ["cli", "../engine/queues/store/lane.ts"],
 ] as const;
 
 const lint = theGate("lint");
@@ -597,7 +603,7 @@ proves(
     },
     "a diagram that is not what the table says": {
       files: {
-        [`${SERVER}/engine/domain/job.ts`]: (text) =>
+        [`${SERVER}/engine/jobs/domain/job.ts`]: (text) =>
           text.replace('dead: ["queued"],', "dead: [],"),
       },
       says: /concepts\.md: state-diagram is not what/,
@@ -630,7 +636,7 @@ proves(
 proves(theGate("house rules"), {
   "a second statement that leases jobs": {
     files: {
-      [`${SERVER}/engine/store/zz-lease.ts`]: "sql`update baton.job set state = 'running'`;\n",
+      [`${SERVER}/engine/lease/store/zz-lease.ts`]: "sql`update baton.job set state = 'running'`;\n",
     },
     says: /zz-lease\.ts: only lease-transition\.ts/,
   },

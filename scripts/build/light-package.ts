@@ -36,7 +36,7 @@ const EXTERNAL = ["@baton/sdk", ...DEPENDENCIES, ...LEFT_OUT];
 /** Modules that are loaded by their paths: by the command, as threads, or as processes. */
 const PROGRAMS = [
   "packages/server/src/cli/{run,run/{run-embedded,system-worker-program,throw-away-server}}.ts",
-  "packages/server/src/{engine/dispatch/submit/input-check-thread,torture/{torture-tasks,herd/herd-program,hurting/flood-program}}.ts",
+  "packages/server/src/{engine/submit/dispatch/input-check-thread,torture/{torture-tasks,herd/herd-program,hurting/flood-program}}.ts",
   "packages/tasks/src/{index,*/serve-*s}.ts",
 ];
 const COPIED = `{LICENSE,README.md,migrations,schemas,site,ui/dist,dist/{${SERVER_ENTRIES.join(",")}}.d.ts,dist/vendor/static}`;

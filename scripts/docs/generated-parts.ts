@@ -5,7 +5,7 @@ import { JOB_OPTIONS, RUN_OPTIONS } from "../../packages/sdk/src/jobs/option-tab
 import { assistantFiles } from "./assistant-files.ts";
 import { commandOverview, commandReference, exitCodeTable } from "./command-reference.ts";
 import { fileSchemas } from "./file-schemas.ts";
-import { importTable } from "./import-table.ts";
+import { featureTable, importTable } from "./import-table.ts";
 import { methodTable } from "./method-table.ts";
 import { metricsTable, workerMetricsTable } from "./metrics-table.ts";
 import { pagesWithMoves } from "./moved-sections.ts";
@@ -19,6 +19,12 @@ import { stateDiagram } from "./state-diagram.ts";
 /** What stands in documents between `<!-- name:begin -->` and `<!-- name:end -->`, and the code that it comes from. */
 const PARTS = [
   { file: "ARCHITECTURE.md", name: "imports", source: "import-rules.ts", make: importTable },
+  ...(["engine", "workflows"] as const).map((module) => ({
+    file: "ARCHITECTURE.md",
+    name: `${module}-features`,
+    source: "features.ts",
+    make: () => featureTable(module),
+  })),
   {
     file: "docs/job-reference.md",
     name: "state-diagram",

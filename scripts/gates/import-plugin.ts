@@ -1,6 +1,7 @@
 /** The lint rule `baton/import-directions`: checks the server's imports, by their resolved paths, against import-rules.ts. */
 import { posix } from "node:path";
 
+import { FEATURE_RULES } from "./features.ts";
 import { IMPORT_RULES, type ImportRule } from "./import-rules.ts";
 
 const SERVER = "/packages/server/src/";
@@ -20,7 +21,7 @@ interface RuleContext {
 function create(context: RuleContext): Record<string, (node: ImportNode) => void> {
   const [, file] = context.filename.replaceAll("\\", "/").split(SERVER);
   if (file === undefined || file.endsWith(".test.ts")) return {};
-  const rules = IMPORT_RULES.filter(
+  const rules = [...IMPORT_RULES, ...FEATURE_RULES].filter(
     ({ files, except = [] }) => isAmong(file, files) && !isAmong(file, except),
   );
   const check = (node: ImportNode): void => {

@@ -220,7 +220,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
   },
   {
     files: ["**"],
-    except: ["engine/**/dispatch/**/{place,start-jobs,submit}.ts"],
+    except: ["engine/submit/dispatch/{start-jobs,submit}.ts"],
     never: ["engine/submit/transactions/admit-jobs.ts"],
     allowsTypes: true,
     why: "every source hands its jobs to start-jobs.ts",

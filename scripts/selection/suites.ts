@@ -60,7 +60,7 @@ export const SUITES: readonly Suite[] = [
       `${SERVER}/torture/laws/*.slow.test.ts`,
     ],
     inputs: [
-      `${SERVER}/{app-events,db,engine,torture,api/grpc}/**`,
+      `${SERVER}/{app-events,db,engine,torture,api/grpc,requests}/**`,
       `${SDK}/{worker,transport}/**`,
     ],
   },
@@ -68,7 +68,7 @@ export const SUITES: readonly Suite[] = [
     name: "deployments",
     tests: ["test/deployments/*.slow.test.ts"],
     inputs: [
-      `${SERVER}/{engine/*/manifests/**,*/operations/*-part.ts,app-events/**,schedules/**}`,
+      `${SERVER}/{engine/deployments/**,**/operations/*-{part,section}.ts,app-events/**,schedules/**}`,
       `${SDK}/worker/declare/manifest.ts`,
       "python/src/batonq/worker/{registration,settings}.py",
       "test/deployments/*.py",
@@ -161,7 +161,7 @@ export const SUITES: readonly Suite[] = [
     tests: [`${SERVER_TESTS}/outbox/*.slow.test.ts`],
     inputs: [
       `${SDK}/{outbox/**,functions/step-transaction.ts}`,
-      `${SERVER}/{cli/commands/jobs/outbox,engine/store/jobs/receipt}.ts`,
+      `${SERVER}/{cli/commands/jobs/outbox,engine/jobs/store/receipt}.ts`,
       `${SERVER}/outbox/**`,
     ],
   },
@@ -243,7 +243,7 @@ export const SUITES: readonly Suite[] = [
       `{${SDK}/functions,${SERVER}/workflows}/**`,
       MIGRATIONS,
       "proto/**",
-      `${SERVER}/{db/**,api/grpc/**,*/store/**,startup/**}`,
+      `${SERVER}/{db/**,api/grpc/**,requests/**,**/store/**,startup/**}`,
       "scripts/revisions.ts",
     ],
   },
@@ -253,7 +253,7 @@ export const SUITES: readonly Suite[] = [
     inputs: [
       "docs/upgrading/**",
       `{${SDK}/functions,${SERVER}/workflows,${SERVER}/app-events}/**`,
-      `${SERVER}/engine/*/manifests/**`,
+      `${SERVER}/engine/deployments/**`,
       "test/upgrade/harmless/**",
       MIGRATIONS,
     ],
@@ -315,7 +315,7 @@ export const SUITES: readonly Suite[] = [
       "python/src/**",
       `${SDK}/{functions,worker}/**`,
       "proto/**",
-      `${SERVER}/workflows/domain/functions/**`,
+      `${SERVER}/workflows/functions/domain/**`,
     ],
   },
   {
@@ -431,7 +431,7 @@ export const SUITES: readonly Suite[] = [
     tests: ["test/orders/*.slow.test.ts"],
     inputs: [
       "{examples,test}/orders/**",
-      `${SERVER}/{app-events,engine/store/{batches,limits}}/**`,
+      `${SERVER}/{app-events,engine/{batches,limits,ordering}/store}/**`,
     ],
   },
   {
