@@ -636,7 +636,8 @@ proves(
 proves(theGate("house rules"), {
   "a second statement that leases jobs": {
     files: {
-      [`${SERVER}/engine/lease/store/zz-lease.ts`]: "sql`update baton.job set state = 'running'`;\n",
+      [`${SERVER}/engine/lease/store/zz-lease.ts`]:
+        "sql`update baton.job set state = 'running'`;\n",
     },
     says: /zz-lease\.ts: only lease-transition\.ts/,
   },

@@ -11,7 +11,10 @@ export const FEATURES = {
     ["jobs", "the job itself: states, options, rows, events and reads"],
     ["pauses", "which queues, tasks, workers and limit keys are paused"],
     ["risks", "the list of work that needs a person, and the incidents that feed it"],
-    ["background", "what background loops share: batches of due items, quarantine, retention and vacuum"],
+    [
+      "background",
+      "what background loops share: batches of due items, quarantine, retention and vacuum",
+    ],
     ["secrets", "encrypted secrets and the rotation of their keys"],
     ["lease", "the statements that give a job to a worker, and poison jobs"],
     ["ordering", "the tickets that keep the jobs of an ordered key in sequence"],
@@ -40,7 +43,10 @@ export const FEATURES = {
     ["subscriptions", "the app events that cancel or signal a run"],
     ["mailboxes", "the unique keys of runs, and the messages that wait for them"],
     ["limits", "limits of runs and of steps, debouncing, and the ordered keys of dead steps"],
-    ["decisions", "the transaction in which a run decides what follows, and the commands that trigger it"],
+    [
+      "decisions",
+      "the transaction in which a run decides what follows, and the commands that trigger it",
+    ],
     ["starts", "starting runs, with idempotency keys and limits"],
     ["messages", "sending a message to a run, from a client or another run"],
     ["repairs", "the transactions that retry, rerun, skip, undo and restart"],

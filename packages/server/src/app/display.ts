@@ -3,7 +3,7 @@
  * on. So code that lists in order to decide reads the primary without having to know of standbys.
  */
 import type { Scope } from "../base/scope.ts";
-import type { EngineParts } from "../engine/context.ts";
+import type { EngineDependencies } from "../engine/context.ts";
 import type { OperationName, Operations } from "./operations.ts";
 
 /**
@@ -37,7 +37,7 @@ export function forDisplay(operations: Operations): Operations {
   return own;
 }
 
-type Reading = Scope & Partial<Pick<EngineParts, "reads" | "replica">>;
+type Reading = Scope & Partial<Pick<EngineDependencies, "reads" | "replica">>;
 
 /** The context for the handler of such a call. */
 export function displayContext(context: Reading): Reading {

@@ -14,7 +14,7 @@ import type { Announcer } from "../engine/watching/dispatch/announcer.ts";
 import type { Lane } from "../engine/queues/dispatch/lane.ts";
 import type { Retention } from "../engine/background/dispatch/pruner.ts";
 import type { ServerAddresses } from "../engine/cluster/dispatch/server-lease.ts";
-import type { WorkerDoor } from "../engine/connections/dispatch/worker-endpoint.ts";
+import type { WorkerEndpoint } from "../engine/connections/dispatch/worker-endpoint.ts";
 import { STATUS_TASK } from "../engine/jobs/domain/check-spec.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../engine/jobs/domain/new-job.ts";
 import type { Engine } from "../engine/module.ts";
@@ -34,7 +34,7 @@ type Counting = Pick<Dispatch, "submissions" | "outcomes" | "leaser" | "workers"
 export interface App extends Pick<Engine, "retire" | "drain">, Pick<HomeModule, "homes"> {
   /** The way to the operations, for all APIs. */
   readonly entrance: Entrance;
-  readonly workerDoor: WorkerDoor;
+  readonly workerDoor: WorkerEndpoint;
   /** The server's name as workers see it. */
   readonly serverName: string;
   /** Id of this server in `operations.serverList()`; another one after its lease was lost. */

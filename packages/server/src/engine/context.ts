@@ -5,7 +5,7 @@ import type { Scope } from "../base/scope.ts";
 import type { RiskReader } from "./risks/dispatch/risk-reader.ts";
 import type { Untidy } from "./jobs/domain/untidy.ts";
 import type { Database } from "../db/db.ts";
-import type { HoldReader } from "./diagnosis/dispatch/wait-reason-reader.ts";
+import type { WaitReasonReader } from "./diagnosis/dispatch/wait-reason-reader.ts";
 import type { JobSpans } from "./workers/dispatch/job-spans.ts";
 import type { Lanes } from "./queues/dispatch/lanes.ts";
 import type { SharedReads } from "./background/dispatch/shared-reads.ts";
@@ -14,7 +14,7 @@ import type { Submissions } from "./submit/dispatch/submit.ts";
 import type { Summaries } from "./diagnosis/dispatch/summaries.ts";
 import type { Watchers } from "./watching/dispatch/watchers.ts";
 import type { LeaseRenewals } from "./connections/dispatch/lease-renewals.ts";
-import type { WorkerDoor } from "./connections/dispatch/worker-endpoint.ts";
+import type { WorkerEndpoint } from "./connections/dispatch/worker-endpoint.ts";
 import type { AroundSubmit } from "./jobs/domain/job-spec.ts";
 import type { ErrorGroups } from "./jobs/domain/job-statistics.ts";
 import type { JobView } from "./jobs/domain/job-view.ts";
@@ -25,7 +25,7 @@ import type { SecretKeys } from "./secrets/transactions/secrets.ts";
 import type { Manifests } from "./deployments/dispatch/manifests.ts";
 
 /** What the engine offers to the operations of all modules. */
-export interface EngineParts {
+export interface EngineDependencies {
   readonly db: Database;
   /** For callers' queries, with a bound on how long a statement takes. */
   readonly reads: Database;
@@ -37,9 +37,9 @@ export interface EngineParts {
   readonly aroundSubmit: AroundSubmit | undefined;
   readonly quotas: Quotas;
   readonly watchers: Watchers;
-  readonly holds: HoldReader;
+  readonly holds: WaitReasonReader;
   readonly risks: RiskReader;
-  readonly workerDoor: WorkerDoor;
+  readonly workerDoor: WorkerEndpoint;
   readonly leaseRenewals: LeaseRenewals;
   readonly owners: JobOwners;
   readonly databaseConnections: number | undefined;
@@ -57,4 +57,4 @@ export interface EngineParts {
   readonly untidy: Untidy;
 }
 
-export type EngineContext = EngineParts & Scope;
+export type EngineContext = EngineDependencies & Scope;

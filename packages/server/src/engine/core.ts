@@ -14,7 +14,7 @@ import { errorCode } from "../db/error-code.ts";
 import { asConnectionError, isLockTimeout, isUnavailable } from "../db/errors.ts";
 import { withRetry } from "../db/retry.ts";
 import { Announcer } from "./watching/dispatch/announcer.ts";
-import { HoldReader } from "./diagnosis/dispatch/wait-reason-reader.ts";
+import { WaitReasonReader } from "./diagnosis/dispatch/wait-reason-reader.ts";
 import type { JobSpans } from "./workers/dispatch/job-spans.ts";
 import { Lanes } from "./queues/dispatch/lanes.ts";
 import { Leaser } from "./assignment/dispatch/leaser.ts";
@@ -31,7 +31,7 @@ import { Watchers } from "./watching/dispatch/watchers.ts";
 import { LeaseRenewals } from "./connections/dispatch/lease-renewals.ts";
 import { Prefetcher } from "./assignment/dispatch/prefetcher.ts";
 import { WorkerDeparture } from "./connections/dispatch/worker-departure.ts";
-import { WorkerDoor } from "./connections/dispatch/worker-endpoint.ts";
+import { WorkerEndpoint } from "./connections/dispatch/worker-endpoint.ts";
 import { Workers } from "./workers/dispatch/workers.ts";
 import type { SchedulingPolicy } from "./workers/domain/scheduling-policy.ts";
 import { partitionEnsure } from "./jobs/store/event.ts";
@@ -205,7 +205,7 @@ export function wireDispatch(core: Core) {
     void incidentNoteTasks(db, "handler_abandoned", laneIds).catch(onError);
   const stops = new Stops({ ...core, lanes, workers, outcomes, onAbandoned });
   const reports = new Reports({ ...core, announce });
-  const holds = new HoldReader({ ...core, db: core.reads, lanes, workers });
+  const holds = new WaitReasonReader({ ...core, db: core.reads, lanes, workers });
   const watchers = new Watchers({ db, lanes, holds, pollMs: SLOW_POLL_MS, hasOthers, onError });
   const dueService = new DueService({}, (error, loop) => logFailure(core.logger, error, loop));
   const serverId = (): number => lease.id;
@@ -234,7 +234,7 @@ export function wireDispatch(core: Core) {
     stops,
     reports,
   };
-  const workerDoor = new WorkerDoor({
+  const workerDoor = new WorkerEndpoint({
     ...core,
     ...parts,
     serverId,

@@ -22,7 +22,7 @@ import { Summaries } from "./diagnosis/dispatch/summaries.ts";
 import { engineLoops, enginePasses, listen } from "./loops.ts";
 import { BULK_CHANGES } from "./changes/operations/bulk-changes.ts";
 import { CLUSTER } from "./cluster/operations/cluster.ts";
-import type { EngineParts } from "./context.ts";
+import type { EngineDependencies } from "./context.ts";
 import { JOB_CHANGES } from "./changes/operations/job-changes.ts";
 import { JOB_LISTS } from "./jobs/operations/job-lists.ts";
 import { JOB_READS } from "./jobs/operations/job-reads.ts";
@@ -35,7 +35,7 @@ import { every, unlessIdle, provide, type Module } from "./server-module.ts";
 import { eventLatest } from "./jobs/store/event.ts";
 import { queueList } from "./queues/store/lane.ts";
 import { drainServer } from "./cluster/transactions/change-cluster.ts";
-import { taskPart } from "./deployments/dispatch/task-section.ts";
+import { taskSection } from "./deployments/dispatch/task-section.ts";
 
 /** How long shutdown waits for an unreachable database. Workers report their outcomes to the next server. */
 const DATABASE_STOP_WAIT_MS = 15_000;
@@ -62,7 +62,7 @@ export const ENGINE_OPERATIONS = {
 export interface Engine extends Module {
   readonly core: Core;
   readonly dispatch: Dispatch;
-  readonly parts: EngineParts;
+  readonly parts: EngineDependencies;
   /** Turns not ready and hands over leadership. Calls go on. Resolves after the stop delay, when the workers have been moved. */
   readonly retire: () => Promise<void>;
   /** Turns not ready, sends away any workers that are left, and gives what still waits for the database a limited time. */
@@ -86,7 +86,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     core.idleness.wake();
     void drainServer(db, lease.id, true).catch(core.onError);
   };
-  const parts: EngineParts = {
+  const parts: EngineDependencies = {
     ...{ db, reads, owners, secretKeys, spans, quotas },
     ...{ lanes, submissions, watchers, holds, workerDoor, announce },
     replica: core.replica,
@@ -109,7 +109,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     dispatch,
     parts,
     operations: provide(ENGINE_OPERATIONS, parts),
-    declares: { task: taskPart(parts) },
+    declares: { task: taskSection(parts) },
     loops: {
       ...engineLoops(core, dispatch),
       listen: { ...every(0, () => listen(core, dispatch)), isEndless: true },

@@ -1,6 +1,6 @@
 import { blockerRenew } from "./ordering/store/dead-ticket.ts";
 import { incidentPrune } from "./risks/store/risk.ts";
-import { setAsidePrune } from "./background/store/quarantine.ts";
+import { quarantinePrune } from "./background/store/quarantine.ts";
 import { PARTITION_DAYS_AHEAD } from "../base/limits.ts";
 import { readerUnsentDays } from "./jobs/store/event-reader.ts";
 import { partitionDrop, partitionEnsure } from "./jobs/store/event.ts";
@@ -11,14 +11,19 @@ import { jobMinutePrune } from "./diagnosis/store/job-minute.ts";
 import { receiptPrune } from "./jobs/store/receipt.ts";
 import { inactivePrune } from "./limits/store/inactive-limit.ts";
 import { memberPrune } from "./limits/store/limit-member.ts";
-import { sharePrune } from "./limits/store/fair-share.ts";
-import { turnPrune } from "./ordering/store/ticket.ts";
+import { fairSharePrune } from "./limits/store/fair-share.ts";
+import { ticketPrune } from "./ordering/store/ticket.ts";
 import { workerPausePrune } from "./pauses/store/pause.ts";
 import { serverPrune } from "./cluster/store/server.ts";
 import { undeliveredPrune } from "./background/store/undelivered.ts";
 import { workerPrune } from "./workers/store/worker.ts";
 import { forgetUnusedKeys } from "./limits/transactions/wake-keys.ts";
-import { dropPartitions, historyDays, untilDone, type Prune } from "./background/dispatch/pruner.ts";
+import {
+  dropPartitions,
+  historyDays,
+  untilDone,
+  type Prune,
+} from "./background/dispatch/pruner.ts";
 import { inactiveDeclarationPrune } from "./limits/store/inactive-declaration.ts";
 import { manifestPrune } from "./deployments/store/manifest.ts";
 import { batchHistoryPrune } from "./lease/store/batch-history.ts";
@@ -47,13 +52,13 @@ export const pruneJobs: Prune = (db, retention) => {
     server: () => untilDone((limit) => serverPrune(db, days, limit)),
     job_minute: () => untilDone((limit) => jobMinutePrune(db, days, limit)),
     limit_member: () => untilDone((limit) => memberPrune(db, limit)),
-    job_turn: () => untilDone((limit) => turnPrune(db, limit)),
+    job_turn: () => untilDone((limit) => ticketPrune(db, limit)),
     inactive_limit_state: () => untilDone((limit) => inactivePrune(db, limit)),
     inactive_declaration: () => untilDone((limit) => inactiveDeclarationPrune(db, limit)),
-    limit_share: () => untilDone((limit) => sharePrune(db, limit)),
+    limit_share: () => untilDone((limit) => fairSharePrune(db, limit)),
     limit_key: () => forgetUnusedKeys(db),
     bulk_change: () => untilDone((limit) => bulkChangePrune(db, days, limit)),
-    set_aside: () => setAsidePrune(db, days),
+    set_aside: () => quarantinePrune(db, days),
     undelivered: () => undeliveredPrune(db, days),
     incident: () => incidentPrune(db),
   };

@@ -6,7 +6,7 @@ import type { Scope } from "../base/scope.ts";
 import type { Prune } from "./background/dispatch/pruner.ts";
 import type { RiskSource } from "./risks/dispatch/risk-reader.ts";
 import type { JobOwners } from "./jobs/transactions/job-owner.ts";
-import type { ManifestParts } from "./deployments/dispatch/section.ts";
+import type { ManifestSections } from "./deployments/dispatch/section.ts";
 
 export interface Module {
   readonly operations: Provided;
@@ -17,7 +17,7 @@ export interface Module {
   /** What reacts to the ends of the module's jobs. */
   readonly owners?: JobOwners;
   /** Its resources that the code of workers can declare. */
-  readonly declares?: ManifestParts;
+  readonly declares?: ManifestSections;
   /** Finds its work that needs a person. */
   readonly risks?: readonly RiskSource[];
   /** Deletes the module's history when its retention is over. */

@@ -15,7 +15,7 @@ import type { Database } from "../db/db.ts";
 import { isolate } from "../db/isolate.ts";
 import { Strikes } from "../db/strikes.ts";
 import { resendOnce } from "../engine/background/dispatch/resend.ts";
-import { setAsideClear, setAsideNote } from "../engine/background/store/quarantine.ts";
+import { quarantineClear, quarantineNote } from "../engine/background/store/quarantine.ts";
 import { undeliveredKeep, type Resend } from "../engine/background/store/undelivered.ts";
 import type { BoundedConsumer } from "./bounded-consumer.ts";
 import type { KafkaSender } from "./connection.ts";
@@ -196,7 +196,7 @@ export class TopicConsumer {
       (names) => this.#describe(names).then(() => names),
       async (name, error) => {
         problems.push(error);
-        await setAsideNote(db, { loop, item: `topic ${name}`, error, isRetried: true });
+        await quarantineNote(db, { loop, item: `topic ${name}`, error, isRetried: true });
         return [];
       },
       (error) => !isTopicError(error),
@@ -212,7 +212,7 @@ export class TopicConsumer {
       const problems = this.#subscription?.problemsOf(topic) ?? [];
       if (problems.length === 0) continue;
       const error = `${problems.join(" ")} Raise the server's --max-old-space-size, or delete the batch.`;
-      await setAsideNote(db, { loop, item: `topic ${topic.name}`, error, isRetried: true });
+      await quarantineNote(db, { loop, item: `topic ${topic.name}`, error, isRetried: true });
     }
   }
 
@@ -236,7 +236,7 @@ export class TopicConsumer {
     for (const { name, id } of topics) {
       // 7599a007 makes keys without the id, and both must make the same ones during an upgrade.
       const isFirst = (await topicFirstId(db, name, id)) === id;
-      await setAsideClear(db, loop, `topic ${name}`);
+      await quarantineClear(db, loop, `topic ${name}`);
       this.#keyPrefixes.set(name, `kafka/${isFirst ? name : id}`);
     }
     if (topics.length > 0)
@@ -292,7 +292,7 @@ export class TopicConsumer {
       });
     if (notKept === undefined)
       await PROCESS_BUDGET.inTurn("brokers", 3 * (value?.length ?? 0), keep);
-    await setAsideNote(db, {
+    await quarantineNote(db, {
       ...{ loop, item, isRetried: false },
       error: [failure, reason, notKept].filter(Boolean).join(" "),
       content: failure === undefined ? undefined : text,

@@ -13,7 +13,7 @@ import { isolate } from "../db/isolate.ts";
 import { Strikes } from "../db/strikes.ts";
 import { resendOnce } from "../engine/background/dispatch/resend.ts";
 import * as store from "../engine/jobs/store/event-reader.ts";
-import { setAsideNote } from "../engine/background/store/quarantine.ts";
+import { quarantineNote } from "../engine/background/store/quarantine.ts";
 import {
   undeliveredDelete,
   undeliveredKeep,
@@ -199,7 +199,7 @@ export class EventFeed<Fed extends Item> {
   async #hold(): Promise<store.ReaderRow | undefined> {
     const { db, cursor, timeoutMs } = this.#options;
     this.#heldAtMs = performance.now();
-    return (await store.readerHold(db, cursor, this.#holder, timeoutMs + HOLD_MARGIN_MS))[0];
+    return (await store.readerClaim(db, cursor, this.#holder, timeoutMs + HOLD_MARGIN_MS))[0];
   }
 
   #save(): Promise<void> {
@@ -209,7 +209,7 @@ export class EventFeed<Fed extends Item> {
 
   async #setAside(item: string, content: object | undefined, error: unknown): Promise<void> {
     const { db, loop } = this.#options;
-    await setAsideNote(db, {
+    await quarantineNote(db, {
       loop,
       item,
       content: JSON.stringify(content),

@@ -11,7 +11,7 @@ import type { Database } from "../db/db.ts";
 import { Strikes } from "../db/strikes.ts";
 import { resendOnce } from "../engine/background/dispatch/resend.ts";
 import { incidentNote } from "../engine/risks/store/risk.ts";
-import { setAsideClear, setAsideNote } from "../engine/background/store/quarantine.ts";
+import { quarantineClear, quarantineNote } from "../engine/background/store/quarantine.ts";
 import { undeliveredKeep } from "../engine/background/store/undelivered.ts";
 import type { RunningPlugin } from "./running-plugin.ts";
 import { partsOf } from "./start-plugins.ts";
@@ -115,7 +115,7 @@ export class QueueConsumers {
   async #run(event: string, signal: AbortSignal): Promise<void> {
     const { db, name: loop, plugin, part, consume, onError } = this.#options;
     const item = `queue ${event}`;
-    const clear = (): Promise<unknown> => setAsideClear(db, loop, item).catch(onError);
+    const clear = (): Promise<unknown> => quarantineClear(db, loop, item).catch(onError);
     const receive = (body: Uint8Array, id?: string): Promise<void> =>
       this.#receive(event, Buffer.from(body), id ?? randomUUID(), signal);
     while (!signal.aborted) {
@@ -129,7 +129,7 @@ export class QueueConsumers {
         if (signal.aborted) break;
         const error = plugin.error(event, thrown);
         onError(error);
-        await setAsideNote(db, { loop, item, error, isRetried: true }).catch(onError);
+        await quarantineNote(db, { loop, item, error, isRetried: true }).catch(onError);
       } finally {
         clearTimeout(healthy);
       }
@@ -162,7 +162,13 @@ export class QueueConsumers {
               }),
             );
           const reason = notKept === undefined ? error : `${reasonOf(error)} ${notKept}`;
-          await setAsideNote(db, { loop, item, error: reason, content: preview, isRetried: false });
+          await quarantineNote(db, {
+            loop,
+            item,
+            error: reason,
+            content: preview,
+            isRetried: false,
+          });
           onError(error);
         }
         return true;

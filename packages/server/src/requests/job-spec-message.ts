@@ -8,7 +8,7 @@ import type { JobSpec } from "../engine/jobs/domain/job-spec.ts";
 import { readEach, type ReadSpecs } from "./read-each.ts";
 import { readOptions } from "./read-options.ts";
 import { bytesToInput } from "./input-bytes.ts";
-import type { Labels, Wants } from "../engine/jobs/domain/worker-selector.ts";
+import type { Labels, WorkerSelector } from "../engine/jobs/domain/worker-selector.ts";
 
 const JSON_TYPE = /^application\/json\s*(;|$)/i;
 
@@ -71,7 +71,7 @@ function inputFromBytes(input: Buffer, isJson: boolean, payloadBytesMax: number)
 }
 
 /** Empty lists of labels and 0 slots become absent. */
-export function wantsFromMessage(message: WantsMessage | undefined): Wants | undefined {
+export function wantsFromMessage(message: WantsMessage | undefined): WorkerSelector | undefined {
   if (message === undefined) return undefined;
   const present = (labels: Labels): Labels | undefined =>
     Object.keys(labels).length === 0 ? undefined : labels;

@@ -17,7 +17,10 @@ import { migrate } from "../db/migrate.ts";
 import { OutageLog } from "../db/outage-log.ts";
 import { ReadReplica } from "../db/replica/read-replica.ts";
 import { openServerPools } from "../db/server-pools.ts";
-import { noteRefusedServer, requireRightClock } from "../engine/cluster/transactions/refuse-server.ts";
+import {
+  noteRefusedServer,
+  requireRightClock,
+} from "../engine/cluster/transactions/refuse-server.ts";
 import { DatabaseMeasure } from "../telemetry/database-measure.ts";
 import { joinInstallation, type Installation } from "./join-installation.ts";
 import type { StartOptions, Startup } from "./startup.ts";

@@ -13,16 +13,16 @@ import {
   QUEUES_COUNTED_MAX,
 } from "../base/limits.ts";
 import type { Database } from "../db/db.ts";
-import { LineClock } from "../engine/queues/dispatch/queue-clock.ts";
+import { QueueClock } from "../engine/queues/dispatch/queue-clock.ts";
 import type { RiskReader } from "../engine/risks/dispatch/risk-reader.ts";
 import type { Found } from "../engine/risks/domain/risk-list.ts";
 import {
   clusterCounts,
   databaseHealth,
-  queueFigures,
+  queueMetrics,
   type ClusterCounts,
   type DatabaseHealth,
-  type QueueFigures,
+  type QueueMetrics,
 } from "../engine/diagnosis/store/metrics.ts";
 import { unresolvedStepCount } from "../workflows/runs/store/run-unresolved.ts";
 
@@ -31,7 +31,7 @@ const JOBS_COUNTED_MAX = 100_000;
 const QUEUES_READ_MAX = 10_000;
 
 /** Queues that come when there are too many have the same name. */
-export interface QueueReading extends QueueFigures {
+export interface QueueReading extends QueueMetrics {
   /** How long its first job has been in line, in seconds; 0 without one. */
   readonly waitSeconds: number;
 }
@@ -56,7 +56,7 @@ export interface ClusterFiguresOptions {
 
 export class ClusterFigures {
   readonly #options: ClusterFiguresOptions;
-  readonly #line = new LineClock();
+  readonly #line = new QueueClock();
   readonly #named = new Set<string>();
   #latest: ClusterReading | undefined;
   #reading: Promise<void> | undefined;
@@ -86,7 +86,7 @@ export class ClusterFigures {
     try {
       const [[counts], queues, [database], unresolvedCount, risks] = await Promise.all([
         clusterCounts(reads, JOBS_COUNTED_MAX),
-        queueFigures(reads, { most: JOBS_COUNTED_MAX, queuesMax: QUEUES_READ_MAX }),
+        queueMetrics(reads, { most: JOBS_COUNTED_MAX, queuesMax: QUEUES_READ_MAX }),
         databaseHealth(reads),
         unresolvedStepCount(reads, JOBS_COUNTED_MAX),
         this.#options.risks.find(),
@@ -116,13 +116,13 @@ export class ClusterFigures {
     }
   }
 
-  #nameOf({ namespace, queue }: QueueFigures): Pick<QueueFigures, "namespace" | "queue"> {
+  #nameOf({ namespace, queue }: QueueMetrics): Pick<QueueMetrics, "namespace" | "queue"> {
     const key = `${namespace} ${queue}`;
     if (this.#named.size < QUEUES_COUNTED_MAX) this.#named.add(key);
     return this.#named.has(key) ? { namespace, queue } : { namespace: OTHER, queue: OTHER };
   }
 
-  #waitSeconds({ oldest_age: age, first_position: position }: QueueFigures, nowMs: number): number {
+  #waitSeconds({ oldest_age: age, first_position: position }: QueueMetrics, nowMs: number): number {
     if (age === null || position === null) return 0;
     return Math.min(age, this.#line.mostAgoMs(position, nowMs) / 1_000);
   }

@@ -12,7 +12,7 @@ import {
 import { readTraceParent, traceParentText } from "../base/trace-parent.ts";
 import { VERSION } from "../base/version.ts";
 import type { JobSpans } from "../engine/workers/dispatch/job-spans.ts";
-import type { HeldAttempt, JobDelivery } from "../engine/workers/dispatch/worker-session.ts";
+import type { LeasedAttempt, JobDelivery } from "../engine/workers/dispatch/worker-session.ts";
 import type { JobSpec } from "../engine/jobs/domain/job-spec.ts";
 
 export interface CallSpan {
@@ -116,7 +116,7 @@ function contextOf(traceParent: JobSpec["traceParent"]): Context {
 
 function attributesOf(
   jobId: string,
-  { lane, attempt }: Pick<HeldAttempt | JobDelivery, "lane" | "attempt">,
+  { lane, attempt }: Pick<LeasedAttempt | JobDelivery, "lane" | "attempt">,
 ) {
   return {
     "messaging.system": "baton",

@@ -4,14 +4,14 @@ import type { InputCheck } from "../engine/submit/dispatch/input-check.ts";
 import type { EngineContext } from "../engine/context.ts";
 import type { LargeHistories } from "./runs/dispatch/large-histories.ts";
 import type { RunStarts } from "./starts/dispatch/run-starts.ts";
-import type { StepPlaces } from "./interpreters/dispatch/polled-steps.ts";
+import type { PolledSteps } from "./interpreters/dispatch/polled-steps.ts";
 import type { WorkflowLookup } from "./definitions/dispatch/workflow-lookup.ts";
-import type { RunParts } from "./runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "./runs/transactions/run-dependencies.ts";
 import type { Checkpoints } from "./decisions/dispatch/checkpoints.ts";
 import type { AddressQueues } from "./messages/dispatch/address-queues.ts";
 
-export interface WorkflowParts {
-  readonly runs: RunParts;
+export interface WorkflowDependencies {
+  readonly runs: RunDependencies;
   readonly runInputs: InputCheck;
   readonly addressQueues: AddressQueues;
   readonly runStarts: RunStarts;
@@ -19,7 +19,7 @@ export interface WorkflowParts {
   readonly largeHistories: LargeHistories;
   readonly workflowLookup: WorkflowLookup;
   /** By the id of a namespace. */
-  readonly stepPlaces: Map<number, StepPlaces>;
+  readonly stepPlaces: Map<number, PolledSteps>;
   /** How long idempotency keys are kept. */
   readonly idempotencyMs: () => number;
   /** Only the servers of one database know it. */
@@ -33,7 +33,7 @@ export interface WorkflowParts {
   };
 }
 
-export type WorkflowContext = EngineContext & WorkflowParts;
+export type WorkflowContext = EngineContext & WorkflowDependencies;
 
 /** For operations that change the run whose id is their first argument. */
 export const CHANGES_RUN = {

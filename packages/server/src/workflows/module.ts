@@ -25,7 +25,7 @@ import {
 } from "./runs/store/run-retention.ts";
 import { unresolvedPrune } from "./runs/store/run-unresolved.ts";
 import { LargeHistories } from "./runs/dispatch/large-histories.ts";
-import { StepLines } from "./limits/dispatch/step-queues.ts";
+import { StepQueues } from "./limits/dispatch/step-queues.ts";
 import { claimPrune, stepKeyPrune } from "./limits/store/step-claim.ts";
 import { timerNextDue } from "./runs/store/timer.ts";
 import { deciderOf } from "./decisions/transactions/deciders/choose-decider.ts";
@@ -33,7 +33,7 @@ import { failWaking, fireDueTimers } from "./decisions/transactions/fire-timers.
 import { WorkflowLookup } from "./definitions/dispatch/workflow-lookup.ts";
 import { NO_TRANSLATIONS, type Translations } from "./definitions/domain/dialect.ts";
 import { APPROVALS } from "./approvals/operations/approvals.ts";
-import type { WorkflowParts } from "./context.ts";
+import type { WorkflowDependencies } from "./context.ts";
 import { RUN_CHANGES } from "./repairs/operations/run-changes.ts";
 import { RUN_READS } from "./runs/operations/run-reads.ts";
 import { RUN_STARTS } from "./starts/operations/run-starts.ts";
@@ -48,7 +48,7 @@ import { Journals } from "./interpreters/transactions/journals.ts";
 import { Programs } from "./definitions/transactions/programs.ts";
 import { ValueCache } from "./runs/transactions/read-values.ts";
 import { runOwner } from "./run-owner.ts";
-import type { ReadEnvironment, RunParts } from "./runs/transactions/run-dependencies.ts";
+import type { ReadEnvironment, RunDependencies } from "./runs/transactions/run-dependencies.ts";
 import { withScheduledRuns } from "./starts/transactions/start-scheduled-runs.ts";
 import { runApart } from "../engine/background/dispatch/run-apart.ts";
 import { keyDeadlockSteps } from "./decisions/transactions/end-key-deadlocks.ts";
@@ -63,7 +63,7 @@ import { rolloutNextEnded } from "./functions/store/function-rollout.ts";
 import { outgoingNextDue } from "./mailboxes/store/run-outgoing.ts";
 import { relayDue } from "./messages/transactions/relay-outgoing.ts";
 import type { Db } from "../db/sql.ts";
-import { workflowPart } from "./deployments/operations/workflow-section.ts";
+import { workflowSection } from "./deployments/operations/workflow-section.ts";
 
 export const WORKFLOW_OPERATIONS = {
   ...WORKFLOWS,
@@ -92,7 +92,7 @@ export interface WorkflowOptions {
 }
 
 export interface Workflows extends Module {
-  readonly parts: WorkflowParts;
+  readonly parts: WorkflowDependencies;
   /** Starts runs in place of the jobs whose task names a workflow. */
   readonly work: OwnedWork;
   /** Woken when app events have pending deliveries. */
@@ -101,14 +101,14 @@ export interface Workflows extends Module {
 
 export async function workflowModule(
   { core, dispatch: { announce, insertJobs }, parts: engine }: Engine,
-  { credentialEnd, permissionsNow }: Pick<WorkflowParts, "credentialEnd" | "permissionsNow">,
+  { credentialEnd, permissionsNow }: Pick<WorkflowDependencies, "credentialEnd" | "permissionsNow">,
   { publicUrl, translations = NO_TRANSLATIONS, readEnvironment = async () => [] }: WorkflowOptions,
 ): Promise<Workflows> {
   const { db, owners, payloadBytesMax, idempotencyMs, lease } = core;
   const key = await atStart(core, () => linkKey(db));
   const runInputs = new InputCheck(core);
   const deliveryHint = new Hint();
-  const runs: RunParts = {
+  const runs: RunDependencies = {
     ...{ owners, insertJobs, payloadBytesMax, ...translations },
     epoch: lease.epoch === 0 ? undefined : lease.epoch,
     deciderOf,
@@ -130,7 +130,7 @@ export async function workflowModule(
     checkInputs: runInputs.checkRuns.bind(runInputs),
     links: new ApprovalLinks(key, () => publicUrl ?? `${lease.httpAddress ?? ""}/`),
   };
-  const parts: WorkflowParts = {
+  const parts: WorkflowDependencies = {
     ...{ runs, runInputs, idempotencyMs, signingKey: key, credentialEnd, permissionsNow },
     runStarts: new RunStarts({ ...core, runs, announce }),
     checkpoints: new Checkpoints({ ...core, runs, announce }),
@@ -139,7 +139,7 @@ export async function workflowModule(
     stepPlaces: new Map(),
     largeHistories: new LargeHistories(),
   };
-  const stepLines = new StepLines({ ...core, announce });
+  const stepLines = new StepQueues({ ...core, announce });
   const timers = new DueBatches(
     { ...core, announce },
     {
@@ -176,7 +176,7 @@ export async function workflowModule(
     deliveryHint,
     work: withScheduledRuns(runs),
     operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...parts }),
-    declares: { workflow: workflowPart({ ...engine, ...parts }) },
+    declares: { workflow: workflowSection({ ...engine, ...parts }) },
     loops: {
       end_rollouts: unlessIdle(ROLLOUT_POLL_MS, async () => lease.isLeader && rollouts.passOnce()),
       end_key_deadlocks: unlessIdle(DEADLOCK_POLL_MS, async () => {

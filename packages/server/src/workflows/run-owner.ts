@@ -6,13 +6,13 @@ import { isRefusal } from "../engine/jobs/domain/at-most-once.ts";
 import { attemptsFailed } from "../engine/jobs/store/job-change.ts";
 import type { Effects } from "../engine/jobs/transactions/effects.ts";
 import type { EndedJob, JobOwner } from "../engine/jobs/transactions/job-owner.ts";
-import { runHold, runLock, type RunRow } from "./runs/store/run.ts";
+import { runLockUnread, runLock, type RunRow } from "./runs/store/run.ts";
 import { attemptsTimedOut } from "./runs/store/step-attempt.ts";
 import { advanceRuns, failRuns } from "./decisions/transactions/advance-runs.ts";
 import { redriveStep } from "./repairs/transactions/redrive-step.ts";
-import type { RunParts } from "./runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "./runs/transactions/run-dependencies.ts";
 
-export function runOwner(parts: RunParts): JobOwner {
+export function runOwner(parts: RunDependencies): JobOwner {
   const advance = async (
     tx: Transaction,
     rows: readonly RunRow[],
@@ -27,7 +27,7 @@ export function runOwner(parts: RunParts): JobOwner {
   };
   return {
     links: parts.links,
-    lock: runHold,
+    lock: runLockUnread,
     lockToReact: async (tx, runIds) => {
       const rows = await runLock(tx, runIds);
       return (part, ended) => advance(part, rows, ended);

@@ -11,7 +11,7 @@ import {
   jobLease,
   jobRunning,
   LANE_HEAD,
-  type LaneShare,
+  type LaneQuota,
   type LeaseRow,
   type LeasedJob,
 } from "../../src/engine/lease/store/job-lease.ts";
@@ -109,7 +109,7 @@ export async function aRunningJob(
 }
 
 /** A lane to lease from, looked at from its head. */
-export function aShare(laneId: number, most: number): LaneShare {
+export function aShare(laneId: number, most: number): LaneQuota {
   return { laneId, most, from: LANE_HEAD };
 }
 

@@ -8,7 +8,7 @@ import {
   type JobDelivery,
   type WorkerSessionOptions,
 } from "../../src/engine/workers/dispatch/worker-session.ts";
-import { wantsText } from "../../src/engine/jobs/domain/worker-selector.ts";
+import { selectorText } from "../../src/engine/jobs/domain/worker-selector.ts";
 import type { Stop } from "../an-engine.ts";
 
 export interface PlayedSession {
@@ -53,7 +53,7 @@ export function aSession(different: Partial<WorkerSessionOptions> = {}): PlayedS
 
 /** A lane that stands in no table. @param slots that each of its jobs takes */
 export function aLoneLane(id = 1, task = "noop", queue = "default", slots = 1): Lane {
-  const wants = wantsText({ slots }, undefined);
+  const wants = selectorText({ slots }, undefined);
   return new Lane({ id, namespaceId: 1, queue, task, isLimited: false, wants, isHeld: false });
 }
 

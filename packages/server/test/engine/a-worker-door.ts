@@ -6,16 +6,16 @@ import { DEFAULT_SCOPE } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { Reports } from "../../src/engine/outcomes/dispatch/reports.ts";
 import type { WorkerConnection } from "../../src/engine/connections/dispatch/worker-connection.ts";
-import { WorkerDoor } from "../../src/engine/connections/dispatch/worker-endpoint.ts";
+import { WorkerEndpoint } from "../../src/engine/connections/dispatch/worker-endpoint.ts";
 import type { WorkerHello } from "../../src/engine/workers/domain/worker-hello.ts";
 import { serverStart } from "../../src/engine/cluster/store/server.ts";
 import { NO_OWNERS } from "../../src/engine/jobs/transactions/job-owner.ts";
 import { aDispatch, type Dispatch } from "./a-dispatch.ts";
 import { Manifests } from "../../src/engine/deployments/dispatch/manifests.ts";
-import { taskPart } from "../../src/engine/deployments/dispatch/task-section.ts";
+import { taskSection } from "../../src/engine/deployments/dispatch/task-section.ts";
 
 export interface PlayedDoor {
-  readonly door: WorkerDoor;
+  readonly door: WorkerEndpoint;
   readonly dispatch: Dispatch;
   /** Begins a stream. */
   readonly stream: (hello?: Partial<WorkerHello>, accessEnded?: AbortSignal) => PlayedStream;
@@ -53,8 +53,8 @@ export async function aWorkerDoor(
   });
   const onError = (error: unknown) => assert.fail(String(error));
   const manifests = new Manifests({ db, serverId: () => serverId, onError });
-  manifests.handlers.task = taskPart({ db, lanes: dispatch.lanes, announce: () => undefined });
-  const door = new WorkerDoor({
+  manifests.handlers.task = taskSection({ db, lanes: dispatch.lanes, announce: () => undefined });
+  const door = new WorkerEndpoint({
     manifests,
     onError,
     leases: db,

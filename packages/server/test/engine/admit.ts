@@ -5,18 +5,18 @@ import { admitJobs, inOwnCommit } from "../../src/engine/submit/transactions/adm
 import {
   isRefusal,
   stateOf,
-  type Entrant,
-  type Verdict,
+  type Candidate,
+  type AdmissionVerdict,
 } from "../../src/engine/submit/transactions/candidate.ts";
 
 export async function admit(
   db: Database,
   namespaceId: number,
-  entrants: readonly Entrant[],
+  entrants: readonly Candidate[],
   { keepMs = 60_000, isAllOrNone = false, isRepeat = false } = {},
-): Promise<{ readonly results: readonly Verdict[] }> {
-  let refused: readonly Verdict[] | undefined;
-  const receiptsOf = (verdicts: readonly Verdict[]) => {
+): Promise<{ readonly results: readonly AdmissionVerdict[] }> {
+  let refused: readonly AdmissionVerdict[] | undefined;
+  const receiptsOf = (verdicts: readonly AdmissionVerdict[]) => {
     if (!isAllOrNone || !verdicts.some(isRefusal)) return [];
     refused = verdicts;
     throw new Error("refused");

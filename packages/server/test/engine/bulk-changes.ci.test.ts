@@ -7,7 +7,10 @@ import { DEFAULT_NAMESPACE } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { asConnectionError } from "../../src/db/errors.ts";
 import { sql } from "../../src/db/sql.ts";
-import { changeBulkOnce, type FailedSteps } from "../../src/engine/changes/dispatch/bulk-changer.ts";
+import {
+  changeBulkOnce,
+  type FailedSteps,
+} from "../../src/engine/changes/dispatch/bulk-changer.ts";
 import type { BulkChangeView } from "../../src/engine/changes/domain/bulk-change.ts";
 import type { JobFilter } from "../../src/engine/jobs/domain/job-filter.ts";
 import {

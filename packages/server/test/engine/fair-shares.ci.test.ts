@@ -5,7 +5,7 @@ import type { Operations } from "../../src/app/operations.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import type { JobSpec } from "../../src/engine/jobs/domain/job-spec.ts";
-import { sharePrune } from "../../src/engine/limits/store/fair-share.ts";
+import { fairSharePrune } from "../../src/engine/limits/store/fair-share.ts";
 import {
   anEngine,
   aPlayedWorker,
@@ -71,11 +71,11 @@ describe("customers who share a queue", () => {
   // First, as it counts the places of all namespaces.
   it("are forgotten when their jobs have run, and not before", async () => {
     await submit("aab");
-    assert.equal(await sharePrune(db, 1_000), 0);
+    assert.equal(await fairSharePrune(db, 1_000), 0);
 
     await run(await aWorker(), 3);
 
-    assert.equal(await sharePrune(db, 1_000), 2);
+    assert.equal(await fairSharePrune(db, 1_000), 2);
   });
 
   it("take turns when the jobs of one were delayed", async () => {

@@ -6,7 +6,10 @@ import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import type { JobLimit } from "../../src/engine/limits/domain/limit-view.ts";
-import { forgetUnusedKeys, wakeWaitingJobs } from "../../src/engine/limits/transactions/wake-keys.ts";
+import {
+  forgetUnusedKeys,
+  wakeWaitingJobs,
+} from "../../src/engine/limits/transactions/wake-keys.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { anHttpApp, send } from "../http-app.ts";

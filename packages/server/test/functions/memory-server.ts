@@ -9,14 +9,14 @@ import type { Caller } from "../../src/base/scope.ts";
 import type { Entry } from "../../src/torture/effects/bank.ts";
 import { compileWorkflow } from "../../src/workflows/definitions/domain/compile-workflow.ts";
 import * as decision from "../../src/workflows/runs/domain/decision.ts";
-import { admitted, checkRecord } from "../../src/workflows/functions/domain/checkpoint.ts";
+import { acceptedRecords, checkRecord } from "../../src/workflows/functions/domain/checkpoint.ts";
 import * as decider from "../../src/workflows/functions/domain/decide-function.ts";
 import { FunctionDraft } from "../../src/workflows/functions/domain/function-draft.ts";
 import { waitsOf } from "../../src/workflows/functions/domain/function-state.ts";
 import * as history from "../../src/workflows/functions/domain/history.ts";
 import { account } from "../../src/workflows/functions/domain/ledger.ts";
 import { answerTo } from "../../src/workflows/functions/domain/step-limit.ts";
-import { turnsCame } from "../../src/workflows/functions/domain/waits.ts";
+import { wakeLimitedSteps } from "../../src/workflows/functions/domain/waits.ts";
 import { copyState, initialState } from "../../src/workflows/runs/domain/run-state.ts";
 
 export const BYTES_MAX = 1024 * 1024;
@@ -64,7 +64,7 @@ export class MemoryRun {
     world.runs.push(this);
   }
 
-  tell(happening: decision.Happening, turns?: readonly string[]): void {
+  tell(happening: decision.RunEvent, turns?: readonly string[]): void {
     if (this.end === undefined) this.decide(happening, turns);
   }
 
@@ -77,11 +77,11 @@ export class MemoryRun {
   }
 
   /** Reopens a run that has ended. @param turns limited steps that may ask again */
-  decide(happening: decision.Happening, turns: readonly string[] = []): FunctionDraft {
+  decide(happening: decision.RunEvent, turns: readonly string[] = []): FunctionDraft {
     const run = this.#draft(happening);
     if (happening.kind === "signalled")
       this.#arrivals.set(`${happening.signal} ${String(happening.payload)}`, run.own.lastArrival);
-    turnsCame(run, turns);
+    wakeLimitedSteps(run, turns);
     for (const child of run.runs) this.#startChild(run, child);
     const isDue = decider.isDue(run);
     account(run, this.records);
@@ -108,7 +108,7 @@ export class MemoryRun {
     const checked = sent.map((one) =>
       checkRecord(recordFromMessage(one, BYTES_MAX), WORKER, BYTES_MAX),
     );
-    const records = admitted(checked, unknown(), isHeld).flatMap((one) => {
+    const records = acceptedRecords(checked, unknown(), isHeld).flatMap((one) => {
       if (one.limits === undefined) return one.release === undefined ? one : [];
       // Other runs have the permits about half of the time.
       const last = this.records.findLast(({ name }) => name === one.record.name);
@@ -133,7 +133,7 @@ export class MemoryRun {
     }
   }
 
-  #draft(happening: decision.Happening): FunctionDraft {
+  #draft(happening: decision.RunEvent): FunctionDraft {
     const world = this.#world;
     const read = decider.needsHistory(this.state.function, happening) ? this.records : [];
     const facts = {
@@ -145,7 +145,7 @@ export class MemoryRun {
       leftoverChildId: undefined,
     };
     const run = new FunctionDraft(program, facts, copyState(this.state));
-    decider.takeHappening(run, happening);
+    decider.takeEvent(run, happening);
     return run;
   }
 
@@ -200,7 +200,7 @@ export class MemoryRun {
     else this.#world.later(end);
   }
 
-  #startChild(run: FunctionDraft, { step, input, earlier }: decision.StartedRun): void {
+  #startChild(run: FunctionDraft, { step, input, earlier }: decision.StartedChild): void {
     const world = this.#world;
     const old = world.runs.find(
       ({ id }) => earlier && "childId" in earlier && id === earlier.childId,

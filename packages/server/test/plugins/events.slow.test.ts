@@ -5,7 +5,7 @@ import { describe, it, type TestContext } from "node:test";
 import { channelKind, definePlugin, Fatal, type BatonEvent, type Extensions } from "@baton/sdk";
 import { z } from "zod";
 
-import { setAsideList } from "../../src/engine/background/store/quarantine.ts";
+import { quarantineList } from "../../src/engine/background/store/quarantine.ts";
 import { aDatabase } from "../database.ts";
 import { testCleanup } from "../suite.ts";
 import { until } from "../until.ts";
@@ -51,7 +51,7 @@ describe("a listener", () => {
         await until(() => seen.length === 3 && all.length === 4);
 
         assert.deepEqual([seen, all], [ids.toSpliced(1, 1), ids]);
-        const aside = await setAsideList(db);
+        const aside = await quarantineList(db);
         assert.deepEqual(
           aside.map(({ loop, content }) => [loop, JSON.parse(content ?? "").jobId]),
           [["p_picky", ids[1]]],
@@ -77,7 +77,7 @@ describe("a listener", () => {
     await until(() => seen.length >= 3);
 
     assert.deepEqual(seen, ids);
-    assert.deepEqual(await setAsideList(first.db), []);
+    assert.deepEqual(await quarantineList(first.db), []);
   });
 });
 

@@ -6,7 +6,7 @@ import { definePlugin, ruleKind, type DueTick, type EndedTick, type Extensions }
 import { z } from "zod";
 
 import { sql } from "../../src/db/sql.ts";
-import { setAsideList } from "../../src/engine/background/store/quarantine.ts";
+import { quarantineList } from "../../src/engine/background/store/quarantine.ts";
 import { aPlayedWorker } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { testCleanup } from "../suite.ts";
@@ -85,7 +85,7 @@ describe("beforeTick", () => {
         `${shape}. queue: Invalid input: expected string, received null`,
       ],
     );
-    await until(async () => (await setAsideList(db)).length === 6);
+    await until(async () => (await quarantineList(db)).length === 6);
     assert.match(entries.at(-1) ?? "", /priority/);
     assert.deepEqual(
       new Set(

@@ -11,7 +11,10 @@ import { AppError } from "../../src/base/errors.ts";
 import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import { sql } from "../../src/db/sql.ts";
 import { incidentList } from "../../src/engine/risks/store/risk.ts";
-import { undeliveredKeep, undeliveredPrune } from "../../src/engine/background/store/undelivered.ts";
+import {
+  undeliveredKeep,
+  undeliveredPrune,
+} from "../../src/engine/background/store/undelivered.ts";
 import type { Send } from "../../src/notifications/domain/notification.ts";
 import { startPluginLoops } from "../../src/plugins/plugin-loops.ts";
 import { startPlugins } from "../../src/plugins/start-plugins.ts";

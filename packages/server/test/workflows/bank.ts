@@ -1,7 +1,10 @@
 /** Judges generated workflows by their effects. Like a payment provider, it carries out each key once. */
 import assert from "node:assert/strict";
 
-import type { StepDefinition, WorkflowDefinition } from "../../src/workflows/definitions/domain/definition.ts";
+import type {
+  StepDefinition,
+  WorkflowDefinition,
+} from "../../src/workflows/definitions/domain/definition.ts";
 import type { UnresolvedStep } from "../../src/workflows/runs/domain/unresolved.ts";
 import type { DeciderWorld } from "./decider-world.ts";
 

@@ -14,10 +14,10 @@ import {
   valueKey,
   type Budget,
   type Decided,
-  type Happening,
+  type RunEvent,
   type KnownValue,
   type RunEnd,
-  type StartedRun,
+  type StartedChild,
   type ValueRef,
 } from "../../src/workflows/runs/domain/decision.ts";
 import type { WorkflowDefinition } from "../../src/workflows/definitions/domain/definition.ts";
@@ -42,7 +42,7 @@ interface Run {
   readonly program: Program;
   input: string;
   readonly rows: Map<string, Map<number, string>>;
-  readonly mailbox: Happening[];
+  readonly mailbox: RunEvent[];
   state: string;
   parent: Place | undefined;
   isAwaited: boolean;
@@ -165,7 +165,7 @@ export class DeciderWorld implements World {
     return true;
   }
 
-  #command(run: Run, happening: Happening): boolean {
+  #command(run: Run, happening: RunEvent): boolean {
     try {
       this.#decide(run, happening);
       return true;
@@ -218,7 +218,7 @@ export class DeciderWorld implements World {
     );
   }
 
-  #decide(run: Run, happening: Happening): void {
+  #decide(run: Run, happening: RunEvent): void {
     const known = new Map<string, KnownValue>();
     const facts = {
       ...{ id: run.id, input: run.input, startedMs: 0, nowMs: 0, payloadBytesMax: 1_000_000 },
@@ -266,7 +266,7 @@ export class DeciderWorld implements World {
 
   #startChild(
     run: Run,
-    { step, branch, workflow, input, keyed, mayExist, ...started }: StartedRun,
+    { step, branch, workflow, input, keyed, mayExist, ...started }: StartedChild,
   ): void {
     const placed =
       mayExist && !started.earlier?.isRequired

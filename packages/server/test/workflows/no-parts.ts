@@ -7,10 +7,10 @@ import { HistoryFeed } from "../../src/workflows/functions/transactions/history-
 import { Journals } from "../../src/workflows/interpreters/transactions/journals.ts";
 import { Programs } from "../../src/workflows/definitions/transactions/programs.ts";
 import { ValueCache } from "../../src/workflows/runs/transactions/read-values.ts";
-import type { RunParts } from "../../src/workflows/runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../src/workflows/runs/transactions/run-dependencies.ts";
 
 /** For transactions that start and end nothing. */
-export const NO_PARTS: RunParts = {
+export const NO_PARTS: RunDependencies = {
   untidy: new Untidy(false, () => undefined),
   owners: {},
   programs: new Programs(),

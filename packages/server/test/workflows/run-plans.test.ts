@@ -9,7 +9,7 @@ import {
   runHolders,
   runLimited,
   runLimitUse,
-  runsHoldingUp,
+  runsBlocking,
 } from "../../src/workflows/limits/store/run-limit.ts";
 import { runInsert, runLock, type NewRun } from "../../src/workflows/runs/store/run.ts";
 import { endDeadlocks } from "../../src/workflows/decisions/transactions/end-deadlocks.ts";
@@ -57,7 +57,7 @@ describe("a run that waits below one that holds a limit", () => {
   });
 
   const questions: Readonly<Record<string, (on: Db) => Promise<readonly unknown[]>>> = {
-    runsHoldingUp: (on) => runsHoldingUp(on, waitingIds.slice(0, 1)),
+    runsHoldingUp: (on) => runsBlocking(on, waitingIds.slice(0, 1)),
     runHolders: (on) => runHolders(on, namespaceId, ["a"]),
   };
   for (const [name, ask] of Object.entries(questions)) {

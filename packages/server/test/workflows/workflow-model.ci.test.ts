@@ -11,7 +11,10 @@ import {
 } from "../../src/torture/model/generate-workflow.ts";
 import { ReferenceWorld } from "../../src/torture/model/reference-world.ts";
 import type { Move, Sight } from "../../src/torture/model/world.ts";
-import type { StepDefinition, WorkflowDefinition } from "../../src/workflows/definitions/domain/definition.ts";
+import type {
+  StepDefinition,
+  WorkflowDefinition,
+} from "../../src/workflows/definitions/domain/definition.ts";
 import { sized } from "../seed.ts";
 import { Bank, withBank } from "./bank.ts";
 import { DeciderWorld } from "./decider-world.ts";

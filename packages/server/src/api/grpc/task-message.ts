@@ -5,7 +5,7 @@ import type {
 } from "@baton/sdk/contract";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { TaskOptions, type TaskDefinition } from "../../engine/queues/domain/task-view.ts";
-import type { Wants } from "../../engine/jobs/domain/worker-selector.ts";
+import type { WorkerSelector } from "../../engine/jobs/domain/worker-selector.ts";
 import { fromMessage, requireJson } from "../../requests/present.ts";
 import type { Fields } from "./serve.ts";
 import { wantsFromMessage } from "../../requests/job-spec-message.ts";
@@ -27,7 +27,7 @@ export function wantsMessage({
   requires,
   prefers,
   slots,
-}: Wants): Fields<WantsMessage> | undefined {
+}: WorkerSelector): Fields<WantsMessage> | undefined {
   if (requires === undefined && prefers === undefined && slots === undefined) return undefined;
   return { requires, prefers, slots };
 }

@@ -10,7 +10,11 @@ import {
 } from "../../base/limits.ts";
 import { optional } from "../../base/schema.ts";
 import { optionSchemas } from "../../engine/jobs/domain/option-schemas.ts";
-import { RunHistory, StepDetails, StepExecutionPage } from "../../workflows/runs/domain/run-history.ts";
+import {
+  RunHistory,
+  StepDetails,
+  StepExecutionPage,
+} from "../../workflows/runs/domain/run-history.ts";
 import type { RunRequest } from "../../workflows/runs/domain/run-request.ts";
 import { RetryPlan, Run, RunLogPage } from "../../workflows/runs/domain/run-schemas.ts";
 import type { RunView } from "../../workflows/runs/domain/run-view.ts";

@@ -38,7 +38,11 @@ import { TickEntry } from "../../schedules/domain/schedule-view.ts";
 import { ApprovalList } from "../../workflows/approvals/domain/approval-view.ts";
 import { Dismissals, UnresolvedPage } from "../../workflows/runs/domain/dismissal.ts";
 import { RunChanges, RunCounts } from "../../workflows/runs/domain/run-filter.ts";
-import { RunHistory, StepDetails, StepExecutionPage } from "../../workflows/runs/domain/run-history.ts";
+import {
+  RunHistory,
+  StepDetails,
+  StepExecutionPage,
+} from "../../workflows/runs/domain/run-history.ts";
 import {
   RetryPlan,
   Run,
@@ -75,7 +79,7 @@ import {
 import { Settings } from "./settings.ts";
 import { TaskList } from "./tasks.ts";
 import { Home } from "../../homes/domain/home.ts";
-import { HoldSchema } from "../../engine/jobs/domain/wait-reason-view.ts";
+import { WaitReasonSchema } from "../../engine/jobs/domain/wait-reason-view.ts";
 
 /**
  * Schemas that others refer to by `$id`. The app adds all of them before its first scope: a scope of
@@ -129,7 +133,7 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   BulkChangeWithJobs,
   Limit,
   StepLimitUse,
-  HoldSchema,
+  WaitReasonSchema,
   ExplanationSchema,
   PauseSchema,
   SearchPage,

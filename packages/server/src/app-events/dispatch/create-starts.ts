@@ -4,12 +4,15 @@ import assert from "node:assert/strict";
 import { AppError } from "../../base/errors.ts";
 import { heldBytesOf } from "../../base/json/json-outline.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { answerOf, entrantOf, keysOf } from "../../engine/submit/dispatch/answers.ts";
+import { answerOf, candidateOf, keysOf } from "../../engine/submit/dispatch/answers.ts";
 import { inRounds } from "../../engine/submit/dispatch/in-rounds.ts";
 import type { Placement } from "../../engine/submit/dispatch/start-jobs.ts";
 import type { CheckedJob } from "../../engine/submit/dispatch/submit-check.ts";
 import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
-import { startKeyedRuns, type KeyedRun } from "../../workflows/starts/transactions/start-keyed-runs.ts";
+import {
+  startKeyedRuns,
+  type KeyedRun,
+} from "../../workflows/starts/transactions/start-keyed-runs.ts";
 import { quarantined, type Outcome } from "../domain/delivery.ts";
 import type { Start } from "../transactions/deliver-starts.ts";
 import type { DeliveryParts } from "../transactions/deliver.ts";
@@ -48,7 +51,7 @@ export async function createStarts(
     await valuesOwn(tx, group);
     const verdictsOf = await parts.placement.admit(
       tx,
-      group.map((job) => ({ ...entrantOf(job, tasksOf(job)), alwaysWaits: waiting.has(job) })),
+      group.map((job) => ({ ...candidateOf(job, tasksOf(job)), alwaysWaits: waiting.has(job) })),
       { source: "event" },
     );
     const verdicts = verdictsOf();

@@ -13,7 +13,7 @@ import { isolateCalls } from "../../db/isolate.ts";
 import { withinMs, withRetry } from "../../db/retry.ts";
 import type { Quotas } from "../../engine/submit/dispatch/quotas.ts";
 import type { CheckedJob } from "../../engine/submit/dispatch/submit-check.ts";
-import { TurnReads } from "../../engine/background/dispatch/tick-reads.ts";
+import { TickReads } from "../../engine/background/dispatch/tick-reads.ts";
 import { withRequestId } from "../../engine/submit/transactions/request-ids.ts";
 import type { Emitted } from "../domain/app-event.ts";
 import type { NamedEvent } from "../domain/delivery.ts";
@@ -48,8 +48,8 @@ type EmitPlan = Plan & Pick<Subscribers, "missedBy">;
 
 export class Emits {
   readonly #parts: EmitParts;
-  readonly #subscribers = new TurnReads<Subscribers>();
-  readonly #deployments = new TurnReads<void>();
+  readonly #subscribers = new TickReads<Subscribers>();
+  readonly #deployments = new TickReads<void>();
   readonly #batcher: Batcher<EmitCall>;
   readonly #unbatched = new Set<Promise<unknown>>();
 

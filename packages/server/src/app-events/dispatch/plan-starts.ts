@@ -11,7 +11,10 @@ import { lateFailure } from "../../db/retry.ts";
 import type { Lanes } from "../../engine/queues/dispatch/lanes.ts";
 import type { CheckedJob, SubmitCheck } from "../../engine/submit/dispatch/submit-check.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
-import { subscribedRun, type SubscribedRunParts } from "../../workflows/starts/dispatch/keyed-run.ts";
+import {
+  subscribedRun,
+  type SubscribedRunDependencies,
+} from "../../workflows/starts/dispatch/keyed-run.ts";
 import type { SubscriptionSpec } from "../domain/app-event.ts";
 import { quarantined, startTags, valuesOf, type NamedEvent } from "../domain/delivery.ts";
 import { fillStartOptions } from "../domain/start-options.ts";
@@ -25,7 +28,7 @@ const INPUTS_BYTES_MAX = HEAP_BYTES / 3;
 /** Filling in larger inputs without a break could outlast the server's lease. */
 const TURN_CHARACTERS = 64 * 1024;
 
-export interface PlanParts extends SubscribedRunParts {
+export interface PlanParts extends SubscribedRunDependencies {
   readonly lanes: Lanes;
   readonly check: SubmitCheck;
   readonly payloadBytesMax: number;

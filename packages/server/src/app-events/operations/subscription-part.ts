@@ -7,7 +7,7 @@ import { withRetry } from "../../db/retry.ts";
 import {
   mayReplace,
   type Change,
-  type ManifestPart,
+  type ManifestSection,
   type Written,
 } from "../../engine/deployments/dispatch/section.ts";
 import {
@@ -16,7 +16,7 @@ import {
   workflowOfTarget,
   type Manifest,
 } from "../../engine/deployments/domain/manifest.ts";
-import type { EngineParts } from "../../engine/context.ts";
+import type { EngineDependencies } from "../../engine/context.ts";
 import { fullLimitWarning } from "../dispatch/full-limit-warning.ts";
 import type { SubscriptionSpec } from "../domain/app-event.ts";
 import { deactivationOf } from "../domain/gap.ts";
@@ -43,10 +43,10 @@ import { valuesOf } from "../domain/delivery.ts";
 import { fitOf } from "../../engine/deployments/domain/templates.ts";
 
 export function subscriptionPart(
-  parts: EngineParts,
+  parts: EngineDependencies,
   bytesMax: number,
   wakeDeliveries: () => void,
-): ManifestPart<SubscriptionSpec, Subscription> {
+): ManifestSection<SubscriptionSpec, Subscription> {
   const { db, lanes } = parts;
   return {
     operation: "appSubscriptionApply",

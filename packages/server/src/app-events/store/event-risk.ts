@@ -1,7 +1,12 @@
 /** Statements that find the app events and subscriptions which need a person. */
 import { sql, type Db } from "../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../../engine/risks/domain/risk-list.ts";
-import { isAsked, isAskedWork, namespaceName, type RiskRow } from "../../engine/risks/store/risk.ts";
+import {
+  isAsked,
+  isAskedWork,
+  namespaceName,
+  type RiskRow,
+} from "../../engine/risks/store/risk.ts";
 import { isLatestRule } from "./subscription.ts";
 
 export function eventsQuarantined(

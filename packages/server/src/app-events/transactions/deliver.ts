@@ -5,11 +5,11 @@ import { isDatabaseTrouble } from "../../db/errors.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import { runCommandInsert } from "../../workflows/runs/store/run-command.ts";
-import { runHold, runLock } from "../../workflows/runs/store/run.ts";
+import { runLockUnread, runLock } from "../../workflows/runs/store/run.ts";
 import { advanceRuns } from "../../workflows/decisions/transactions/advance-runs.ts";
 import { sendMessage } from "../../workflows/messages/transactions/send-message.ts";
 import { lockForEnds } from "../../workflows/limits/transactions/run-limits.ts";
-import type { RunParts } from "../../workflows/runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../workflows/runs/transactions/run-dependencies.ts";
 import { quarantined, type Outcome, type StoredEvent } from "../domain/delivery.ts";
 import { eventRead } from "../store/app-event.ts";
 import { deliveryLockPending, deliverySettle, type PendingDelivery } from "../store/delivery.ts";
@@ -20,7 +20,7 @@ export const INLINE_RUNS_MAX = 20;
 export const DELIVERED_MAX = 50;
 
 export interface DeliveryParts {
-  readonly runs: RunParts;
+  readonly runs: RunDependencies;
   readonly announce: (effects: Effects) => void;
 }
 
@@ -32,7 +32,7 @@ export async function deliverPending(
 ): Promise<number> {
   if (runIds.length === 0) return 0;
   const [, pending] = await Promise.all([
-    runHold(tx, runIds),
+    runLockUnread(tx, runIds),
     deliveryLockPending(tx, runIds, DELIVERED_MAX),
   ]);
   if (new Set(runIds).size > 1) await lockForEnds(tx, parts.runs.owners, await runLock(tx, runIds));

@@ -11,7 +11,7 @@ import assert from "node:assert/strict";
 import { AppError } from "../../base/errors.ts";
 import { show } from "../../base/names.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { isHeld, receiptInsert } from "../../engine/jobs/store/receipt.ts";
+import { isDeferred, receiptInsert } from "../../engine/jobs/store/receipt.ts";
 import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
 import { isOtherPayload } from "../../workflows/runs/domain/message.ts";
 import { nameLock } from "../../workflows/subscriptions/store/missed-event.ts";
@@ -143,7 +143,7 @@ async function reachRuns(
   ofRules: readonly Delivery[],
 ): Promise<void> {
   // An older relay tells no time. With the present one, its event would reach runs that were written after it.
-  if (writtenAtMs !== undefined || requestId === undefined || !isHeld(requestId))
+  if (writtenAtMs !== undefined || requestId === undefined || !isDeferred(requestId))
     await eventPlace(tx.unawaited(), eventNumber, writtenAtMs);
   const { runIds, others } = await matchRuns(tx, eventNumber, ofRules);
   // Deliveries have their effects one by one, and would take the locks of run limits in any order, and deadlock.

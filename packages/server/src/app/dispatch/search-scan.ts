@@ -3,7 +3,7 @@ import { cutText } from "../../base/cut-text.ts";
 import { jobIdsFrom } from "../../base/job-id.ts";
 import { inTime } from "../../db/read.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import type { Found, Stretch } from "../../engine/jobs/dispatch/search-jobs.ts";
+import type { SearchPage, Stretch } from "../../engine/jobs/dispatch/search-jobs.ts";
 import { lookUpByIndex } from "../../workflows/runs/store/run-list.ts";
 import { probesOf } from "../domain/search-filter.ts";
 import type { SearchTerm } from "../domain/search-query.ts";
@@ -42,7 +42,7 @@ export class SearchScan {
   async lookUpId(
     before: string | undefined,
     limit: number,
-  ): Promise<Found<SearchHitView> | undefined> {
+  ): Promise<SearchPage<SearchHitView> | undefined> {
     const [{ text, isIdPart }, ...others] = this.#terms;
     const [downTo, highest] = jobIdsFrom(text) ?? [];
     // Digits alone are more likely an order number.

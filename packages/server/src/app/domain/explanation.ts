@@ -13,9 +13,9 @@ import {
   type Moment,
 } from "../../engine/diagnosis/domain/forecast.ts";
 import {
-  holdsOf,
-  limitHold,
-  pauseHold,
+  waitReasonsOf,
+  limitWaitReason,
+  pauseWaitReason,
   type LaneFacts,
   type LimitFacts,
 } from "../../engine/diagnosis/domain/wait-reasons.ts";
@@ -24,7 +24,7 @@ import type { Pause } from "../../engine/pauses/domain/pause.ts";
 import type { JobView } from "../../engine/jobs/domain/job-view.ts";
 import { RiskSchema } from "../../engine/risks/domain/risk-view.ts";
 import type { RunView, StepView } from "../../workflows/runs/domain/run-view.ts";
-import { HoldSchema, type Hold } from "../../engine/jobs/domain/wait-reason-view.ts";
+import { WaitReasonSchema, type WaitReason } from "../../engine/jobs/domain/wait-reason-view.ts";
 
 export const EXPLAINED_KINDS = ["job", "run", "queue"] as const;
 
@@ -46,7 +46,7 @@ export const ExplanationSchema = resource(
     kind: Type.Enum(EXPLAINED_KINDS, { type: "string" }),
     name: Type.String({ description: "Job id, run id or queue name." }),
     summary: Type.String(),
-    holds: Type.Array(refTo(HoldSchema), { description: "All wait reasons." }),
+    holds: Type.Array(refTo(WaitReasonSchema), { description: "All wait reasons." }),
     risks: withDefault(
       Type.Array(refTo(RiskSchema), { description: "What about the job or run needs a person." }),
       [],
@@ -126,10 +126,10 @@ export function explainSetAside(kind: "job" | "run", name: string): Explanation 
 }
 
 /** Also what will hold a scheduled job when its time has come. */
-function allHolds(job: JobView, lane: LaneFacts, namespace: string): readonly Hold[] {
-  const now = holdsOf(job, lane, namespace);
+function allHolds(job: JobView, lane: LaneFacts, namespace: string): readonly WaitReason[] {
+  const now = waitReasonsOf(job, lane, namespace);
   if (job.state !== "scheduled") return now;
-  const then = holdsOf({ ...job, state: "queued" }, lane, namespace);
+  const then = waitReasonsOf({ ...job, state: "queued" }, lane, namespace);
   return [...now, ...then.filter(({ kind }) => kind !== "slots_busy")];
 }
 
@@ -171,7 +171,12 @@ function endText({ id, state, worker, attempt, error, runId }: JobView, namespac
   }
 }
 
-function startOf(job: JobView, holds: readonly Hold[], queue: QueueFacts, nowMs: number): Forecast {
+function startOf(
+  job: JobView,
+  holds: readonly WaitReason[],
+  queue: QueueFacts,
+  nowMs: number,
+): Forecast {
   const blocking = holds.filter(({ kind }) => kind !== "slots_busy" && !TIMED.has(kind));
   if (blocking.length > 0) return blockedForecast(blocking);
   if (job.state === "scheduled") {
@@ -199,7 +204,7 @@ const FORECAST_MS_MAX = 100 * 365 * 86_400_000;
 
 const TIMED: ReadonlySet<string> = new Set(["scheduled", "retry_delayed"]);
 
-function blockedForecast(holds: readonly Hold[]): Forecast {
+function blockedForecast(holds: readonly WaitReason[]): Forecast {
   if (holds.every(({ kind }) => kind === "crash_suspected" || kind === "turn_awaited")) {
     return { kind: "unknown", reason: "Not known: it depends on when other jobs end." };
   }
@@ -234,14 +239,15 @@ export function explainQueue(
   nowMs: number,
 ): Explanation {
   const waitingCount = waiting.reduce((sum, { count }) => sum + count, 0);
-  const holds = new Map<string, Hold>();
-  for (const hold of pauses.map((one) => pauseHold(one, namespace))) holds.set(hold.message, hold);
-  for (const hold of limits.slice(0, KEYS_SHOWN_MAX).map((one) => limitHold(one, namespace)))
+  const holds = new Map<string, WaitReason>();
+  for (const hold of pauses.map((one) => pauseWaitReason(one, namespace)))
+    holds.set(hold.message, hold);
+  for (const hold of limits.slice(0, KEYS_SHOWN_MAX).map((one) => limitWaitReason(one, namespace)))
     holds.set(hold.message, hold);
   for (const { task, lane } of waiting) {
     if (lane === undefined) continue;
     const job = { task, queue: name, state: "queued", attempt: 0, createdAt: EVER } as const;
-    for (const hold of holdsOf(job, lane, namespace)) holds.set(hold.message, hold);
+    for (const hold of waitReasonsOf(job, lane, namespace)) holds.set(hold.message, hold);
   }
   const all = [...holds.values()];
   const blocking = all.filter(({ kind }) => kind !== "slots_busy");
@@ -274,7 +280,7 @@ export interface RunFacts {
   /** Of its workflow. */
   readonly pauses: readonly Pause[];
   /** Why the jobs of its steps wait, by the ids of the jobs. */
-  readonly jobHolds: ReadonlyMap<string, readonly Hold[]>;
+  readonly jobHolds: ReadonlyMap<string, readonly WaitReason[]>;
 }
 
 export function explainRun(
@@ -287,9 +293,9 @@ export function explainRun(
     const error = run.error === undefined ? "" : `: ${run.error.message}`;
     return { ...about, summary: `The run has ${RUN_ENDS[run.state]}${error}.`, holds: [] };
   }
-  const holds: Hold[] = pauses.map((one) => pauseHold(one, namespace));
+  const holds: WaitReason[] = pauses.map((one) => pauseWaitReason(one, namespace));
   if (run.pause !== undefined)
-    holds.push(pauseHold({ kind: "run", name: run.id, ...run.pause }, namespace));
+    holds.push(pauseWaitReason({ kind: "run", name: run.id, ...run.pause }, namespace));
   if (run.isWaiting) {
     holds.push({
       kind: "run_limit_reached",
@@ -322,8 +328,8 @@ function stepHolds(
   namespace: string,
   run: RunView,
   { name, kind, jobId, signal, dueAt, startedAt: since, childId, waitsFor }: StepView,
-  jobHolds: ReadonlyMap<string, readonly Hold[]>,
-): readonly Hold[] {
+  jobHolds: ReadonlyMap<string, readonly WaitReason[]>,
+): readonly WaitReason[] {
   const step = `The step "${name}"`;
   switch (kind) {
     case "approval": {

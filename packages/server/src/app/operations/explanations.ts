@@ -4,7 +4,7 @@ import { isPermittedForAll } from "../../base/scope.ts";
 import { isFinal } from "../../engine/jobs/domain/job.ts";
 import { riskViews } from "../../engine/risks/domain/risk-list.ts";
 import { RISK_PAYLOADS } from "../../engine/risks/domain/risk-view.ts";
-import { setAsideHas } from "../../engine/background/store/quarantine.ts";
+import { quarantineHas } from "../../engine/background/store/quarantine.ts";
 import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { read } from "../../db/read.ts";
 import type { JobView } from "../../engine/jobs/domain/job-view.ts";
@@ -26,7 +26,7 @@ import {
   type Explanation,
   type QueueFacts,
 } from "../domain/explanation.ts";
-import type { Hold } from "../../engine/jobs/domain/wait-reason-view.ts";
+import type { WaitReason } from "../../engine/jobs/domain/wait-reason-view.ts";
 
 /** Waiting jobs of one task are counted up to here: up to seconds of PostgreSQL's time. */
 const WAITING_MAX = 1_000_000;
@@ -153,7 +153,7 @@ async function withRelations(
 }
 
 function isSetAside({ reads }: EngineContext, item: string): Promise<boolean> {
-  return read(reads, () => setAsideHas(reads, item));
+  return read(reads, () => quarantineHas(reads, item));
 }
 
 async function aheadOf(
@@ -171,7 +171,7 @@ async function aheadOf(
 async function holdsOfSteps(
   context: EngineContext,
   jobIds: readonly string[],
-): Promise<ReadonlyMap<string, readonly Hold[]>> {
+): Promise<ReadonlyMap<string, readonly WaitReason[]>> {
   const jobs = await Promise.all(jobIds.slice(0, STEPS_MAX).map((id) => requireJob(context, id)));
   const explained = await context.holds.explain(context, jobs);
   return new Map(explained.map((job) => [job.id, job.holds ?? []]));

@@ -11,8 +11,8 @@ import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { limitRedrivenBy } from "../../engine/limits/dispatch/apply-limits.ts";
 import type { Workers } from "../../engine/workers/dispatch/workers.ts";
 import { DEFAULT_QUEUE, queueOf } from "../../engine/jobs/domain/new-job.ts";
-import { wantsText } from "../../engine/jobs/domain/worker-selector.ts";
-import type { EngineContext, EngineParts } from "../../engine/context.ts";
+import { selectorText } from "../../engine/jobs/domain/worker-selector.ts";
+import type { EngineContext, EngineDependencies } from "../../engine/context.ts";
 import { OF_WORKER } from "../../engine/jobs/operations/job-policy.ts";
 import {
   jobMove,
@@ -53,7 +53,7 @@ export const PULL_QUEUE_OPERATIONS = {
 };
 
 /** One pass: moves jobs back for which this server has a worker. Without a pull queue it runs no statement. */
-export async function returnPulledOnce(parts: EngineParts, workers: Workers): Promise<void> {
+export async function returnPulledOnce(parts: EngineDependencies, workers: Workers): Promise<void> {
   const { lanes } = parts;
   const pulled = Array.from(lanes.all()).filter(({ queue }) => queue === PULL_QUEUE);
   for (const lane of pulled) {
@@ -70,13 +70,13 @@ export async function returnPulledOnce(parts: EngineParts, workers: Workers): Pr
 
 /** The limits of the new queue apply. @returns how many jobs have moved */
 async function moveJobs(
-  { db, lanes, announce }: EngineParts,
+  { db, lanes, announce }: EngineDependencies,
   namespaceId: number,
   from: QueueLane,
   queue: string,
 ): Promise<number> {
   const isPulled = queue === PULL_QUEUE;
-  const wants = isPulled ? undefined : wantsText({}, lanes.task(namespaceId, from.task));
+  const wants = isPulled ? undefined : selectorText({}, lanes.task(namespaceId, from.task));
   const moved = await withConflictRetry(db, () =>
     db.transaction(async (tx) => {
       const ids = await jobTaggedLock(tx, from.id, PULL_QUEUE, isPulled ? TAKEN_MAX : RETURNED_MAX);

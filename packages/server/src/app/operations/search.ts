@@ -8,7 +8,7 @@ import { checkCount, checkLimit, positionOf, type PageOptions } from "../../base
 import { isPermitted, isPermittedForAll, type Permission, type Scope } from "../../base/scope.ts";
 import { read } from "../../db/read.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { searchJobs, type Found } from "../../engine/jobs/dispatch/search-jobs.ts";
+import { searchJobs, type SearchPage } from "../../engine/jobs/dispatch/search-jobs.ts";
 import type { EngineContext } from "../../engine/context.ts";
 import { SearchScan } from "../dispatch/search-scan.ts";
 import { readSearchQuery, type SearchTerm } from "../domain/search-query.ts";
@@ -52,7 +52,7 @@ export const SEARCH = {
       const scope = scopeOf(context, kind, terms);
       const list = ["search", query, kind];
       const before = positionOf(list, options.cursor);
-      const find = async (tx: Transaction): Promise<Found<SearchHitView>> => {
+      const find = async (tx: Transaction): Promise<SearchPage<SearchHitView>> => {
         await searchSnapshot(tx);
         const scan = new SearchScan(tx, scope, terms);
         return (

@@ -1,7 +1,10 @@
 /** What workflows refer to and a server does not have. */
 import type { Client } from "@baton/sdk";
 
-import type { StepDefinitions, WorkflowDefinition } from "../../workflows/definitions/domain/definition.ts";
+import type {
+  StepDefinitions,
+  WorkflowDefinition,
+} from "../../workflows/definitions/domain/definition.ts";
 
 /** A sentence for each task that no connected worker has, and each workflow that does not exist. */
 export async function missingParts(

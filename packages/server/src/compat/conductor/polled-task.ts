@@ -1,8 +1,8 @@
 /** A job as the task that a worker polls. */
 import { readJson } from "../../base/json/exact-json.ts";
 import type { JobDelivery } from "../../engine/workers/dispatch/worker-session.ts";
-import type { StepPlace } from "../../workflows/runs/domain/run-view.ts";
-import type { EntryPlace } from "../../workflows/interpreters/operations/run-journals.ts";
+import type { StepContext } from "../../workflows/runs/domain/run-view.ts";
+import type { EntryAddress } from "../../workflows/interpreters/operations/run-journals.ts";
 import { knownDefinition } from "./domain/known-definition.ts";
 import { outputSoFar } from "./domain/reported.ts";
 import { SHOWN_TASK_DEFAULTS, shownTaskDef, shownWorkflowTask } from "./domain/shown-definition.ts";
@@ -26,7 +26,7 @@ const SAME = {
 /** @param place of the job in a workflow; undefined when no workflow started it */
 export function polledTask(
   job: JobDelivery,
-  place: StepPlace | undefined,
+  place: StepContext | undefined,
   { silenceMs, shown, inputTemplate }: PolledDefinition,
   workerId: string | undefined,
 ): object {
@@ -69,7 +69,7 @@ export function polledTask(
 /** The job of an execution's task. */
 export function polledEntry(
   job: JobDelivery,
-  { runId: id, workflow, correlationId, origin, job: progress }: EntryPlace,
+  { runId: id, workflow, correlationId, origin, job: progress }: EntryAddress,
   task: Task,
   { shown, workerId }: Pick<PolledDefinition, "shown"> & { readonly workerId: string | undefined },
 ): object {

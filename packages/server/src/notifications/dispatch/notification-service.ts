@@ -10,7 +10,7 @@ import { isolate } from "../../db/isolate.ts";
 import { withPatientRetry } from "../../db/retry.ts";
 import { Strikes } from "../../db/strikes.ts";
 import { resendOnce } from "../../engine/background/dispatch/resend.ts";
-import { setAsideNote } from "../../engine/background/store/quarantine.ts";
+import { quarantineNote } from "../../engine/background/store/quarantine.ts";
 import { undeliveredKeep } from "../../engine/background/store/undelivered.ts";
 import { isRetried, nextAttemptMs } from "../domain/next-attempt.ts";
 import { NOTIFICATION_LOOP, type SendResult } from "../domain/notification.ts";
@@ -210,7 +210,7 @@ export class NotificationService {
     const { db } = this.#options;
     const { id, namespace_id: namespaceId, channel, message, attempt } = notification;
     const isLast = attempt >= NOTIFICATION_ATTEMPTS_MAX;
-    await setAsideNote(db, {
+    await quarantineNote(db, {
       ...{
         loop: NOTIFICATION_LOOP,
         item: `message ${id} to channel ${channel}`,

@@ -3,7 +3,7 @@ import {
   openSecret,
   sealSecret,
   type SecretKey,
-  type SecretPlace,
+  type SecretIdentity,
 } from "../../engine/secrets/domain/sealed-secret.ts";
 import { checkChannel, memberOf, type Channel, type PluginChannel } from "./channel.ts";
 
@@ -54,6 +54,6 @@ function isPluginChannel(value: unknown): value is PluginChannel {
 }
 
 /** No secret has a space in its name, so a channel cannot be copied into one. */
-function placeOf(namespaceId: number, name: string): SecretPlace {
+function placeOf(namespaceId: number, name: string): SecretIdentity {
   return { namespaceId, name: `channel ${name}` };
 }

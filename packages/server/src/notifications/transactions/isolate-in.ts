@@ -1,12 +1,12 @@
 /** Keeps one bad event, rule or group from stopping the others in a transaction. */
 import type { Strikes } from "../../db/strikes.ts";
 import type { Transaction } from "../../db/transaction.ts";
-import { setAsideNote, type SetAside } from "../../engine/background/store/quarantine.ts";
+import { quarantineNote, type Quarantined } from "../../engine/background/store/quarantine.ts";
 import { undeliveredKeep, type Undelivered } from "../../engine/background/store/undelivered.ts";
 import { NOTIFICATION_LOOP } from "../domain/notification.ts";
 import { groupAdd, type GroupAddition, type GroupKey } from "../store/group.ts";
 
-export type Described = Omit<SetAside, "loop" | "error"> & {
+export type Described = Omit<Quarantined, "loop" | "error"> & {
   /** What resend-notification.ts needs. */
   readonly kept?: Pick<Undelivered, "of" | "content" | "preview">;
 };
@@ -29,7 +29,7 @@ export function isolateIn<Item, Result>(
     async (item, error) => {
       const { kept, ...note } = { loop: NOTIFICATION_LOOP, error, ...describe(item) };
       if (kept !== undefined) await undeliveredKeep(tx, { ...note, ...kept });
-      await setAsideNote(tx, note);
+      await quarantineNote(tx, note);
     },
   );
 }

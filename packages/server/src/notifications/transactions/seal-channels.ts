@@ -10,7 +10,7 @@ import type { Db } from "../../db/db.ts";
 import { isolate } from "../../db/isolate.ts";
 import { NONCE_BYTES, type SecretKey } from "../../engine/secrets/domain/sealed-secret.ts";
 import { hasServerOf010 } from "../../engine/jobs/store/old-server.ts";
-import { setAsideNote } from "../../engine/background/store/quarantine.ts";
+import { quarantineNote } from "../../engine/background/store/quarantine.ts";
 import type { Channel } from "../domain/channel.ts";
 import { NOTIFICATION_LOOP } from "../domain/notification.ts";
 import { openChannel, sealChannel, type StoredChannel } from "../domain/sealed-channel.ts";
@@ -56,7 +56,13 @@ export async function resealChannels(
   if (isRotation) return reseal(rows);
   await isolate(rows, reseal, async ({ namespaceId, definition: { name } }, error) => {
     const item = `channel ${name} in namespace ${namespaceId}`;
-    await setAsideNote(db, { loop: NOTIFICATION_LOOP, item, namespaceId, error, isRetried: true });
+    await quarantineNote(db, {
+      loop: NOTIFICATION_LOOP,
+      item,
+      namespaceId,
+      error,
+      isRetried: true,
+    });
   });
 }
 

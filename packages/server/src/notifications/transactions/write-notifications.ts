@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { NOTIFICATION_JOBS_MAX } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { isolate } from "../../db/isolate.ts";
-import { setAsideNote } from "../../engine/background/store/quarantine.ts";
+import { quarantineNote } from "../../engine/background/store/quarantine.ts";
 import type { ChannelKind } from "../domain/channel.ts";
 import { isLateEvent, NOTIFY_RULE, RISK_EVENT } from "../domain/notification-rule.ts";
 import {
@@ -54,7 +54,7 @@ export function writeNotifications(db: Database, baseUrl: string | undefined): P
         }),
       async (group, error) => {
         const note = { ...describeGroup(group), loop: NOTIFICATION_LOOP, error, isRetried: true };
-        const dueAt = new Date(group.now.getTime() + (await setAsideNote(tx, note)));
+        const dueAt = new Date(group.now.getTime() + (await quarantineNote(tx, note)));
         await groupChange(tx, { ...group, next: "wait", dueAt });
       },
     );

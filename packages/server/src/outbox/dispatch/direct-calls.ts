@@ -9,7 +9,7 @@ import type { Lanes } from "../../engine/queues/dispatch/lanes.ts";
 import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import type { Call, Wrapped } from "../../engine/server-module.ts";
-import { isHeld } from "../../engine/jobs/store/receipt.ts";
+import { isDeferred } from "../../engine/jobs/store/receipt.ts";
 import type { Barrier } from "./barrier.ts";
 import { holdCall } from "./hold-call.ts";
 
@@ -75,7 +75,7 @@ export function behindEntries(
 
 /** An entry would wait for itself. */
 function isRelayed(requestId: RequestId | undefined): boolean {
-  return typeof requestId === "string" && isHeld(requestId);
+  return typeof requestId === "string" && isDeferred(requestId);
 }
 
 /** Also those that an older entry would replace if it came after them. */

@@ -5,9 +5,9 @@ import { AppError } from "../../base/errors.ts";
 import { BATCH_BYTES_MAX, SLOW_POLL_MS } from "../../base/limits.ts";
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import { withPatientRetry } from "../../db/retry.ts";
-import type { LoopParts } from "../../engine/background/dispatch/due-batches.ts";
+import type { LoopDependencies } from "../../engine/background/dispatch/due-batches.ts";
 import type { JobTarget } from "../../engine/jobs/domain/job-target.ts";
-import { setAsideNote } from "../../engine/background/store/quarantine.ts";
+import { quarantineNote } from "../../engine/background/store/quarantine.ts";
 import type { OwnedJob } from "../../engine/jobs/transactions/job-owner.ts";
 import type { TickCause } from "../domain/advance-schedule.ts";
 import * as store from "../store/pending-tick.ts";
@@ -43,13 +43,13 @@ export interface TickHook {
 
 /** Every server runs it, so that no tick waits for ever when its plugin was removed. */
 export class TickGate {
-  readonly #loop: LoopParts;
+  readonly #loop: LoopDependencies;
   readonly #parts: ScheduleParts;
   readonly #hook: TickHook | undefined;
   readonly #asking = new Map<Promise<void>, number>();
   readonly #stopping = new AbortController();
 
-  constructor(loop: LoopParts, parts: ScheduleParts, hook: TickHook | undefined) {
+  constructor(loop: LoopDependencies, parts: ScheduleParts, hook: TickHook | undefined) {
     this.#loop = loop;
     this.#parts = parts;
     this.#hook = hook;
@@ -109,7 +109,7 @@ export class TickGate {
       await end(skip);
       const item = `tick of schedule ${tick.schedule} (${tick.schedule_id})`;
       if (skip.isFailure)
-        await setAsideNote(db, { loop: GATE_LOOP, item, error, isRetried: false });
+        await quarantineNote(db, { loop: GATE_LOOP, item, error, isRetried: false });
       return { error };
     }
   }

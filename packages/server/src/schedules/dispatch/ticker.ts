@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { ELSEWHERE_MS, type DuePass } from "../../base/due-service.ts";
 import { SLOW_POLL_MS, TICK_BATCH_MAX } from "../../base/limits.ts";
-import { DueBatches, type LoopParts } from "../../engine/background/dispatch/due-batches.ts";
+import { DueBatches, type LoopDependencies } from "../../engine/background/dispatch/due-batches.ts";
 import { NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
 import { backfillNext } from "../store/backfill.ts";
 import { scheduleNextDue } from "../store/schedule.ts";
@@ -26,7 +26,7 @@ const BATCHES_MAX = 100;
 const BACKFILLS_MAX = 100;
 
 /** The pass that fires all schedules that are due. */
-export function tickPass(loop: LoopParts, parts: ScheduleParts): DuePass {
+export function tickPass(loop: LoopDependencies, parts: ScheduleParts): DuePass {
   const { db } = loop;
   const batches = new DueBatches(loop, {
     loop: "ticks",
@@ -60,7 +60,7 @@ export function tickPass(loop: LoopParts, parts: ScheduleParts): DuePass {
 }
 
 /** The pass that works off backfills, a part of each in turn: a long one does not hold up the others. */
-export function backfillPass(loop: LoopParts, parts: ScheduleParts): DuePass {
+export function backfillPass(loop: LoopDependencies, parts: ScheduleParts): DuePass {
   const { db, announce } = loop;
   return new DueBatches(loop, {
     loop: "backfills",

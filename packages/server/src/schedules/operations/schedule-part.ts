@@ -6,7 +6,7 @@ import { withRetry } from "../../db/retry.ts";
 import {
   mayReplace,
   type Change,
-  type ManifestPart,
+  type ManifestSection,
 } from "../../engine/deployments/dispatch/section.ts";
 import {
   keyOf,
@@ -30,7 +30,7 @@ import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 
 export function schedulePart(
   parts: Omit<ScheduleContext, keyof Scope>,
-): ManifestPart<ScheduleRequest> {
+): ManifestSection<ScheduleRequest> {
   const { db, schedules, announce } = parts;
   const scopeOf = ({ namespaceId }: Scope): ScheduleScope => ({ ...schedules, db, namespaceId });
   const write = async (change: () => Promise<Effects>): Promise<void> =>

@@ -1,5 +1,8 @@
 /** The steps of the reference interpreter, and the section "Dependencies" of docs/workflow-reference.md. */
-import type { StepDefinition, StepDefinitions } from "../../workflows/definitions/domain/definition.ts";
+import type {
+  StepDefinition,
+  StepDefinitions,
+} from "../../workflows/definitions/domain/definition.ts";
 import type { StepState } from "../../workflows/runs/domain/run-state.ts";
 import { namesIn } from "./reference-values.ts";
 

@@ -8,7 +8,7 @@ import type { Caller, Permission, Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { JobSpec, SubmitResult } from "../../engine/jobs/domain/job-spec.ts";
-import { idempotencyHeld } from "../../engine/submit/store/job-enqueue.ts";
+import { idempotencyTaken } from "../../engine/submit/store/job-enqueue.ts";
 import { jobGet } from "../../engine/jobs/store/job-read.ts";
 import type { RunRequest } from "../../workflows/runs/domain/run-request.ts";
 import type { StartedRun } from "../../workflows/runs/domain/run-view.ts";
@@ -205,7 +205,7 @@ async function findRun(
   const [holder] =
     idempotencyKey === undefined
       ? []
-      : await idempotencyHeld(db, namespaceId, [`run ${idempotencyKey}`]);
+      : await idempotencyTaken(db, namespaceId, [`run ${idempotencyKey}`]);
   const id = holder?.job_id ?? runId ?? "";
   const found = isUuid(id) ? await runFull(db, namespaceId, id) : undefined;
   if (found !== undefined && found.workflow === (workflow ?? found.workflow)) return found.id;

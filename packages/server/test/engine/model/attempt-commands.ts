@@ -5,8 +5,12 @@ import fc from "fast-check";
 import { BATCH_BYTES_MAX } from "../../../src/base/limits.ts";
 import { JOB_STATES, type Outcome } from "../../../src/engine/jobs/domain/job.ts";
 import { decideOutcome } from "../../../src/engine/outcomes/domain/outcome.ts";
-import { jobFinish, jobReschedule, jobSucceed } from "../../../src/engine/outcomes/store/job-finish.ts";
-import { jobLease, jobRunning, laneShares } from "../../../src/engine/lease/store/job-lease.ts";
+import {
+  jobFinish,
+  jobReschedule,
+  jobSucceed,
+} from "../../../src/engine/outcomes/store/job-finish.ts";
+import { jobLease, jobRunning, laneQuotas } from "../../../src/engine/lease/store/job-lease.ts";
 import { attemptRecorded } from "../../../src/engine/jobs/store/job-read.ts";
 import { leaseBatchTidy } from "../../../src/engine/jobs/store/lease-batch.ts";
 import { workerDetach } from "../../../src/engine/workers/store/worker.ts";
@@ -32,7 +36,7 @@ export const lease = fc
   .map(({ queues, workers }) =>
     command(`lease from ${queues.join()} for ${workers.join()}`, async (model, tables) => {
       const laneIds = queues.map((queue) => present(tables.laneIds[queue]));
-      const { rows: shares } = await laneShares(
+      const { rows: shares } = await laneQuotas(
         tables.db,
         laneIds.map((laneId) => aShare(laneId, workers.length)),
         workers.length,

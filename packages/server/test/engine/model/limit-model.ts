@@ -15,7 +15,10 @@ import { laneCreate, laneFind, queueCreate } from "../../../src/engine/queues/st
 import { limitPut } from "../../../src/engine/limits/store/job-limit.ts";
 import { jobPermitsPut } from "../../../src/engine/limits/store/limit-change.ts";
 import { cancelJob } from "../../../src/engine/changes/transactions/change-jobs.ts";
-import { endAttempts, type AttemptEnd } from "../../../src/engine/outcomes/transactions/end-jobs.ts";
+import {
+  endAttempts,
+  type AttemptEnd,
+} from "../../../src/engine/outcomes/transactions/end-jobs.ts";
 import { admit, admitPlain } from "../admit.ts";
 import { NO_OWNERS } from "../../../src/engine/jobs/transactions/job-owner.ts";
 import { leaseLimited } from "../../../src/engine/limits/transactions/lease-limited.ts";

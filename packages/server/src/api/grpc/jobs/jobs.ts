@@ -20,7 +20,10 @@ import { SEARCH_KINDS } from "../../../app/domain/search-view.ts";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { memberOf } from "../../../base/pages.ts";
-import type { JobSpec as DomainJobSpec, SubmitResult } from "../../../engine/jobs/domain/job-spec.ts";
+import type {
+  JobSpec as DomainJobSpec,
+  SubmitResult,
+} from "../../../engine/jobs/domain/job-spec.ts";
 import type { ReadSpecs } from "../../../requests/read-each.ts";
 import { decodeMessage } from "../decode.ts";
 import { requestIdOf } from "../entrance-request.ts";

@@ -4,7 +4,7 @@ import { elect, newestFirst, type Election } from "../../../engine/deployments/d
 import {
   isNamed,
   keyOf,
-  PARTS,
+  SECTIONS,
   targetText,
   UNNAMED,
   type Manifest,
@@ -25,7 +25,7 @@ export function electionsWon(
     .filter(({ id }) => id !== own.id)
     .map((one): Manifest => (stays(one) ? one : { ...one, presence: "gone" }));
   const manifests: readonly Manifest[] = [...others, { ...own, presence: "open" }];
-  return PARTS.flatMap((part) => elect({ ...rollout, manifests }, part)).filter(
+  return SECTIONS.flatMap((part) => elect({ ...rollout, manifests }, part)).filter(
     ({ manifest }) => manifest.id === own.id,
   );
 }

@@ -9,7 +9,7 @@ import { TASKS_MAX } from "../../../base/limits.ts";
 import type { Election } from "../../../engine/deployments/domain/elect.ts";
 import {
   keyOf,
-  partOf,
+  sectionOf,
   targetOf,
   workflowOfTarget,
   type Declaration,
@@ -95,7 +95,7 @@ export async function openComparison(
       }
       for (const one of byTarget.get(target) ?? [])
         if (
-          partOf(one.kind) === part &&
+          sectionOf(one.kind) === part &&
           !places.has(keyOf(one)) &&
           !isKept(one) &&
           isRemovable(one, election)
@@ -110,7 +110,7 @@ function isRemovable(
   { kind, source }: Omit<Stored, "form">,
   { manifest, target, before }: Election,
 ): boolean {
-  if (partOf(kind) === "task")
+  if (sectionOf(kind) === "task")
     return manifest.targets.includes(target)
       ? kind === "limit"
       : workflowOfTarget(target) === undefined && Object.keys(before?.hashes ?? {}).length > 0;

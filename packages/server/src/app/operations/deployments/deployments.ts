@@ -9,7 +9,7 @@ import { withRetry } from "../../../db/retry.ts";
 import { deleteTask } from "../../../engine/deployments/dispatch/task-section.ts";
 import {
   keyOf,
-  partOf,
+  sectionOf,
   workflowOfTarget,
   type Named,
   NEEDS,
@@ -104,7 +104,7 @@ async function reset(
     (await withRetry(db, () => overrideList(db, namespaceId))).some(isIt);
   const declaring = async () =>
     (await withRetry(db, () => inForceList(db, namespaceId))).filter(
-      ({ part, hashes }) => part === partOf(kind) && keyOf(named) in hashes,
+      ({ part, hashes }) => part === sectionOf(kind) && keyOf(named) in hashes,
     );
   if (!(await isOverridden())) {
     const rows = await declaring();

@@ -1,6 +1,9 @@
 /** A definition of Conductor as a workflow of Baton. The interpreter runs its `origin`; the steps only show its tasks and their order. */
 import { checkWorkName, type SpecProblem } from "../../../base/names.ts";
-import type { StepDefinition, WorkflowDefinition } from "../../../workflows/definitions/domain/definition.ts";
+import type {
+  StepDefinition,
+  WorkflowDefinition,
+} from "../../../workflows/definitions/domain/definition.ts";
 import { checkDefinition, type Templates } from "./check-definition.ts";
 import {
   allTasks,

@@ -3,7 +3,7 @@ import { rounded } from "../../../base/json/exact-json.ts";
 import { checkWorkName } from "../../../base/names.ts";
 import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { WorkPlace } from "../../../workflows/interpreters/domain/interpreter.ts";
+import type { WorkAddress } from "../../../workflows/interpreters/domain/interpreter.ts";
 import type { ChildEnd } from "../../../workflows/runs/domain/run-state.ts";
 import { ConductorWorkflow, type ConductorTask } from "../domain/definition.ts";
 import { childQueues } from "../domain/domains.ts";
@@ -132,7 +132,7 @@ export async function startWorkflow(execution: Execution, task: Task): Promise<v
 
 export async function startExecution(
   execution: Execution,
-  place: WorkPlace,
+  place: WorkAddress,
   request: StartRequest,
 ): Promise<{ readonly id: string; readonly version: number | undefined } | JobError> {
   const { host } = execution;

@@ -6,7 +6,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import { checkWorkName } from "../../../base/names.ts";
 import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
 import { isWithoutDefinition } from "../../../engine/jobs/domain/new-job.ts";
-import type { RunHost, WorkPlace } from "../../../workflows/interpreters/domain/interpreter.ts";
+import type { RunHost, WorkAddress } from "../../../workflows/interpreters/domain/interpreter.ts";
 import type { Side } from "../../../workflows/interpreters/domain/journal.ts";
 import { ConductorTaskDef, type ConductorTask } from "../domain/definition.ts";
 import { Payload as PayloadSchema } from "../domain/json-schemas.ts";
@@ -169,7 +169,7 @@ export class Execution {
     return entryTaskId(this.host.run.id, task);
   }
 
-  placeOf(task: Task): WorkPlace {
+  placeOf(task: Task): WorkAddress {
     return placeOf(task, this.known.names);
   }
 

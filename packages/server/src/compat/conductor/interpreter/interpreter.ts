@@ -3,7 +3,11 @@
  * finds what follows. Tasks of workers are jobs. test/compat/conductor/differential compares it with the real server.
  */
 import { buffer, remember } from "../../../workflows/graphs/domain/wait.ts";
-import { RefusedChange, type Happening, type RunEnd } from "../../../workflows/runs/domain/decision.ts";
+import {
+  RefusedChange,
+  type RunEvent,
+  type RunEnd,
+} from "../../../workflows/runs/domain/decision.ts";
 import type { RunHost } from "../../../workflows/interpreters/domain/interpreter.ts";
 import { unpackStep, isOutline } from "../../../workflows/definitions/domain/program.ts";
 import { StepProblem } from "../../../workflows/definitions/domain/step-problem.ts";
@@ -26,7 +30,7 @@ const SIGNALLED: ReadonlySet<string> = new Set(["WAIT", "HUMAN", "HTTP", "EVENT"
 
 export async function decide(
   host: RunHost,
-  happenings: readonly Happening[],
+  happenings: readonly RunEvent[],
   options: InterpreterOptions,
 ): Promise<RunEnd | undefined> {
   const known = knownDefinition(host.program.origin);
@@ -88,7 +92,7 @@ async function notePause(execution: Execution): Promise<void> {
 }
 
 /** @throws RefusedChange, UnchangedRun, Failure */
-async function take(execution: Execution, happening: Happening): Promise<void> {
+async function take(execution: Execution, happening: RunEvent): Promise<void> {
   const { memo, tasks } = execution;
   switch (happening.kind) {
     case "ended":
@@ -161,7 +165,7 @@ function referenceOf({ known, host }: Execution, step: number): string {
 /** A signal ends the task of its name, now or when that comes. */
 function signalled(
   execution: Execution,
-  { signal, payload, id, error }: Extract<Happening, { readonly kind: "signalled" }>,
+  { signal, payload, id, error }: Extract<RunEvent, { readonly kind: "signalled" }>,
 ): void {
   const { host, tasks } = execution;
   if (id !== undefined && host.state.signalIds.includes(id)) return;
@@ -180,7 +184,7 @@ function signalled(
 
 async function reasonOf(
   { host }: Execution,
-  { reason, isForced }: Extract<Happening, { readonly kind: "cancelled" }>,
+  { reason, isForced }: Extract<RunEvent, { readonly kind: "cancelled" }>,
 ): Promise<string | undefined> {
   const parent = isForced === undefined ? undefined : await host.parentMemo();
   if (parent === undefined) return reason;

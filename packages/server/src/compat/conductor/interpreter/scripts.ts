@@ -6,7 +6,7 @@ import { cutText } from "../../../base/cut-text.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { Ended } from "../../../workflows/runs/domain/decision.ts";
-import type { WorkPlace } from "../../../workflows/interpreters/domain/interpreter.ts";
+import type { WorkAddress } from "../../../workflows/interpreters/domain/interpreter.ts";
 import { memberOf, splitPath } from "../domain/references.ts";
 import { scriptJob, type SystemJob } from "../domain/system-call.ts";
 import type { Execution } from "./execution.ts";
@@ -25,7 +25,7 @@ const CHOICE = /^if\s*\((.*)\)\s*\{\s*true;?\s*\}\s*else\s*\{\s*false;?\s*\}$/s;
 /** @returns undefined while its job runs */
 export function evaluate(
   execution: Execution,
-  { path, place }: { readonly path: Path; readonly place: WorkPlace },
+  { path, place }: { readonly path: Path; readonly place: WorkAddress },
   code: string,
   input: object,
 ): Evaluated | undefined {
@@ -43,7 +43,7 @@ export function evaluate(
 /** @returns its id */
 export function startSystemJob(
   execution: Execution,
-  place: WorkPlace,
+  place: WorkAddress,
   { task, input }: SystemJob,
   delayMs?: number,
 ): string {

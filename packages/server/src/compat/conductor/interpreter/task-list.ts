@@ -1,6 +1,10 @@
 /** The tasks of one execution: found by path and by reference, with their definitions, inputs and outputs. */
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
-import type { Journal, ReadPayloads, Side } from "../../../workflows/interpreters/domain/journal.ts";
+import type {
+  Journal,
+  ReadPayloads,
+  Side,
+} from "../../../workflows/interpreters/domain/journal.ts";
 import {
   readTask,
   typeOf,

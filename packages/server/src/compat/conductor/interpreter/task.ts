@@ -1,5 +1,5 @@
 /** The tasks of an execution, as they are stored. Each attempt is a task. */
-import type { WorkPlace } from "../../../workflows/interpreters/domain/interpreter.ts";
+import type { WorkAddress } from "../../../workflows/interpreters/domain/interpreter.ts";
 import type { EntryHead } from "../../../workflows/interpreters/domain/journal.ts";
 
 export type Status =
@@ -163,7 +163,7 @@ export function orderOf(left: Path, right: Path): "same" | "before" | "after" | 
 }
 
 /** @param names of the outline's steps, by reference */
-export function placeOf(task: Task, names: ReadonlyMap<string, string>): WorkPlace {
+export function placeOf(task: Task, names: ReadonlyMap<string, string>): WorkAddress {
   const [step = names.get(task.reference) ?? "", branch] = task.fork ?? [];
   return { entry: task.number, step, branch };
 }

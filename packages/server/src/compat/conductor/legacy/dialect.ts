@@ -1,6 +1,10 @@
 /** Conductor's rules for the decider, which still runs the executions that 0.1.0 has started from its translations. */
 import { FATAL_TIMEOUT } from "../../../engine/jobs/domain/retry.ts";
-import { NATIVE_RULES, type Dialect, type Extensions } from "../../../workflows/definitions/domain/dialect.ts";
+import {
+  NATIVE_RULES,
+  type Dialect,
+  type Extensions,
+} from "../../../workflows/definitions/domain/dialect.ts";
 import type { Program } from "../../../workflows/definitions/domain/program.ts";
 import { branchOptions, COMPUTATIONS, isFinalError, taskOutput } from "./computations.ts";
 import { failureJob } from "../domain/failure.ts";

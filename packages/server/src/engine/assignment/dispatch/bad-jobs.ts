@@ -1,9 +1,9 @@
 /** Queued jobs that cannot be leased, such as damaged rows. Leases leave them out: they would stop their lanes. */
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Among } from "../../../db/among.ts";
-import { jobLeaseProbe, jobsFirstInLine } from "../../lease/store/job-lease.ts";
+import { jobLeaseProbe, jobsFirstReady } from "../../lease/store/job-lease.ts";
 import { NO_EFFECTS } from "../../jobs/transactions/effects.ts";
-import { DueBatches, type LoopParts } from "../../background/dispatch/due-batches.ts";
+import { DueBatches, type LoopDependencies } from "../../background/dispatch/due-batches.ts";
 
 const ROLLED_BACK = new Error("the probe is rolled back");
 
@@ -12,10 +12,10 @@ export class BadJobs {
   /** Of the latest lease that failed. */
   #laneIds: readonly number[] = [];
 
-  constructor(parts: LoopParts) {
+  constructor(parts: LoopDependencies) {
     const { db } = parts;
-    const next = (most: number, among: Among): ReturnType<typeof jobsFirstInLine> =>
-      jobsFirstInLine(db, this.#laneIds, most, among);
+    const next = (most: number, among: Among): ReturnType<typeof jobsFirstReady> =>
+      jobsFirstReady(db, this.#laneIds, most, among);
     this.#batches = new DueBatches(parts, {
       loop: "poll_jobs",
       noun: "job",

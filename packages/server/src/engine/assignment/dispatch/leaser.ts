@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { isOutage } from "../../../db/errors.ts";
-import type { LoopParts } from "../../background/dispatch/due-batches.ts";
+import type { LoopDependencies } from "../../background/dispatch/due-batches.ts";
 import { BadJobs } from "./bad-jobs.ts";
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX, LEASE_LANES_MAX } from "../../../base/limits.ts";
@@ -11,27 +11,31 @@ import {
   jobLease,
   LANE_HEAD,
   laneReady,
-  laneShares,
-  type LanePlace,
-  type LaneShare,
+  laneQuotas,
+  type LanePosition,
+  type LaneQuota,
   type LeaseRow,
-  type Search,
+  type TimedSearch,
 } from "../../lease/store/job-lease.ts";
 import { leaseLimited } from "../../limits/transactions/lease-limited.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { LeaseTurn, WorkerGroup } from "../../workers/dispatch/worker-group.ts";
+import type { LeaseOffer, WorkerGroup } from "../../workers/dispatch/worker-group.ts";
 import { toDelivery } from "../../workers/dispatch/worker-session.ts";
-import { reservedAhead, reservedSlot, type ReservedSlot } from "../../workers/dispatch/reserved-slot.ts";
+import {
+  reservedAhead,
+  reservedSlot,
+  type ReservedSlot,
+} from "../../workers/dispatch/reserved-slot.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { BatchLeaser } from "../../batches/dispatch/batch-leaser.ts";
-import { SuspectLeaser } from "./poison-job-leaser.ts";
+import { PoisonJobLeaser } from "./poison-job-leaser.ts";
 import { UnfitJobs } from "./unfit-jobs.ts";
 
 /** Behind a lease that the database refused. */
 const ERROR_WAIT_MS = 500;
 
-export interface LeaserOptions extends LoopParts {
+export interface LeaserOptions extends LoopDependencies {
   readonly lanes: Lanes;
   readonly workers: Workers;
   readonly now: () => number;
@@ -44,7 +48,7 @@ export class Leaser {
   emptyCount = 0;
   failedCount = 0;
   readonly #options: LeaserOptions;
-  readonly #suspects: SuspectLeaser;
+  readonly #suspects: PoisonJobLeaser;
   readonly #bad: BadJobs;
   readonly #unfit: UnfitJobs;
   readonly #batchLeaser: BatchLeaser;
@@ -60,7 +64,7 @@ export class Leaser {
     this.#bad = new BadJobs(options);
     this.#unfit = new UnfitJobs(options);
     this.#batchLeaser = new BatchLeaser({ ...options, wake: (lane) => this.wakeLanes([lane]) });
-    this.#suspects = new SuspectLeaser({
+    this.#suspects = new PoisonJobLeaser({
       ...options,
       lease: (lane, crashCount, slots) => this.#leaseSuspects(lane, crashCount, slots),
     });
@@ -152,7 +156,7 @@ export class Leaser {
     }
   }
 
-  async #leaseOnce(group: WorkerGroup, turn: LeaseTurn): Promise<void> {
+  async #leaseOnce(group: WorkerGroup, turn: LeaseOffer): Promise<void> {
     const { now } = this.#options;
     const looked = this.#inTurn(group, turn.lanes);
     const slots = turn.workers
@@ -167,7 +171,7 @@ export class Leaser {
     const crashes = slots.every(({ session }) => session.isPolling) ? "any" : undefined;
     const among = this.#bad.others;
     const fit = group.deadline?.fit(looked);
-    const looks = looked.map((lane): LaneShare => ({
+    const looks = looked.map((lane): LaneQuota => ({
       laneId: lane.id,
       // Jobs that waited for a limit return to their old places.
       from: lane.isLimited ? LANE_HEAD : lane.leaseStart.next(startMs),
@@ -288,7 +292,7 @@ export class Leaser {
   }
 
   /** Leases jobs of lanes with limits, and jobs of the others for the slots that are left. */
-  async #lease(shares: readonly LaneShare[], slots: readonly ReservedSlot[]): Promise<Leased> {
+  async #lease(shares: readonly LaneQuota[], slots: readonly ReservedSlot[]): Promise<Leased> {
     const { db, lanes, announce } = this.#options;
     const workerIds = slots.map((slot) => slot.session.id);
     const limited = shares.filter(({ laneId }) => lanes.byId(laneId)?.isLimited === true);
@@ -321,7 +325,7 @@ export class Leaser {
    * @param from where the look began
    * @param wakeUps of the lane, before it
    */
-  #foundTooFew(lane: Lane, from: LanePlace, wakeUps: number): void {
+  #foundTooFew(lane: Lane, from: LanePosition, wakeUps: number): void {
     if (from === LANE_HEAD) return lane.markEmpty(wakeUps);
     const restMs = lane.leaseStart.foundTooFew(from, this.#options.now());
     if (restMs === 0) return;
@@ -336,9 +340,9 @@ export class Leaser {
   }
 
   /** How much to take from which lane, so that the jobs that come first of all are leased. */
-  async #shares(looks: readonly LaneShare[], slotCount: number): Promise<Search<LaneShare>> {
+  async #shares(looks: readonly LaneQuota[], slotCount: number): Promise<TimedSearch<LaneQuota>> {
     if (looks.length === 1) return { rows: looks, searchMs: 0 };
-    const { rows, searchMs } = await laneShares(this.#options.db, looks, slotCount);
+    const { rows, searchMs } = await laneQuotas(this.#options.db, looks, slotCount);
     const readyCount = rows.reduce((sum, row) => sum + row.count, 0);
     if (readyCount < slotCount) return { rows: looks, searchMs };
     // Enough for every slot: nothing of the other lanes comes first.
@@ -353,7 +357,7 @@ export class Leaser {
   /** @param looks in the order of `lanes` */
   #notePlaces(
     lanes: readonly Lane[],
-    looks: readonly LaneShare[],
+    looks: readonly LaneQuota[],
     byLane: RowsByLane,
     searchMs: number,
   ): void {
@@ -368,7 +372,7 @@ export class Leaser {
   }
 }
 
-interface Leased extends Search<LeaseRow> {
+interface Leased extends TimedSearch<LeaseRow> {
   /** Whether lanes with limits may have more jobs that could start. */
   readonly hasMoreLimited: boolean;
 }
@@ -394,7 +398,7 @@ function inputBytes(rows: readonly LeaseRow[]): number {
 }
 
 /** The lanes that gave less than their share. */
-function lanesEmptied(shares: readonly LaneShare[], byLane: RowsByLane): ReadonlySet<number> {
+function lanesEmptied(shares: readonly LaneQuota[], byLane: RowsByLane): ReadonlySet<number> {
   return new Set(
     shares
       .filter(({ laneId, most }) => leasedCount(byLane, laneId) < most)

@@ -6,9 +6,9 @@
  */
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
-import { drainMs, reservedMs, suspectsMax } from "../../lease/domain/poison-jobs.ts";
-import { LANE_HEAD, laneShares } from "../../lease/store/job-lease.ts";
-import { suspectWaiting, type SuspectRow } from "../../lease/store/poison-job.ts";
+import { drainMs, reservedMs, poisonJobsMax } from "../../lease/domain/poison-jobs.ts";
+import { LANE_HEAD, laneQuotas } from "../../lease/store/job-lease.ts";
+import { poisonJobWaiting, type PoisonJobRow } from "../../lease/store/poison-job.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { WorkerGroup } from "../../workers/dispatch/worker-group.ts";
@@ -16,7 +16,7 @@ import type { WorkerSession } from "../../workers/dispatch/worker-session.ts";
 import { reservedSlot, type ReservedSlot } from "../../workers/dispatch/reserved-slot.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 
-export interface SuspectLeaserOptions {
+export interface PoisonJobLeaserOptions {
   readonly db: Database;
   readonly lanes: Lanes;
   readonly workers: Workers;
@@ -33,16 +33,16 @@ interface Plan {
   readonly draining: Map<WorkerSession, number>;
 }
 
-export class SuspectLeaser {
-  readonly #options: SuspectLeaserOptions;
-  #waiting: readonly SuspectRow[] = [];
+export class PoisonJobLeaser {
+  readonly #options: PoisonJobLeaserOptions;
+  #waiting: readonly PoisonJobRow[] = [];
   #draining: ReadonlyMap<WorkerSession, number> = new Map();
   #running: Promise<void> | undefined;
   #pass: Promise<void> | undefined;
   #isWoken = false;
   #isStopped = false;
 
-  constructor(options: SuspectLeaserOptions) {
+  constructor(options: PoisonJobLeaserOptions) {
     this.#options = options;
     options.workers.onSuspects((session) => {
       if (session.isReserved || this.#waiting.length > 0) this.wake();
@@ -82,7 +82,7 @@ export class SuspectLeaser {
   async #passOnce(): Promise<void> {
     const { db, lanes, workers, now } = this.#options;
     if (this.#isStopped || workers.count === 0) return;
-    this.#waiting = await suspectWaiting(db);
+    this.#waiting = await poisonJobWaiting(db);
     await lanes.resolve(this.#waiting.map((row) => row.lane_id));
     const reserved = new Set([...workers.all()].filter((session) => isGuarded(session, now())));
     const plan: Plan = { reserved, draining: new Map() };
@@ -105,11 +105,11 @@ export class SuspectLeaser {
       crashes,
       fit: deadline?.fit([lane]),
     };
-    return (await laneShares(this.#options.db, [share], 1)).rows.length > 0;
+    return (await laneQuotas(this.#options.db, [share], 1)).rows.length > 0;
   }
 
   /** Starts the suspects of one row where they can start, and reserves workers for the others. */
-  async #place(lane: Lane, row: SuspectRow, plan: Plan): Promise<void> {
+  async #place(lane: Lane, row: PoisonJobRow, plan: Plan): Promise<void> {
     const { workers, now, lease } = this.#options;
     const { crash_count: crashCount, queued_count: queuedCount } = row;
     const candidates = workers
@@ -165,7 +165,7 @@ function isGuarded(session: WorkerSession, nowMs: number): boolean {
 function roomOf({ suspects, slots }: WorkerSession, crashCount: number): number {
   let highest = crashCount;
   for (const held of suspects) highest = Math.max(highest, held.crashCount);
-  return suspectsMax(highest, slots) - suspects.size;
+  return poisonJobsMax(highest, slots) - suspects.size;
 }
 
 /** Slots of jobs that are no suspects, and of leases under way. */

@@ -8,7 +8,10 @@
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { undoLeases } from "../../outcomes/transactions/undo-leases.ts";
 import type { EndWriterOptions } from "../../outcomes/dispatch/end-writer.ts";
-import { PREFETCH_WAIT_MS_MAX, type PrefetchBuffer } from "../../workers/dispatch/prefetch-buffer.ts";
+import {
+  PREFETCH_WAIT_MS_MAX,
+  type PrefetchBuffer,
+} from "../../workers/dispatch/prefetch-buffer.ts";
 import type { JobDelivery, WorkerSession } from "../../workers/dispatch/worker-session.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 

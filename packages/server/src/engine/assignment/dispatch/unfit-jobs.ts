@@ -6,15 +6,15 @@ import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import { unfitKeys } from "../../lease/store/time-fit.ts";
 import { waitingReturn } from "../../limits/store/waiting.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
-import type { LoopParts } from "../../background/dispatch/due-batches.ts";
+import type { LoopDependencies } from "../../background/dispatch/due-batches.ts";
 import type { WorkerDeadline } from "../../workers/dispatch/worker-deadline.ts";
 
 export class UnfitJobs {
-  readonly #parts: LoopParts;
+  readonly #parts: LoopDependencies;
   /** By view and key. Once for the same jobs: one that returns and still cannot start would go back and forth. */
   readonly #passed = new WeakMap<Lane, ReadonlyMap<string, string>>();
 
-  constructor(parts: LoopParts) {
+  constructor(parts: LoopDependencies) {
     this.#parts = parts;
   }
 

@@ -10,7 +10,7 @@ import { only, type Among, type DueItem } from "../../../db/among.ts";
 import type { Database } from "../../../db/db.ts";
 import { isDatabaseTrouble, isOutage } from "../../../db/errors.ts";
 import { isolate } from "../../../db/isolate.ts";
-import { setAsideClear, setAsideNote } from "../store/quarantine.ts";
+import { quarantineClear, quarantineNote } from "../store/quarantine.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 
 /** A pass ends after this time even if more is due, so that it is counted and the server can stop. */
@@ -24,7 +24,7 @@ const SET_ASIDE_MAX = 10_000;
 /** After this many batches in a row that met an outage while the database answered, an item may be the cause. */
 const OUTAGES_MAX = 3;
 
-export interface LoopParts {
+export interface LoopDependencies {
   readonly db: Database;
   readonly loops: LoopTally;
   readonly announce: (effects: Effects) => void;
@@ -54,12 +54,12 @@ export interface DueWork {
 }
 
 export class DueBatches {
-  readonly #parts: LoopParts;
+  readonly #parts: LoopDependencies;
   readonly #work: DueWork;
   readonly #aside = new Map<string, { readonly item: DueItem; readonly retryAtMs: number }>();
   #outageCount = 0;
 
-  constructor(parts: LoopParts, work: DueWork) {
+  constructor(parts: LoopDependencies, work: DueWork) {
     this.#parts = parts;
     this.#work = work;
   }
@@ -132,7 +132,7 @@ export class DueBatches {
         await this.#failOrSetAside(item, error, startMs);
         continue;
       }
-      await setAsideClear(this.#parts.db, this.#work.loop, this.#nameOf(item));
+      await quarantineClear(this.#parts.db, this.#work.loop, this.#nameOf(item));
       this.#aside.delete(item.id);
     }
   }
@@ -158,7 +158,7 @@ export class DueBatches {
     } else if (!this.#aside.has(item.id) && this.#aside.size >= SET_ASIDE_MAX) throw error;
     const name = this.#nameOf(item);
     const namespaceId = item.namespace_id ?? undefined;
-    const waitMs = await setAsideNote(db, { loop, item: name, namespaceId, error, isRetried });
+    const waitMs = await quarantineNote(db, { loop, item: name, namespaceId, error, isRetried });
     if (!this.#aside.has(item.id))
       onError(new Error(`${loop} set ${name} aside`, { cause: error }));
     const retryAtMs = performance.now() + Math.max(waitMs, tookMs * REST_TIMES);

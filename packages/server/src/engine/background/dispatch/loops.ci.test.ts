@@ -18,7 +18,7 @@ import { changeLeader, drainServer } from "../../cluster/transactions/change-clu
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { LoopTally } from "../../../base/loop-tally.ts";
 import { jobPromote } from "../../jobs/store/job-change.ts";
-import { DueBatches, type DueWork, type LoopParts } from "./due-batches.ts";
+import { DueBatches, type DueWork, type LoopDependencies } from "./due-batches.ts";
 import { expiry, promotion } from "../../due-work.ts";
 import { runApart } from "./run-apart.ts";
 import { pruneJobs } from "../../prune-jobs.ts";
@@ -37,12 +37,12 @@ describe("background duties", () => {
     laneId = await aLane(db);
   });
 
-  const passOf = (work: DueWork, announce: LoopParts["announce"] = () => undefined) =>
+  const passOf = (work: DueWork, announce: LoopDependencies["announce"] = () => undefined) =>
     new DueBatches(
       { db, announce, loops: new LoopTally(), onError: assert.ifError },
       work,
     ).passOnce();
-  const promoteOnce = (announce: LoopParts["announce"]) =>
+  const promoteOnce = (announce: LoopDependencies["announce"]) =>
     passOf(
       promotion(db, (most, among) => jobPromote(db, most, among)),
       announce,

@@ -1,6 +1,6 @@
 import type { Database } from "../../../db/db.ts";
 import { isOutage, isUnavailable } from "../../../db/errors.ts";
-import { setAsideClear, setAsideNote } from "../store/quarantine.ts";
+import { quarantineClear, quarantineNote } from "../store/quarantine.ts";
 
 /** Steps of a pass that do not depend on each other, by the names under which they are set aside. */
 export type Steps = Readonly<Record<string, () => Promise<unknown>>>;
@@ -16,11 +16,11 @@ export async function runApart(db: Database, loop: string, steps: Steps): Promis
     try {
       await step();
       // Clearing at the end of the pass could delete a newer failure that another server has recorded.
-      await setAsideClear(db, loop, item);
+      await quarantineClear(db, loop, item);
     } catch (error) {
       if (isUnavailable(error)) throw error;
       failures.push(error);
-      if (!isOutage(error)) await setAsideNote(db, { loop, item, error, isRetried: true });
+      if (!isOutage(error)) await quarantineNote(db, { loop, item, error, isRetried: true });
     }
   }
   if (failures.length > 0) throw failures[0];

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 /** Lets the calls of one turn of the event loop share a read. It begins after all of them, so each sees what was committed before its call. */
-export class TurnReads<Result> {
+export class TickReads<Result> {
   readonly #waiting = new Map<string, Promise<Result>>();
 
   read(key: string, read: () => Promise<Result>): Promise<Result> {

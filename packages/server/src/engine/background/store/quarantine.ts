@@ -1,6 +1,6 @@
 /** Statements about items that background loops could not process. */
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
-import type { SetAsideView } from "../../risks/domain/health-view.ts";
+import type { QuarantinedView } from "../../risks/domain/health-view.ts";
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import { reasonOf } from "../../../base/error-reason.ts";
 import type { Db } from "../../../db/db.ts";
@@ -18,7 +18,7 @@ const LISTED_CHARACTERS_MAX = 1_000;
 /** The wait before the next try doubles, from one second up to this. */
 const RETRY_MS_MAX = 60_000;
 
-export interface SetAside {
+export interface Quarantined {
   /** The name of the loop, as in its metrics. */
   readonly loop: string;
   /** What users know it by, such as `run 0194…`. */
@@ -33,7 +33,7 @@ export interface SetAside {
 }
 
 /** Records an item, or counts it once more. Takes any text. @returns milliseconds that the loop waits before its next try */
-export async function setAsideNote(db: Db, note: SetAside): Promise<number> {
+export async function quarantineNote(db: Db, note: Quarantined): Promise<number> {
   const { loop, namespaceId, content, isRetried } = note;
   const item = storedItem(note.item);
   const waitMs = (triesBefore: Statement): Statement =>
@@ -60,14 +60,14 @@ export async function setAsideNote(db: Db, note: SetAside): Promise<number> {
 }
 
 /** Deletes the record of an item that succeeded on a retry. */
-export async function setAsideClear(db: Db, loop: string, item: string): Promise<void> {
+export async function quarantineClear(db: Db, loop: string, item: string): Promise<void> {
   await db.query(
     sql`delete from baton.set_aside where loop = ${loop} and item = ${storedItem(item)}`,
   );
 }
 
 /** Deletes records that have not changed for this many days. */
-export async function setAsidePrune(db: Db, daysKept: number): Promise<void> {
+export async function quarantinePrune(db: Db, daysKept: number): Promise<void> {
   await db.query(sql`
     delete from baton.set_aside where last_at < baton.clock() - ${daysKept}::integer * interval '1 day'`);
 }
@@ -76,7 +76,7 @@ export async function setAsidePrune(db: Db, daysKept: number): Promise<void> {
 const isOpen = sql`retry_at > baton.clock() - interval '15 minutes'`;
 
 /** Whether a loop is failing on an item. @param item such as `job 0194…` */
-export async function setAsideHas(db: Db, item: string): Promise<boolean> {
+export async function quarantineHas(db: Db, item: string): Promise<boolean> {
   const rows = await db.query(
     sql`select from baton.set_aside where item = ${item} and ${isOpen} limit 1`,
   );
@@ -84,7 +84,7 @@ export async function setAsideHas(db: Db, item: string): Promise<boolean> {
 }
 
 /** Items that are still retried, and those that were given up during the last day. */
-export function setAsideCounts(
+export function quarantineCounts(
   db: Db,
   query: RiskQuery,
 ): Promise<readonly (RiskRow<"loop"> & { readonly isRetried: boolean; readonly count: number })[]> {
@@ -99,9 +99,9 @@ export function setAsideCounts(
 }
 
 /** Items that are still retried or were given up, the latest first. */
-export async function setAsideList(db: Db): Promise<readonly SetAsideView[]> {
+export async function quarantineList(db: Db): Promise<readonly QuarantinedView[]> {
   const rows = await db.query<
-    Omit<SetAsideView, "namespace" | "content"> & Record<"namespace" | "content", string | null>
+    Omit<QuarantinedView, "namespace" | "content"> & Record<"namespace" | "content", string | null>
   >(sql`
     select loop, item, namespace.name as namespace, reason, left(content, ${LISTED_CHARACTERS_MAX}) as content, count,
            first_at as "firstAt", last_at as "lastAt", retry_at is not null as "isRetried"

@@ -8,7 +8,13 @@ import { queryViews, sql } from "../../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import type { UndeliveredView } from "../domain/undelivered-view.ts";
 import type { AnyEventRow } from "../../jobs/store/event-reader.ts";
-import { dayAgo, incidentInsert, isAsked, namespaceName, type RiskRow } from "../../risks/store/risk.ts";
+import {
+  dayAgo,
+  incidentInsert,
+  isAsked,
+  namespaceName,
+  type RiskRow,
+} from "../../risks/store/risk.ts";
 
 /** For each loop in each namespace. The oldest items make room. */
 const ITEMS_MAX = 10_000;

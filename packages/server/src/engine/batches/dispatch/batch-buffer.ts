@@ -9,12 +9,7 @@ import { storedBytesOf } from "@baton/sdk/internal";
 import { namesIn } from "../../../base/expression/template-input.ts";
 import { BATCH_BYTES_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
-import {
-  formBatches,
-  keyOf,
-  type FormedBatch,
-  type Item,
-} from "../domain/form-batches.ts";
+import { formBatches, keyOf, type FormedBatch, type Item } from "../domain/form-batches.ts";
 import { templateContext } from "../../limits/domain/job-limit.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
 import { itemsGet, itemsReady, type ItemRow } from "../store/item.ts";
@@ -34,7 +29,7 @@ const REST_MS_PER_JOB = 0.02;
 /** Before a job that another transaction had locked is tried again. */
 const MISSED_MS = 100;
 
-export class BatchLine {
+export class BatchBuffer {
   readonly #db: Db;
   readonly #lane: Lane;
   readonly #declared: TaskBatch;

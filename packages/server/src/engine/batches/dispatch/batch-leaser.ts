@@ -5,13 +5,13 @@ import { fullBatchesLease } from "../store/full-batches.ts";
 import { LANE_HEAD, type JobChoice, type LeaseRow } from "../../lease/store/job-lease.ts";
 import { leaseItems, newBatchId } from "../transactions/lease-items.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
-import type { LoopParts } from "../../background/dispatch/due-batches.ts";
+import type { LoopDependencies } from "../../background/dispatch/due-batches.ts";
 import { release, type ReservedSlot } from "../../workers/dispatch/reserved-slot.ts";
 import { toDelivery, type JobDelivery } from "../../workers/dispatch/worker-session.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
-import { BatchLine, LEASE_ITEMS_MAX } from "./batch-buffer.ts";
+import { BatchBuffer, LEASE_ITEMS_MAX } from "./batch-buffer.ts";
 
-interface BatchLeaserOptions extends LoopParts {
+interface BatchLeaserOptions extends LoopDependencies {
   readonly workers: Workers;
   readonly now: () => number;
   readonly wake: (lane: Lane) => void;
@@ -23,7 +23,7 @@ type Batches = readonly (readonly LeaseRow[])[];
 export class BatchLeaser {
   readonly #options: BatchLeaserOptions;
   /** Each group of workers has declarations of its own, so its lines go with it. */
-  readonly #lines = new WeakMap<TaskBatch, Map<Lane, BatchLine>>();
+  readonly #lines = new WeakMap<TaskBatch, Map<Lane, BatchBuffer>>();
   readonly #timers = new Map<Lane, { readonly atMs: number; readonly timer: NodeJS.Timeout }>();
 
   constructor(options: BatchLeaserOptions) {
@@ -87,7 +87,7 @@ export class BatchLeaser {
   async #leaseDue(
     lane: Lane,
     declared: TaskBatch,
-    line: BatchLine,
+    line: BatchBuffer,
     workerIds: readonly number[],
     choice: JobChoice,
   ): Promise<Batches> {
@@ -114,10 +114,10 @@ export class BatchLeaser {
     else this.#options.workers.reconcile(session.id);
   }
 
-  #lineOf(lane: Lane, declared: TaskBatch): BatchLine {
+  #lineOf(lane: Lane, declared: TaskBatch): BatchBuffer {
     const { db, now } = this.#options;
-    const lines = this.#lines.get(declared) ?? new Map<Lane, BatchLine>();
-    const line = lines.get(lane) ?? new BatchLine(db, lane, declared, now);
+    const lines = this.#lines.get(declared) ?? new Map<Lane, BatchBuffer>();
+    const line = lines.get(lane) ?? new BatchBuffer(db, lane, declared, now);
     this.#lines.set(declared, lines.set(lane, line));
     return line;
   }

@@ -6,11 +6,11 @@ import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { INPUT_BYTES_MAX } from "../domain/form-batches.ts";
 import {
-  byPlace,
+  byPosition,
   isReadyIn,
   nameFor,
   openLane,
-  type LaneShare,
+  type LaneQuota,
   type LeaseRow,
 } from "../../lease/store/job-lease.ts";
 import { leaseTransition } from "../../lease/store/lease-transition.ts";
@@ -23,7 +23,7 @@ import { membershipText } from "../../jobs/store/batch-membership.ts";
  */
 export async function fullBatchesLease(
   db: Db,
-  lane: Omit<LaneShare, "most">,
+  lane: Omit<LaneQuota, "most">,
   size: number,
   wanted: readonly { readonly id: string; readonly workerId: number }[],
 ): Promise<readonly (readonly LeaseRow[])[]> {
@@ -61,7 +61,7 @@ export async function fullBatchesLease(
     select leased.*, number::integer from leased join assigned using (id)`,
     nameFor(shares, "full_batches_lease"),
   );
-  const byNumber = Map.groupBy(rows.toSorted(byPlace), ({ number }) => number);
+  const byNumber = Map.groupBy(rows.toSorted(byPosition), ({ number }) => number);
   return batches.map((batch, index) =>
     (byNumber.get(index + 1) ?? []).map((row) => Object.assign(row, { batch })),
   );

@@ -5,9 +5,9 @@ import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { Item } from "../domain/form-batches.ts";
-import { isReadyIn, nameFor, openLane, type LaneShare } from "../../lease/store/job-lease.ts";
+import { isReadyIn, nameFor, openLane, type LaneQuota } from "../../lease/store/job-lease.ts";
 import type { ReadyJob } from "../../limits/store/waiting.ts";
-import { batchedTurn } from "../../ordering/store/batched-ticket.ts";
+import { batchedTicket } from "../../ordering/store/batched-ticket.ts";
 
 export interface ItemHead {
   readonly id: string;
@@ -19,7 +19,7 @@ export interface ItemHead {
 const headColumns = sql`job.id, job.xmin::text as version, octet_length(job.input) as input_bytes`;
 
 /** The first ready jobs of a lane, in their order. Locks nothing. */
-export function itemsReady(db: Db, share: LaneShare): Promise<readonly ItemHead[]> {
+export function itemsReady(db: Db, share: LaneQuota): Promise<readonly ItemHead[]> {
   return db.query(
     sql`
     with ${openLane([share])}
@@ -56,7 +56,7 @@ export function itemsGet(
 ): Promise<readonly ItemRow[]> {
   return db.query(
     sql`
-    select ${headColumns}, job.tags, (job.options->>'batchSizeMax')::integer as size_max, ${batchedTurn} as turn,
+    select ${headColumns}, job.tags, (job.options->>'batchSizeMax')::integer as size_max, ${batchedTicket} as turn,
            case when (${withInput}::boolean and job.input_content_type is null) or strpos(job.input, ${OPAQUE_MARKER}) > 0
                 then job.input end as input,
            date_part('epoch', baton.clock() - coalesce(job.due_at, job.created_at)) * 1000 as age_ms,

@@ -9,7 +9,7 @@ import type { Permits } from "../../limits/domain/job-limit.ts";
 import { forBatches, decidePermits, type PermitKey } from "../../limits/domain/permits.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
 import { batchPermitTake } from "../../limits/store/batch-permit.ts";
-import { turnLines } from "../../ordering/store/batched-ticket.ts";
+import { ticketQueues } from "../../ordering/store/batched-ticket.ts";
 import { itemsLock } from "../store/item.ts";
 import { lockedLease, type LeaseRow } from "../../lease/store/job-lease.ts";
 import type { ReadyJob } from "../../limits/store/waiting.ts";
@@ -110,7 +110,7 @@ async function startLimited(
   const ordered = locked
     .filter(([, { firstId, countsBatches }]) => firstId !== undefined && countsBatches)
     .map(([key]) => ({ key, most: ready.filter(({ permits }) => permits?.[key]).length }));
-  for (const { key: name, ids } of ordered.length === 0 ? [] : await turnLines(tx, ordered)) {
+  for (const { key: name, ids } of ordered.length === 0 ? [] : await ticketQueues(tx, ordered)) {
     const key = keys.get(name);
     const predecessors = new Map(ids.map((id, index) => [id, ids[index - 1]]));
     // A job that passes a dead one takes no others along.

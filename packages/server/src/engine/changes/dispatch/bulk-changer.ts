@@ -4,7 +4,7 @@ import { BULK_CHANGE_TRIES_MAX, SLOW_POLL_MS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { bulkChangeDefer, bulkChangeEnd, bulkChangeNext } from "../store/bulk-change.ts";
-import { stepBulkChange, type BulkStepParts } from "../transactions/change-bulk.ts";
+import { stepBulkChange, type BulkStepDependencies } from "../transactions/change-bulk.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 
 /** By the id of a change: how many tries of its next step the database has not carried out. */
@@ -13,7 +13,7 @@ export type FailedSteps = Map<string, number>;
 /** One step of one change. @param failures of earlier calls @returns milliseconds until the next one */
 export async function changeBulkOnce(
   db: Database,
-  parts: BulkStepParts,
+  parts: BulkStepDependencies,
   announce: (effects: Effects) => void,
   failures: FailedSteps,
 ): Promise<number> {

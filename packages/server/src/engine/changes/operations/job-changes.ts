@@ -22,7 +22,13 @@ import {
   withRequestId,
 } from "../../submit/transactions/request-ids.ts";
 import type { EngineContext } from "../../context.ts";
-import { checkJobId, OF_FILTER, OF_JOB, requireJob, systemJobNeeds } from "../../jobs/operations/job-policy.ts";
+import {
+  checkJobId,
+  OF_FILTER,
+  OF_JOB,
+  requireJob,
+  systemJobNeeds,
+} from "../../jobs/operations/job-policy.ts";
 import { submitGroup } from "../../submit/operations/submit-group.ts";
 
 const SUBMITS = {

@@ -1,7 +1,7 @@
 /** One step of a change of many jobs: some jobs and the progress of the change, in one transaction. */
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { isolate } from "../../../db/isolate.ts";
-import { setAsideNote } from "../../background/store/quarantine.ts";
+import { quarantineNote } from "../../background/store/quarantine.ts";
 import { BULK_CHANGE_IDS_MAX, BULK_CHANGE_STEP_JOBS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
@@ -18,7 +18,7 @@ import { cancelFound, redriveFound, statesWithin, type LimitRedriven } from "./c
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 
-export interface BulkStepParts {
+export interface BulkStepDependencies {
   readonly owners: JobOwners;
   readonly limitRedriven: LimitRedriven;
 }
@@ -33,7 +33,7 @@ interface Step {
 /** @returns undefined when the change is over, or another server works on it */
 export function stepBulkChange(
   database: Database,
-  { owners, limitRedriven }: BulkStepParts,
+  { owners, limitRedriven }: BulkStepDependencies,
   id: string,
 ): Promise<Effects | undefined> {
   return database.transaction(async (tx) => {
@@ -109,7 +109,7 @@ function changeEach<Job extends { readonly id: string }>(
     found,
     (jobs) => tx.savepoint((part) => change(part, jobs)),
     async (job, error) => {
-      await setAsideNote(tx, {
+      await quarantineNote(tx, {
         loop: "bulk_changes",
         item: `job ${job.id}`,
         namespaceId,

@@ -278,7 +278,7 @@ async function refuseHeldKey(
   callerTasks: ReadonlySet<string> | undefined,
 ): Promise<void> {
   if (uniqueKey === null) return;
-  const [holder] = await store.jobHoldingKey(tx, uniqueKey);
+  const [holder] = await store.jobWithUniqueKey(tx, uniqueKey);
   if (holder === undefined) return;
   const isShown = callerTasks?.has(holder.task) ?? true;
   throw new AppError(

@@ -8,7 +8,7 @@ import { inactivePauseDelete } from "../../limits/store/inactive-limit.ts";
 import { namespaceLock } from "../../jobs/store/namespace.ts";
 import * as store from "../../pauses/store/pause.ts";
 import { mergeEffects, type Effects } from "../../jobs/transactions/effects.ts";
-import { holdKeys } from "../../limits/transactions/wake-keys.ts";
+import { pauseKeys } from "../../limits/transactions/wake-keys.ts";
 
 /** Begins a pause, or changes who, why and until when. @throws AppError invalid_argument, resource_exhausted */
 export function beginPause(
@@ -26,8 +26,8 @@ export function beginPause(
       );
     }
     const begun = await store.pausePut(tx, namespaceId, pause);
-    await store.laneHoldsRefresh(tx, namespaceId);
-    if (pause.kind === "key") await holdKeys(tx, namespaceId, [pause.name], true);
+    await store.lanePausesRefresh(tx, namespaceId);
+    if (pause.kind === "key") await pauseKeys(tx, namespaceId, [pause.name], true);
     await store.pauseEventInsert(tx, namespaceId, "hold_set", [begun]);
     const dueInMs = pause.until === undefined ? undefined : 0;
     return { pause: begun, effects: { isHoldChanged: true, dueInMs } };
@@ -62,13 +62,13 @@ export function endPausesOver(database: Database, namespaceId: number): Promise<
 
 async function afterEnd(tx: Db, namespaceId: number, ended: readonly Pausable[]): Promise<Effects> {
   if (ended.length === 0) return {};
-  await store.laneHoldsRefresh(tx, namespaceId);
+  await store.lanePausesRefresh(tx, namespaceId);
   const workflows = ended.filter(({ kind }) => kind === "workflow");
   // After the pauses are gone: runs that start meanwhile have waited for that, or are seen here.
   for (const { name } of workflows) await store.pausedRunsWake(tx, namespaceId, name);
   await store.pauseEventInsert(tx, namespaceId, "hold_lifted", ended);
   const keys = ended.filter(({ kind }) => kind === "key").map(({ name }) => name);
-  const returning = keys.length === 0 ? {} : await holdKeys(tx, namespaceId, keys, false);
+  const returning = keys.length === 0 ? {} : await pauseKeys(tx, namespaceId, keys, false);
   return mergeEffects([
     { isHoldChanged: true },
     returning,

@@ -1,5 +1,5 @@
 /** Tells schedules that the jobs of their ticks are redriven, and delays those that must wait. */
-import { jobAwaitTick, jobsWithTurn } from "../../jobs/store/awaited-tick.ts";
+import { jobAwaitTick, jobsWithTicket } from "../../jobs/store/awaited-tick.ts";
 import type { LimitRedriven } from "./change-jobs.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 
@@ -8,7 +8,7 @@ export function readmittingTicks(owners: JobOwners, limit: LimitRedriven): Limit
   return async (tx, namespaceId, jobs) => {
     const ticks = jobs.flatMap(({ id, schedule_id: ownerId }) => (ownerId ? { id, ownerId } : []));
     if (ticks.length > 0 && owners.schedule?.readmit !== undefined) {
-      const withTurn = await jobsWithTurn(
+      const withTurn = await jobsWithTicket(
         tx,
         ticks.map(({ id }) => id),
       );

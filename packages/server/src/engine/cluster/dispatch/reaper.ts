@@ -5,7 +5,7 @@ import { runApart } from "../../background/dispatch/run-apart.ts";
 import type { Database } from "../../../db/db.ts";
 import { leaseFind } from "../../outcomes/store/overdue.ts";
 import { serverBury } from "../store/server.ts";
-import { workerGoneHolding } from "../../workers/store/worker.ts";
+import { workerGoneWithLeases } from "../../workers/store/worker.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { reapGoneWorker, reapWorker } from "../../outcomes/transactions/sweep.ts";
@@ -74,7 +74,7 @@ export class Reaper {
  */
 export async function reapGoneOnce(options: ReapOptions): Promise<void> {
   const { db, owners, announce } = options;
-  const steps = (await workerGoneHolding(db, WORKERS_PER_PASS)).map(({ id }) => {
+  const steps = (await workerGoneWithLeases(db, WORKERS_PER_PASS)).map(({ id }) => {
     const reap = async (): Promise<void> =>
       announce((await reapGoneWorker(db, owners, only([String(id)]))).effects);
     return [`worker ${id}`, reap] as const;

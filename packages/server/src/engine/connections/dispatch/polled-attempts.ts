@@ -8,11 +8,15 @@ import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
 import { GIVEN_BACK, type ReportedOutcome } from "../../outcomes/domain/outcome.ts";
-import { jobHeldBy } from "../../lease/store/job-lease.ts";
-import { workerDetachedPolling, workerHolding, type DetachedWorker } from "../../workers/store/worker.ts";
+import { jobLeasedBy } from "../../lease/store/job-lease.ts";
+import {
+  workerDetachedPolling,
+  workerWithLeases,
+  type DetachedWorker,
+} from "../../workers/store/worker.ts";
 import { outcomeOfStop } from "../../outcomes/dispatch/stops.ts";
 import type { WorkerConnection } from "./worker-connection.ts";
-import type { WorkerDoor } from "./worker-endpoint.ts";
+import type { WorkerEndpoint } from "./worker-endpoint.ts";
 import type { WorkerSink } from "../../workers/dispatch/worker-session.ts";
 
 /** Workers that one pass takes over. */
@@ -20,7 +24,7 @@ const WORKERS_PER_PASS = 1_000;
 
 export interface PolledAttemptsOptions {
   readonly db: Database;
-  readonly workerDoor: WorkerDoor;
+  readonly workerDoor: WorkerEndpoint;
   readonly onError: (error: unknown) => void;
 }
 
@@ -49,7 +53,7 @@ export class PolledAttempts {
   }
 
   async #closeFinished(): Promise<void> {
-    const holding = new Set((await workerHolding(this.#options.db)).map((row) => row.worker_id));
+    const holding = new Set((await workerWithLeases(this.#options.db)).map((row) => row.worker_id));
     for (const [id, connection] of this.#connections) {
       if (holding.has(id)) continue;
       this.#connections.delete(id);
@@ -59,7 +63,7 @@ export class PolledAttempts {
 
   async #takeOver({ id, namespaceId, ...worker }: DetachedWorker): Promise<void> {
     const { db, workerDoor } = this.#options;
-    const rows = await jobHeldBy(db, [id]);
+    const rows = await jobLeasedBy(db, [id]);
     const hello = {
       ...worker,
       connection: worker.connection + 1,

@@ -7,7 +7,7 @@ import type { AttemptRef } from "../../jobs/domain/job.ts";
 import { senderOf } from "../../deployments/domain/manifest.ts";
 import { DEFAULT_QUEUE } from "../../jobs/domain/new-job.ts";
 import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
-import { wantsText } from "../../jobs/domain/worker-selector.ts";
+import { selectorText } from "../../jobs/domain/worker-selector.ts";
 import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
 import type { Namesake } from "../../workers/domain/namesakes.ts";
 import { namesakesOf } from "../../workers/store/namesake.ts";
@@ -21,7 +21,7 @@ import {
 } from "../../workers/store/worker.ts";
 import {
   registerWorker,
-  type RegisterParts,
+  type RegisterDependencies,
   type Registration,
 } from "../../deployments/dispatch/register-worker.ts";
 import type { QueuedHello } from "./hello-queue.ts";
@@ -82,7 +82,7 @@ export function applicantOf(
  * @throws AppError invalid_argument, permission_denied, resource_exhausted, unavailable
  */
 export async function registerCohort(
-  parts: RegisterParts,
+  parts: RegisterDependencies,
   cohort: readonly [Applicant, ...Applicant[]],
 ): Promise<(applicant: Applicant) => Registered> {
   if (cohort.every(({ sink }) => sink.isOver)) throw streamEnded();
@@ -128,11 +128,11 @@ export async function registerCohort(
 
 /** Made now, so that the hot path finds them. Lanes of many queues and tasks are made when they are first used. */
 async function makeLanes(
-  { lanes }: RegisterParts,
+  { lanes }: RegisterDependencies,
   { namespaceId, queues, tasks }: NewWorker,
 ): Promise<void> {
   if (tasks.length * queues.length > EAGER_LANES_MAX) return;
-  const wantsOf = (task: string): string => wantsText({}, lanes.task(namespaceId, task));
+  const wantsOf = (task: string): string => selectorText({}, lanes.task(namespaceId, task));
   await Promise.all(
     queues.flatMap((queue) =>
       tasks.map((task) => lanes.ensure(namespaceId, queue, task, false, wantsOf(task))),
@@ -142,7 +142,7 @@ async function makeLanes(
 
 /** Adds the keys of those that got a row. A worker whose stream has ended connects elsewhere, so this server must not take its row. */
 async function attach(
-  { db }: RegisterParts,
+  { db }: RegisterDependencies,
   cohort: readonly Applicant[],
   keys: Map<Applicant, WorkerKey>,
 ): Promise<void> {
@@ -158,7 +158,7 @@ async function attach(
 
 /** Why those got no row that still wait for an answer. */
 async function refusalsOf(
-  { db }: RegisterParts,
+  { db }: RegisterDependencies,
   cohort: readonly Applicant[],
   keys: ReadonlyMap<Applicant, WorkerKey>,
 ): Promise<ReadonlyMap<Applicant, AppError>> {
@@ -172,7 +172,7 @@ async function refusalsOf(
 
 /** Only a worker's row makes its declarations outlast the definitions of other workers. */
 async function announceAtMostOnce(
-  { db, lanes, announce }: RegisterParts,
+  { db, lanes, announce }: RegisterDependencies,
   { namespaceId, atMostOnceTasks: names }: Applicant["row"],
 ): Promise<void> {
   if (names.length === 0) return;

@@ -7,7 +7,11 @@ import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef, type JobError, type NewLogLine } from "../../jobs/domain/job.ts";
-import { BLOCKED_MS_MIN, isAbandonedInReleasedWords, type RiskKind } from "../../risks/domain/risks.ts";
+import {
+  BLOCKED_MS_MIN,
+  isAbandonedInReleasedWords,
+  type RiskKind,
+} from "../../risks/domain/risks.ts";
 import { remainingLeaseMs, type LeaseTerms } from "../../workers/domain/worker-hello.ts";
 import { jobHear, logCount, type ProgressReport } from "../../outcomes/store/job-notes.ts";
 import { overdueAttemptPut } from "../../limits/store/overdue-attempt.ts";
@@ -19,12 +23,12 @@ import type { AttemptOutcome, Outcomes } from "../../outcomes/dispatch/outcomes.
 import type { Reports } from "../../outcomes/dispatch/reports.ts";
 import { requireValues } from "../../jobs/dispatch/require-values.ts";
 import type { WorkerSecrets } from "./worker-secrets.ts";
-import type { HeldAttempt, WorkerSession } from "../../workers/dispatch/worker-session.ts";
+import type { LeasedAttempt, WorkerSession } from "../../workers/dispatch/worker-session.ts";
 
 /** Between two writes about the same risk. */
 const RISK_INTERVAL_MS = 60_000;
 
-export interface ConnectionParts {
+export interface ConnectionDependencies {
   readonly db: Database;
   readonly scope: Pick<Scope, "namespaceId" | "caller">;
   readonly session: WorkerSession;
@@ -36,7 +40,7 @@ export interface ConnectionParts {
   readonly take: (jobId: string) => Promise<number | undefined>;
   readonly refer: (ref: AttemptRef) => Promise<void>;
   readonly passOn: (refused: AttemptOutcome) => Promise<AttemptOutcome>;
-  readonly onTransfer: (held: HeldAttempt, isUnderWay: boolean) => void;
+  readonly onTransfer: (held: LeasedAttempt, isUnderWay: boolean) => void;
   readonly onDeadline: () => void;
   readonly onDrain: () => void;
   readonly onClosed: (inOrder: boolean) => Promise<void>;
@@ -52,10 +56,10 @@ const VALUE_CODES: ReadonlySet<string> = new Set(["value_not_found", "payload_to
 
 /** One worker's open stream. */
 export class WorkerConnection {
-  readonly #parts: ConnectionParts;
+  readonly #parts: ConnectionDependencies;
   readonly #notedAtMs = new Map<string, number>();
 
-  constructor(parts: ConnectionParts) {
+  constructor(parts: ConnectionDependencies) {
     this.#parts = parts;
   }
 
@@ -130,7 +134,7 @@ export class WorkerConnection {
     void withRetry(db, () => incidentNote(db, incident)).catch(() => this.#notedAtMs.delete(key));
   }
 
-  #noteOverdue(held: HeldAttempt): void {
+  #noteOverdue(held: LeasedAttempt): void {
     if (held.isOverdue === true) return;
     held.isOverdue = true;
     const { db } = this.#parts;

@@ -6,7 +6,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { ClosedReason, WorkerDoor } from "./worker-endpoint.ts";
+import type { ClosedReason, WorkerEndpoint } from "./worker-endpoint.ts";
 
 const WAVE_INTERVAL_MS = 250;
 const WAVE_SIZE_MIN = 25;
@@ -16,7 +16,7 @@ const WAVES_MAX = 20;
 const EXTRA_LEASE_MS_MIN = 30_000;
 
 export interface DepartureOptions {
-  readonly workerDoor: WorkerDoor;
+  readonly workerDoor: WorkerEndpoint;
   /** How long load balancers take to notice. */
   readonly stopDelayMs: number;
   readonly hasOthers: () => boolean;

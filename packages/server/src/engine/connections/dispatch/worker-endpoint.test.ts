@@ -23,7 +23,7 @@ import { jobGet } from "../../jobs/store/job-read.ts";
 import { serverStart, serverStop } from "../../cluster/store/server.ts";
 import { workerList } from "../../workers/store/worker.ts";
 import type { WorkerConnection } from "./worker-connection.ts";
-import type { WorkerDoor } from "./worker-endpoint.ts";
+import type { WorkerEndpoint } from "./worker-endpoint.ts";
 
 const LEASE_MS = PLAYED_LEASE_MS;
 const IDLE_MS_MAX = 6_000;
@@ -37,7 +37,7 @@ describe("WorkerDoor", () => {
   let nowMs = 0;
   let detachedCount = 0;
   let dispatch: Dispatch;
-  let door: WorkerDoor;
+  let door: WorkerEndpoint;
   let stream: PlayedDoor["stream"];
   before(async () => {
     database = await aDatabase(cleanup);

@@ -34,9 +34,16 @@ import {
 } from "../../workers/store/worker.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { takeJob } from "../../limits/transactions/permits.ts";
-import { NO_SECRET_KEYS, readSecrets, type SecretKeys } from "../../secrets/transactions/secrets.ts";
+import {
+  NO_SECRET_KEYS,
+  readSecrets,
+  type SecretKeys,
+} from "../../secrets/transactions/secrets.ts";
 import { releaseWorker } from "../../outcomes/transactions/sweep.ts";
-import type { RegisterParts, Registration } from "../../deployments/dispatch/register-worker.ts";
+import type {
+  RegisterDependencies,
+  Registration,
+} from "../../deployments/dispatch/register-worker.ts";
 import type { Outcomes } from "../../outcomes/dispatch/outcomes.ts";
 import type { Reports } from "../../outcomes/dispatch/reports.ts";
 import { batchCalls } from "../../background/dispatch/batch-calls.ts";
@@ -61,7 +68,7 @@ import { WorkerInputs } from "../../deployments/dispatch/worker-inputs.ts";
 import { WorkerSchemas } from "../../deployments/dispatch/worker-schemas.ts";
 import { WorkerTemplates } from "../../deployments/dispatch/worker-templates.ts";
 
-export interface WorkerDoorOptions extends RegisterParts {
+export interface WorkerEndpointOptions extends RegisterDependencies {
   /** The connection that is reserved for leases. Use it only for reads: a write could wait for a lock, and so delay the server's own renewal. */
   readonly leases: Database;
   readonly workers: Workers;
@@ -104,8 +111,8 @@ export interface WorkerWelcome {
  */
 export type ClosedReason = "server_draining" | "server_shutdown" | "server_lease_lost";
 
-export class WorkerDoor {
-  readonly #options: WorkerDoorOptions;
+export class WorkerEndpoint {
+  readonly #options: WorkerEndpointOptions;
   /** Of workers that are being taken in: their rows may exist before their sessions do. */
   readonly #arriving = new Set<WorkerHello>();
   /** Several can apply at once, such as when a drained server loses its lease. */
@@ -129,7 +136,7 @@ export class WorkerDoor {
 
   #onDetached: () => void = () => undefined;
 
-  constructor(options: WorkerDoorOptions) {
+  constructor(options: WorkerEndpointOptions) {
     this.#options = options;
   }
 

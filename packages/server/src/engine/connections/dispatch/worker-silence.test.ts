@@ -10,7 +10,7 @@ import fc from "fast-check";
 
 import { aDelivery, aLoneLane, aSession } from "../../../../test/engine/a-session.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../workers/domain/heartbeat.ts";
-import type { HeldAttempt, WorkerSession } from "../../workers/dispatch/worker-session.ts";
+import type { LeasedAttempt, WorkerSession } from "../../workers/dispatch/worker-session.ts";
 
 const LEASE_MS = 2_000;
 const STEP_MS = 100;
@@ -106,7 +106,7 @@ class ModelWorker {
 class ModelServer {
   isDropped = false;
   readonly #session: WorkerSession = aSession({ leaseMs: LEASE_MS, slots: 100 }).session;
-  readonly #held = new Map<string, HeldAttempt>();
+  readonly #held = new Map<string, LeasedAttempt>();
   readonly #down: Wire<Down>;
 
   constructor(down: Wire<Down>) {

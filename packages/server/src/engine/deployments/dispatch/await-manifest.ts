@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { AppError } from "../../../base/errors.ts";
 import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
-import type { RegisterParts } from "./register-worker.ts";
+import type { RegisterDependencies } from "./register-worker.ts";
 import type { WorkerSession } from "../../workers/dispatch/worker-session.ts";
 
 const RETRY_MS = 500;
@@ -12,7 +12,7 @@ const RETRY_MS = 500;
  * are not in force, it gets no further jobs until the election is over.
  */
 export function awaitManifest(
-  { lanes, manifests, onError }: RegisterParts,
+  { lanes, manifests, onError }: RegisterDependencies,
   session: WorkerSession,
   { held, tasks }: WorkerHello,
 ): void {

@@ -12,18 +12,18 @@ import { isJsonObject } from "../../../base/json/exact-json.ts";
 import {
   definitionHash,
   keyOf,
-  partOf,
+  sectionOf,
   refusalOf,
-  PARTS,
+  SECTIONS,
   senderOf,
   type Declaration,
   type Outline,
-  type Part,
+  type Section,
   type Problem,
   type SentDeclaration,
   type SentManifest,
 } from "../domain/manifest.ts";
-import type { ManifestPart, ManifestParts } from "./section.ts";
+import type { ManifestSection, ManifestSections } from "./section.ts";
 
 export interface CheckedManifest {
   readonly outline: Outline;
@@ -41,7 +41,7 @@ interface Checked {
 
 export interface CheckOptions {
   /** @default all for a whole manifest, else tasks */
-  readonly parts?: readonly Part[];
+  readonly parts?: readonly Section[];
   /** Besides those that it declares something for. */
   readonly targets?: readonly string[];
   /** Whether it has passed before. Workers send theirs at each connection, and their leases run meanwhile. */
@@ -49,7 +49,7 @@ export interface CheckOptions {
 }
 
 export async function checkManifest(
-  handlers: ManifestParts,
+  handlers: ManifestSections,
   scope: Scope,
   {
     declarations: sent,
@@ -57,9 +57,13 @@ export async function checkManifest(
     protectsOlderWork: _protects,
     ...head
   }: SentManifest,
-  { parts = head.origin === "whole" ? PARTS : ["task"], targets = [], isKnown }: CheckOptions = {},
+  {
+    parts = head.origin === "whole" ? SECTIONS : ["task"],
+    targets = [],
+    isKnown,
+  }: CheckOptions = {},
 ): Promise<CheckedManifest> {
-  const mayChange = (part: Part): boolean => {
+  const mayChange = (part: Section): boolean => {
     const handler = handlers[part];
     return (
       handler !== undefined &&
@@ -94,7 +98,7 @@ export async function checkManifest(
   // The order of imports must not make two manifests of one.
   const items = [...Map.groupBy(sent, ({ kind }) => kind)]
     .flatMap(([kind, own]) =>
-      own.map((one, index) => readOne(handlers[partOf(kind)], scope, one, index)),
+      own.map((one, index) => readOne(handlers[sectionOf(kind)], scope, one, index)),
     )
     .sort(
       (a, b) =>
@@ -105,7 +109,7 @@ export async function checkManifest(
     const declared = items.map(({ declaration }) => declaration);
     for (const [at, item] of items.entries()) {
       const { declaration, definition } = item;
-      const handler = handlers[partOf(declaration.kind)];
+      const handler = handlers[sectionOf(declaration.kind)];
       if (item.error !== undefined || handler === undefined || declaration.kind === "limit")
         continue;
       try {
@@ -136,7 +140,7 @@ export async function checkManifest(
 }
 
 function readOne(
-  handler: ManifestPart | undefined,
+  handler: ManifestSection | undefined,
   scope: Scope,
   sent: SentDeclaration,
   index: number,

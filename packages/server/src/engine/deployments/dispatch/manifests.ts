@@ -11,29 +11,24 @@ import {
   type InForce,
   type Named,
   type Override,
-  type Part,
+  type Section,
   type Rollout,
   type SentManifest,
 } from "../domain/manifest.ts";
 import { datedNotes, notesOf, type Note } from "../domain/notes.ts";
-import {
-  manifestArrive,
-  manifestLink,
-  releasedWorkers,
-  type Arriving,
-} from "../store/manifest.ts";
+import { manifestArrive, manifestLink, releasedWorkers, type Arriving } from "../store/manifest.ts";
 import { overridePut } from "../store/override.ts";
 import {
   inForceList,
   stampsOf,
-  stateEndTurn,
+  stateRelease,
   stateListDue,
   stateRead,
-  stateTakeTurn,
-  type Turn,
+  stateClaim,
+  type ReconcileClaim,
 } from "../store/state.ts";
 import { checkManifest, type CheckedManifest } from "./check-manifest.ts";
-import type { AuditPart, ManifestParts } from "./section.ts";
+import type { AuditSection, ManifestSections } from "./section.ts";
 import { reconcile, type Reconciled } from "./reconcile.ts";
 
 const TURN_POLL_MS = 25;
@@ -52,7 +47,7 @@ export interface Settled extends Partial<Reconciled> {
 
 /** One of the separate calls in which the worker of a released SDK sends its declarations. */
 export interface ReleasedCall extends Pick<SentManifest, "declarations"> {
-  readonly part: Part;
+  readonly part: Section;
   readonly source?: string;
   readonly version?: string;
   /** Tasks that its worker must have. */
@@ -63,8 +58,8 @@ export interface ReleasedCall extends Pick<SentManifest, "declarations"> {
 
 export class Manifests {
   /** The modules add theirs before any worker connects. */
-  readonly handlers: ManifestParts = {};
-  audit: AuditPart = () => undefined;
+  readonly handlers: ManifestSections = {};
+  audit: AuditSection = () => undefined;
   readonly #options: ManifestsOptions;
   /** The end of the last reconciliation of each namespace. */
   readonly #turns = new Map<number, Promise<unknown>>();
@@ -175,7 +170,7 @@ export class Manifests {
       // Each worker must learn that its declaration was refused, and the cause may be gone.
       if (!isDue && !notes.some(({ risk }) => risk === "declaration_refused")) return { notes };
       const holder = serverId();
-      const turn = await withRetry(db, () => stateTakeTurn(db, namespaceId, holder));
+      const turn = await withRetry(db, () => stateClaim(db, namespaceId, holder));
       if (turn !== undefined) return this.#reconcile(namespaceId, holder, turn, notes);
       if (pollsMax === 0) return { notes };
       if (polls >= pollsMax)
@@ -187,12 +182,12 @@ export class Manifests {
   async #reconcile(
     namespaceId: number,
     holder: number,
-    turn: Turn,
+    turn: ReconcileClaim,
     before: readonly Note[],
   ): Promise<Settled> {
     const { namespace, revision, epoch } = turn;
     const { db, onError } = this.#options;
-    let done: Parameters<typeof stateEndTurn>[3] = { revision };
+    let done: Parameters<typeof stateRelease>[3] = { revision };
     try {
       const parts = { db, onError, handlers: this.handlers, audit: this.audit };
       const reconciled = await reconcile(parts, { namespaceId, namespace }, epoch);
@@ -210,7 +205,7 @@ export class Manifests {
       if (cause instanceof AppError || !isDatabaseTrouble(cause)) throw cause;
       throw new AppError("unavailable", "The database is not available. Try again.", {}, { cause });
     } finally {
-      await withRetry(db, () => stateEndTurn(db, namespaceId, holder, done));
+      await withRetry(db, () => stateRelease(db, namespaceId, holder, done));
     }
   }
 }

@@ -12,7 +12,7 @@ import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { Manifests } from "./manifests.ts";
 import type { JobDelivery } from "../../workers/dispatch/worker-session.ts";
 
-export interface MapParts {
+export interface MapDependencies {
   readonly db: Database;
   readonly lanes: Lanes;
   readonly manifests: Manifests;
@@ -25,7 +25,7 @@ export interface MapParts {
  * @throws AppError
  */
 export async function mapAgain(
-  { db, lanes, manifests }: MapParts,
+  { db, lanes, manifests }: MapDependencies,
   job: JobDelivery,
   before: Mapping,
   { text, hash }: Template,

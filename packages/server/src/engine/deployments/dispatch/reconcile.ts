@@ -8,7 +8,7 @@ import { elect, type Election } from "../domain/elect.ts";
 import {
   callerOf,
   keyOf,
-  PARTS,
+  SECTIONS,
   refusalOf,
   workflowOfTarget,
   type Declaration,
@@ -25,12 +25,18 @@ import {
 } from "../store/manifest.ts";
 import { overrideDelete, overrideList, overridePut } from "../store/override.ts";
 import { inForceList, inForcePut, inForceVoid } from "../store/state.ts";
-import type { AuditPart, Change, ManifestPart, ManifestParts, Written } from "./section.ts";
+import type {
+  AuditSection,
+  Change,
+  ManifestSection,
+  ManifestSections,
+  Written,
+} from "./section.ts";
 
-export interface ReconcileParts {
+export interface ReconcileDependencies {
   readonly db: Db;
-  readonly handlers: ManifestParts;
-  readonly audit: AuditPart;
+  readonly handlers: ManifestSections;
+  readonly audit: AuditSection;
   readonly onError: (error: unknown) => void;
 }
 
@@ -47,7 +53,7 @@ export interface StoredRollout extends Rollout, Standing {
 }
 
 export async function readRollout(
-  { db, handlers }: Pick<ReconcileParts, "db" | "handlers">,
+  { db, handlers }: Pick<ReconcileDependencies, "db" | "handlers">,
   namespaceId: number,
   epoch = "",
 ): Promise<StoredRollout> {
@@ -62,11 +68,11 @@ export async function readRollout(
 
 async function readStored(
   db: Db,
-  handlers: ManifestParts,
+  handlers: ManifestSections,
   namespaceId: number,
 ): Promise<Pick<Rollout, "inForce" | "overrides" | "owned">> {
   const owned = [];
-  for (const part of PARTS) owned.push((await handlers[part]?.owned?.(namespaceId)) ?? []);
+  for (const part of SECTIONS) owned.push((await handlers[part]?.owned?.(namespaceId)) ?? []);
   return {
     inForce: await inForceList(db, namespaceId),
     overrides: await overrideList(db, namespaceId),
@@ -76,7 +82,7 @@ async function readStored(
 
 /** The caller must have the namespace's turn. */
 export async function reconcile(
-  parts: ReconcileParts,
+  parts: ReconcileDependencies,
   place: Omit<Scope, "caller">,
   epoch: string,
 ): Promise<Reconciled> {
@@ -87,7 +93,7 @@ export async function reconcile(
   const warnings = new Map<number, readonly string[]>();
   /** A template must not meet the workflow or the limits of another manifest. */
   const failed = new Set<string>();
-  for (const part of PARTS) {
+  for (const part of SECTIONS) {
     const handler = handlers[part];
     if (handler === undefined) continue;
     const elections = elect(rollout, part).filter(({ target }) => !failed.has(target));
@@ -153,8 +159,8 @@ async function changesOf(
 
 /** Together first, so that a subscription that moves between tasks does so in one commit. */
 async function writeEach(
-  parts: ReconcileParts,
-  handler: ManifestPart,
+  parts: ReconcileDependencies,
+  handler: ManifestSection,
   scope: Scope,
   changes: readonly Change<unknown>[],
 ): Promise<readonly Written[]> {
@@ -182,7 +188,7 @@ async function writeEach(
 
 /** @returns the targets that could not be written */
 async function record(
-  { db, handlers, audit }: ReconcileParts,
+  { db, handlers, audit }: ReconcileDependencies,
   scope: Scope,
   elections: readonly Election[],
   written: readonly Written[],

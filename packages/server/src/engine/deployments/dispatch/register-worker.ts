@@ -5,7 +5,7 @@ import { isPermittedForAll, type Scope } from "../../../base/scope.ts";
 import { withRetry } from "../../../db/retry.ts";
 import {
   isNamed,
-  partOf,
+  sectionOf,
   targetText,
   type Outline,
   type Problem,
@@ -14,18 +14,14 @@ import {
 import { noteText, type Note } from "../domain/notes.ts";
 import { DEFAULT_QUEUE } from "../../jobs/domain/new-job.ts";
 import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
-import {
-  manifestIsKnown,
-  manifestList,
-  manifestsOnQueues,
-} from "../store/manifest.ts";
+import { manifestIsKnown, manifestList, manifestsOnQueues } from "../store/manifest.ts";
 import { checkManifest, type CheckedManifest } from "./check-manifest.ts";
 import type { Manifests, Settled } from "./manifests.ts";
 import {
   createMissingTasks,
   requireTaskRoom,
   taskDeclarations,
-  type TaskParts,
+  type TaskSectionDependencies,
 } from "./task-section.ts";
 
 const WARNINGS_MAX = 50;
@@ -37,14 +33,14 @@ export interface Registration {
   readonly warnings: readonly string[];
 }
 
-export interface Arrival {
+export interface ArrivingWorker {
   /** Absent for a worker without a manifest. */
   readonly registration: Registration | undefined;
   /** Must be called once. @param workerIds the workers with this hello's code that have got a row */
   readonly end: (workerIds: readonly number[]) => Promise<void>;
 }
 
-export interface RegisterParts extends TaskParts {
+export interface RegisterDependencies extends TaskSectionDependencies {
   readonly manifests: Manifests;
   readonly onError: (error: unknown) => void;
 }
@@ -54,14 +50,14 @@ export interface RegisterParts extends TaskParts {
  * @throws AppError invalid_argument, permission_denied, resource_exhausted, unavailable
  */
 export async function registerWorker(
-  parts: RegisterParts,
+  parts: RegisterDependencies,
   scope: Scope,
   hello: WorkerHello,
   disputed: ReadonlySet<string>,
-): Promise<Arrival> {
+): Promise<ArrivingWorker> {
   const { db, manifests } = parts;
   const { namespaceId } = scope;
-  const standAside = async (registration?: Registration): Promise<Arrival> => {
+  const standAside = async (registration?: Registration): Promise<ArrivingWorker> => {
     await createMissingTasks(parts, scope, hello.tasks);
     return { registration, end: () => Promise.resolve() };
   };
@@ -74,7 +70,7 @@ export async function registerWorker(
   });
   for (const { kind, name, code = "" } of checked.refusals)
     manifests.audit(scope, {
-      operation: manifests.handlers[partOf(kind)]?.operation ?? "",
+      operation: manifests.handlers[sectionOf(kind)]?.operation ?? "",
       object: name,
       result: code,
     });
@@ -89,9 +85,9 @@ export async function registerWorker(
   const tellParts = async (): Promise<void> => {
     for (const [index, { kind, isRefused }] of checked.outline.declarations.entries())
       if (!isRefused)
-        await manifests.handlers[partOf(kind)]?.connected?.(scope, checked.definitions[index]);
+        await manifests.handlers[sectionOf(kind)]?.connected?.(scope, checked.definitions[index]);
   };
-  const end: Arrival["end"] = async (workerIds) => {
+  const end: ArrivingWorker["end"] = async (workerIds) => {
     await manifests.link(id, workerIds);
     if (workerIds.length === 0) return;
     if (isHolding) tellParts().catch(parts.onError);
@@ -172,7 +168,7 @@ function concerns({ target, source }: Note, outline: Outline, { caller }: Scope)
 
 /** Applications with the same task but other tables would run each other's jobs on the wrong rows, and these would succeed. */
 async function refuseOtherEnvironment(
-  { db }: TaskParts,
+  { db }: TaskSectionDependencies,
   namespaceId: number,
   own: Outline,
   queues: readonly string[],

@@ -4,7 +4,7 @@
  */
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
-import { SCHEMAS_LABEL, wantsText, type Labels } from "../../jobs/domain/worker-selector.ts";
+import { SCHEMAS_LABEL, selectorText, type Labels } from "../../jobs/domain/worker-selector.ts";
 import { VALIDATOR_MISMATCH } from "../../workers/domain/input-schemas.ts";
 import { readyInputs, readyMove, readyMoveSome } from "../../queues/store/job-move.ts";
 import { lanesWithoutSchemas, runningSchemas } from "../../workers/store/running-schema.ts";
@@ -78,6 +78,9 @@ async function moveAccepted({ db, lanes, announce }: Parts, lane: Lane): Promise
 
 /** The lane that differs from this one only in the version that it requires. */
 function laneRequiring(lanes: Lanes, lane: Lane, version: Labels): Promise<Lane> {
-  const wants = wantsText({ requires: { ...labelsBesideVersion(lane), ...version } }, lane.wants);
+  const wants = selectorText(
+    { requires: { ...labelsBesideVersion(lane), ...version } },
+    lane.wants,
+  );
   return lanes.ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, wants);
 }

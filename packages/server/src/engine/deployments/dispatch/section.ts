@@ -9,8 +9,8 @@ import {
   type ManifestHead,
   type Named,
   type Override,
-  type Owned,
-  type Part,
+  type RegisteredTrigger,
+  type Section,
   type Problem,
   type SentDeclaration,
 } from "../domain/manifest.ts";
@@ -39,7 +39,7 @@ export interface Written {
 }
 
 /** `scope.caller` is the sender of the manifest, also when its worker has connected long before. */
-export interface ManifestPart<Definition = unknown, Fields = object> {
+export interface ManifestSection<Definition = unknown, Fields = object> {
   /** For the audit log. Absent: the record of the worker's connection stands for it. */
   readonly operation?: string;
   /** Without it, a manifest says nothing about this part. */
@@ -54,7 +54,7 @@ export interface ManifestPart<Definition = unknown, Fields = object> {
     manifest: ManifestHead,
     declared: readonly Declaration[],
   ): Promise<void>;
-  owned?(namespaceId: number): Promise<readonly Owned[]>;
+  owned?(namespaceId: number): Promise<readonly RegisteredTrigger[]>;
   /** Lists up to 1,000 declarations that have left the code, and whose state is kept for their return. */
   inactive?(namespaceId: number): Promise<readonly Inactive[]>;
   /** Must be safe to repeat. @throws AppError: then each change is tried alone */
@@ -81,10 +81,10 @@ export interface ManifestPart<Definition = unknown, Fields = object> {
   connected?(scope: Scope, definition: Definition): Promise<void>;
 }
 
-export type ManifestParts = Partial<Record<Part, ManifestPart>>;
+export type ManifestSections = Partial<Record<Section, ManifestSection>>;
 
 /** Records what a manifest's sender has changed, or was denied. */
-export type AuditPart = (
+export type AuditSection = (
   scope: Scope,
   call: { readonly operation: string; readonly object: string; readonly result: string },
 ) => void;

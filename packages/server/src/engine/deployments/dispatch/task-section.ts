@@ -12,7 +12,7 @@ import type { Effects } from "../../jobs/transactions/effects.ts";
 import { defineLimits } from "../../limits/dispatch/apply-limits.ts";
 import { limitsOfTask, type Defining } from "../../limits/dispatch/job-limits.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { ManifestPart, Wanted, Written } from "./section.ts";
+import type { ManifestSection, Wanted, Written } from "./section.ts";
 import { show } from "../../../base/names.ts";
 import { inactiveDelete } from "../../limits/store/inactive-limit.ts";
 import { limitList, limitPausedList } from "../../limits/store/job-limit.ts";
@@ -21,7 +21,7 @@ import {
   inactiveDeclarationPut,
 } from "../../limits/store/inactive-declaration.ts";
 
-export interface TaskParts {
+export interface TaskSectionDependencies {
   readonly db: Database;
   readonly lanes: Lanes;
   readonly announce: (effects: Effects) => void;
@@ -39,7 +39,7 @@ export function taskDeclarations(task: TaskDefinition): readonly SentDeclaration
   return [{ kind: "task", name: target, target, read: () => task }, ...limits];
 }
 
-export function taskPart(parts: TaskParts): ManifestPart<TaskDefinition> {
+export function taskSection(parts: TaskSectionDependencies): ManifestSection<TaskDefinition> {
   return {
     // A hello with a bad task is refused whole.
     check: () => Promise.resolve(),
@@ -92,7 +92,7 @@ function withBorrowedLimits(
 
 /** The limits that have left the code, but that its worker may not delete. */
 async function pausedLeftovers(
-  { db }: TaskParts,
+  { db }: TaskSectionDependencies,
   { namespaceId }: Scope,
   tasks: readonly TaskDefinition[],
   kept: ReadonlySet<string>,
@@ -119,7 +119,7 @@ async function pausedLeftovers(
 
 /** @throws AppError resource_exhausted */
 export async function requireTaskRoom(
-  { db, lanes }: TaskParts,
+  { db, lanes }: TaskSectionDependencies,
   namespaceId: number,
   tasks: readonly TaskDefinition[],
 ): Promise<void> {
@@ -135,7 +135,7 @@ export async function requireTaskRoom(
 
 /** Also reads the others and their limits, which another server may have written just now. */
 export async function createMissingTasks(
-  parts: TaskParts,
+  parts: TaskSectionDependencies,
   scope: Scope,
   tasks: readonly TaskDefinition[],
 ): Promise<void> {
@@ -162,7 +162,7 @@ export async function createMissingTasks(
  * @returns false if it has a worker or an unfinished job
  */
 export async function deleteTask(
-  parts: TaskParts,
+  parts: TaskSectionDependencies,
   scope: Scope,
   name: string,
   isElected = false,
@@ -186,7 +186,7 @@ export async function deleteTask(
 }
 
 async function defineTasks(
-  parts: TaskParts,
+  parts: TaskSectionDependencies,
   scope: Scope,
   tasks: readonly TaskDefinition[],
   defining?: Defining,

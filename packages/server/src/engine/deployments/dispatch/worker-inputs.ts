@@ -16,8 +16,12 @@ import { VALIDATOR_MISMATCH } from "../../workers/domain/input-schemas.ts";
 import { runningInput, type JobInput } from "../../queues/store/job-move.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
 import type { AttemptOutcome, Outcomes } from "../../outcomes/dispatch/outcomes.ts";
-import { mapAgain, orderedKeysOf, type MapParts } from "./map-again.ts";
-import type { JobDelivery, WorkerSession, WorkerSink } from "../../workers/dispatch/worker-session.ts";
+import { mapAgain, orderedKeysOf, type MapDependencies } from "./map-again.ts";
+import type {
+  JobDelivery,
+  WorkerSession,
+  WorkerSink,
+} from "../../workers/dispatch/worker-session.ts";
 import type { WorkerSchemas } from "./worker-schemas.ts";
 import type { WorkerTemplates } from "./worker-templates.ts";
 import { requireLabels } from "../../workers/dispatch/require-labels.ts";
@@ -32,7 +36,7 @@ const OTHER_SCHEMA: JobError = {
     "This worker's input schema refuses the input. The job waits for a worker of a version that accepts it.",
 };
 
-interface Parts extends MapParts {
+interface Parts extends MapDependencies {
   readonly outcomes: Outcomes;
   readonly onError: (error: unknown) => void;
 }

@@ -7,20 +7,20 @@ import {
   isNamed,
   isSibling,
   keyOf,
-  partOf,
+  sectionOf,
   type Declaration,
   type InForce,
   type Manifest,
   type Named,
   type Override,
-  type Part,
+  type Section,
   type Rollout,
 } from "./manifest.ts";
 import { omittedBy } from "./omitted.ts";
 
 /** One part of one target, as it must be. */
 export interface Election {
-  readonly part: Part;
+  readonly part: Section;
   readonly target: string;
   readonly manifest: Manifest;
   readonly before: InForce | undefined;
@@ -64,7 +64,7 @@ export function liveByTarget(
 }
 
 /** A target that no manifest with a worker speaks for has no election. */
-export function elect(rollout: Rollout, part: Part): readonly Election[] {
+export function elect(rollout: Rollout, part: Section): readonly Election[] {
   const stating = rollout.manifests.filter(({ parts }) => parts.includes(part));
   const live = liveByTarget(stating);
   const inForce = new Map(
@@ -89,14 +89,14 @@ export function elect(rollout: Rollout, part: Part): readonly Election[] {
     stating.map((one) => [
       one,
       Map.groupBy(
-        one.declarations.filter(({ kind }) => partOf(kind) === part),
+        one.declarations.filter(({ kind }) => sectionOf(kind) === part),
         ({ target }) => target,
       ),
     ]),
   );
   const declaredBy = (manifest: Manifest, target: string): readonly Declaration[] =>
     byTarget.get(manifest)?.get(target) ?? [];
-  const overrides = rollout.overrides.filter(({ kind }) => partOf(kind) === part);
+  const overrides = rollout.overrides.filter(({ kind }) => sectionOf(kind) === part);
   // A schedule can move to another task, while older workers still have it on the former one.
   const claimed = new Set<string>();
   return [...winners]
@@ -175,7 +175,7 @@ export function mayPruneTask({ sender }: Manifest, target: string): boolean {
 /** The targets of an application that its newest manifest lacks, if that one prunes. */
 function prunedTargets(
   { manifests, inForce, owned }: Rollout,
-  part: Part,
+  part: Section,
   winners: ReadonlyMap<string, Manifest>,
 ): readonly (readonly [string, Manifest])[] {
   const rows = inForce.filter((one) => one.part === part);

@@ -9,10 +9,10 @@ import { storableText } from "../../../base/cut-text.ts";
 import type { AppError } from "../../../base/errors.ts";
 
 /** In the order in which they are written: an event or a tick can start its target at once. */
-export const PARTS = ["task", "workflow", "subscription", "schedule"] as const;
-export type Part = (typeof PARTS)[number];
+export const SECTIONS = ["task", "workflow", "subscription", "schedule"] as const;
+export type Section = (typeof SECTIONS)[number];
 
-export const DECLARED_KINDS = [...PARTS, "limit"] as const;
+export const DECLARED_KINDS = [...SECTIONS, "limit"] as const;
 export type DeclaredKind = (typeof DECLARED_KINDS)[number];
 
 /** The default `source`, which unrelated programs share. */
@@ -46,7 +46,7 @@ export interface ManifestHead {
   /** Of a whole manifest: both the SDK that first sent it and the server that stored it were later than release 0.4. */
   readonly isAfter04?: boolean | undefined;
   /** The parts of which it has all that its application declares. */
-  readonly prunes: readonly Part[];
+  readonly prunes: readonly Section[];
   /** Of an embedding application: where its own tables are. */
   readonly databaseSchema?: string | undefined;
 }
@@ -72,7 +72,7 @@ export interface SentDeclaration {
 /** A manifest without its definitions. */
 export interface Outline extends ManifestHead {
   /** It says nothing about the others. */
-  readonly parts: readonly Part[];
+  readonly parts: readonly Section[];
   readonly targets: readonly string[];
   readonly declarations: readonly Declaration[];
   readonly sender: Sender;
@@ -131,7 +131,7 @@ export function refusalOf({ code, message, details }: AppError): Omit<Problem, k
 
 /** What was last written for one part of a target. */
 export interface InForce {
-  readonly part: Part;
+  readonly part: Section;
   readonly target: string;
   readonly manifestId: number;
   readonly signature?: string | undefined;
@@ -163,7 +163,7 @@ export interface Override<Fields = object> extends Named {
 }
 
 /** A subscription or schedule that some program has registered, with a manifest or without. */
-export interface Owned extends Named {
+export interface RegisteredTrigger extends Named {
   readonly target: string;
   readonly source: string;
   readonly event?: string | undefined;
@@ -188,7 +188,7 @@ export interface Rollout {
   readonly choices: readonly Choice[];
   readonly inForce: readonly InForce[];
   readonly overrides: readonly Override[];
-  readonly owned: readonly Owned[];
+  readonly owned: readonly RegisteredTrigger[];
   /** Changes when a server of an earlier release starts or stops: those write declarations by their own rules. */
   readonly epoch: string;
 }
@@ -215,7 +215,7 @@ export function callerOf({ name, permissions, tasks }: Sender): Caller {
   };
 }
 
-export function partOf(kind: DeclaredKind): Part {
+export function sectionOf(kind: DeclaredKind): Section {
   return kind === "limit" ? "task" : kind;
 }
 

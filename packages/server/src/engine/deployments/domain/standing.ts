@@ -12,10 +12,10 @@ import { GRACE_MS_DEFAULT } from "../../../base/limits.ts";
 const HANDOVER_MS_MAX = 60_000;
 
 /** What the tables know about the workers of a manifest. The first state that applies to any of them counts. */
-export type WorkerState = "taking_jobs" | "disconnected" | "paused" | "draining" | "none";
+export type ManifestWorkerState = "taking_jobs" | "disconnected" | "paused" | "draining" | "none";
 
 export interface StoredManifest extends Omit<Manifest, "presence"> {
-  readonly workers: WorkerState;
+  readonly workers: ManifestWorkerState;
   /** Its last worker was killed or cut off. */
   readonly wasLost: boolean;
   /** How long none of its workers has taken jobs. */

@@ -1,11 +1,11 @@
 /** Statements about what particular workers declare for one task or workflow. Definitions are JSON text. */
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
-import type { Part } from "../domain/manifest.ts";
+import type { Section } from "../domain/manifest.ts";
 import type { Labels } from "../../jobs/domain/worker-selector.ts";
 
 interface Subject {
   readonly namespaceId: number;
-  readonly kind: Part;
+  readonly kind: Section;
   readonly target: string;
 }
 

@@ -17,7 +17,7 @@ const arrivalEnd = sql`baton.clock() + interval '15 seconds'`;
 const KEPT_MAX = 500;
 
 /**
- * The manifests of a namespace that have workers: `manifest_id`, and the `WorkerState` of its `workers`. Servers of release 0.4 know only
+ * The manifests of a namespace that have workers: `manifest_id`, and the `ManifestWorkerState` of its `workers`. Servers of release 0.4 know only
  * whether one of them `is_open`.
  */
 export function liveManifests(namespaceId: Statement): Statement {

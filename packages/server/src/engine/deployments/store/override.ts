@@ -2,13 +2,7 @@
 import type { Scope } from "../../../base/scope.ts";
 import { textArray } from "../../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
-import {
-  DECLARED_KINDS,
-  keyOf,
-  partOf,
-  type Named,
-  type Override,
-} from "../domain/manifest.ts";
+import { DECLARED_KINDS, keyOf, sectionOf, type Named, type Override } from "../domain/manifest.ts";
 
 type Place = Pick<Scope, "namespaceId">;
 
@@ -36,7 +30,7 @@ export async function overridePut(
     with declared as (
       select target, hashes ->> ${key}::text as hash
         from baton.manifest_target
-       where namespace_id = ${namespaceId} and part = ${partOf(kind)} and hashes ? ${key}::text
+       where namespace_id = ${namespaceId} and part = ${sectionOf(kind)} and hashes ? ${key}::text
        order by signature is null, target
        limit 1
     ), restored as (

@@ -1,7 +1,7 @@
 /** Statements about what is in force, and about the one server that reconciles a namespace. */
 import { textArray } from "../../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
-import type { InForce, Part } from "../domain/manifest.ts";
+import type { InForce, Section } from "../domain/manifest.ts";
 import type { Note } from "../domain/notes.ts";
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { isAsked, namespaceName } from "../../risks/store/risk.ts";
@@ -21,14 +21,14 @@ export interface Stamps {
   readonly released: string;
 }
 
-export interface Turn {
+export interface ReconcileClaim {
   readonly namespace: string;
   readonly revision: number;
   readonly epoch: string;
 }
 
 /** Changes with everything about workers and servers that can change an election. */
-export function stampsOf(turn: Turn, manifests: readonly ListedManifest[]): Stamps {
+export function stampsOf(turn: ReconcileClaim, manifests: readonly ListedManifest[]): Stamps {
   const live = manifests.filter(({ isOpen }) => isOpen !== null);
   const full = live.map(({ id, isOpen, workers }) => ` ${id}${isOpen}${workers}`).join("");
   return {
@@ -60,12 +60,12 @@ export async function stateRead(
  *
  * @returns undefined while another server has the turn
  */
-export async function stateTakeTurn(
+export async function stateClaim(
   db: Db,
   namespaceId: number,
   serverId: number,
-): Promise<Turn | undefined> {
-  const [turn] = await db.query<Turn>(sql`
+): Promise<ReconcileClaim | undefined> {
+  const [turn] = await db.query<ReconcileClaim>(sql`
     update baton.manifest_state as state
        set server_id = ${serverId}, stamp = null
      where namespace_id = ${namespaceId}
@@ -80,7 +80,7 @@ export async function stateTakeTurn(
  *
  * @param done `stamps` is absent if the next pass must try again
  */
-export async function stateEndTurn(
+export async function stateRelease(
   db: Db,
   namespaceId: number,
   serverId: number,
@@ -136,7 +136,7 @@ export async function inForcePut(
 export async function inForceVoid(
   db: Db,
   namespaceId: number,
-  part: Part,
+  part: Section,
   targets: readonly string[],
 ): Promise<void> {
   if (targets.length === 0) return;

@@ -1,18 +1,18 @@
 /** Samples how many jobs wait and for how long, for charts. The leader does it for all. */
 import type { Db } from "../../../db/sql.ts";
-import { jobMinuteAdd, laneBacklogs, linePosition } from "../store/job-minute.ts";
-import { LineClock } from "../../queues/dispatch/queue-clock.ts";
+import { jobMinuteAdd, laneBacklogs, lastQueuePosition } from "../store/job-minute.ts";
+import { QueueClock } from "../../queues/dispatch/queue-clock.ts";
 
 /** Of each lane: about 50 ms of PostgreSQL's time. */
 const COUNTED_MAX = 100_000;
 
 export class BacklogSampler {
-  readonly #line = new LineClock();
+  readonly #line = new QueueClock();
 
   async passOnce(db: Db, isLeader: boolean): Promise<void> {
     if (!isLeader) return;
     const nowMs = performance.now();
-    this.#line.note(await linePosition(db), nowMs);
+    this.#line.note(await lastQueuePosition(db), nowMs);
     const lanes = await laneBacklogs(db, COUNTED_MAX);
     if (lanes.length === 0) return;
     await jobMinuteAdd(

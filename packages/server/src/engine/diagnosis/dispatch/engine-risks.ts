@@ -10,7 +10,7 @@ import { sharedNames } from "../../workers/store/namesake.ts";
 import { namespaceNames } from "../../jobs/store/namespace.ts";
 import { pauseList } from "../../pauses/store/pause.ts";
 import { incidentList, runsOfJobs } from "../../risks/store/risk.ts";
-import { setAsideCounts } from "../../background/store/quarantine.ts";
+import { quarantineCounts } from "../../background/store/quarantine.ts";
 import { undeliveredRecent } from "../../background/store/undelivered.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { LoopReports } from "../../cluster/dispatch/loop-reports.ts";
@@ -160,7 +160,7 @@ const UNDELIVERED: RiskSource = {
 const SET_ASIDE: RiskSource = {
   kinds: ["item_set_aside", "item_given_up"],
   find: async (db, query) =>
-    (await setAsideCounts(db, query)).map(({ isRetried, ...row }) => {
+    (await quarantineCounts(db, query)).map(({ isRetried, ...row }) => {
       const items = row.count === 1 ? "1 item" : `${row.count} items`;
       return {
         kind: isRetried ? "item_set_aside" : "item_given_up",

@@ -11,11 +11,11 @@ import {
 } from "../../risks/domain/risk-list.ts";
 import { BEHIND_MS_MIN } from "../../risks/domain/risks.ts";
 import type { ErrorGroupView } from "../../jobs/domain/job-statistics.ts";
-import { hasLabels, readWants, TEMPLATES_LABEL } from "../../jobs/domain/worker-selector.ts";
+import { hasLabels, readSelector, TEMPLATES_LABEL } from "../../jobs/domain/worker-selector.ts";
 import { splitCodeVersions } from "../../jobs/domain/code-versions.ts";
 import { missingTimeText } from "../../jobs/domain/time-fit.ts";
 import { laneFacts } from "../store/wait-facts.ts";
-import { deadPlaces, errorGroups, GROUPED_JOBS_MAX } from "../store/error-group.ts";
+import { deadLanes, errorGroups, GROUPED_JOBS_MAX } from "../store/error-group.ts";
 import { jobNeeds } from "../../lease/store/time-fit.ts";
 import { blockedKeys } from "../../ordering/store/dead-ticket.ts";
 import { laneHeads, laneQueuedCounts, type LaneHead } from "../store/waiting-lane.ts";
@@ -31,7 +31,7 @@ export const DEAD_JOBS: readonly RiskSource[] = [
 /** A doubt does not end after a day: Friday's charge must still be listed on Monday. */
 async function findDead(db: Db, query: RiskQuery, isInDoubt: boolean): Promise<readonly Found[]> {
   const found: Found[] = [];
-  for (const { namespaceId, namespace, task, finishedAfter } of await deadPlaces(
+  for (const { namespaceId, namespace, task, finishedAfter } of await deadLanes(
     db,
     query,
     isInDoubt,
@@ -187,13 +187,13 @@ async function neverFitting(
 }
 
 function ableWorkers({ wants, workers }: LaneHead): LaneHead["workers"] {
-  const { requires, slots = 1 } = readWants(wants);
+  const { requires, slots = 1 } = readSelector(wants);
   return workers.filter((worker) => worker.slots >= slots && hasLabels(worker.labels, requires));
 }
 
 /** A code version or template that no worker has is a kind of its own. */
 function lacksWorker(head: LaneHead): boolean {
-  const { requires } = readWants(head.wants);
+  const { requires } = readSelector(head.wants);
   if (head.workers.length === 0) return true;
   if (requires?.[TEMPLATES_LABEL] !== undefined || ableWorkers(head).length > 0) return false;
   return Object.keys(splitCodeVersions(requires).codeVersions).length === 0 || head.hasVersion;

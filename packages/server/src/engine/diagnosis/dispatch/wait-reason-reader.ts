@@ -1,24 +1,34 @@
 /** Says why jobs do not run: reads the facts, a short while at most old, and lets engine/diagnosis/domain/wait-reasons.ts decide. */
 import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
-import { holdsOf, limitWithin, type LaneFacts, type LimitFacts } from "../domain/wait-reasons.ts";
+import {
+  waitReasonsOf,
+  limitWithin,
+  type LaneFacts,
+  type LimitFacts,
+} from "../domain/wait-reasons.ts";
 import type { JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
 import { queueOf } from "../../jobs/domain/new-job.ts";
-import { SUSPECT_CRASHES } from "../../lease/domain/poison-jobs.ts";
+import { POISON_CRASHES } from "../../lease/domain/poison-jobs.ts";
 import type { JobView } from "../../jobs/domain/job-view.ts";
-import { ANYWHERE, hasLabels, readWants, wantsText } from "../../jobs/domain/worker-selector.ts";
+import {
+  ANYWHERE,
+  hasLabels,
+  readSelector,
+  selectorText,
+} from "../../jobs/domain/worker-selector.ts";
 import type { TimeNeed } from "../../jobs/domain/time-fit.ts";
 import { laneFacts, limitFacts, workerOffers, type LaneFactsRow } from "../store/wait-facts.ts";
-import { suspectCrashes } from "../../lease/store/poison-job.ts";
+import { poisonJobCrashes } from "../../lease/store/poison-job.ts";
 import { jobNeeds } from "../../lease/store/time-fit.ts";
 import type { LaneName } from "../../queues/store/lane.ts";
 import { laneKey } from "../../queues/transactions/make-lanes.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
-import type { Hold } from "../../jobs/domain/wait-reason-view.ts";
+import type { WaitReason } from "../../jobs/domain/wait-reason-view.ts";
 
-export interface HoldReaderOptions {
+export interface WaitReasonReaderOptions {
   /** For reads: with a bound on how long a statement takes. */
   readonly db: Database;
   readonly lanes: Lanes;
@@ -41,12 +51,12 @@ interface KnownFacts {
   readonly facts: LaneFacts;
 }
 
-export class HoldReader {
-  readonly #options: HoldReaderOptions;
+export class WaitReasonReader {
+  readonly #options: WaitReasonReaderOptions;
   readonly #known = new Map<string, KnownFacts>();
   #isWarningRead = false;
 
-  constructor(options: HoldReaderOptions) {
+  constructor(options: WaitReasonReaderOptions) {
     this.#options = options;
   }
 
@@ -68,7 +78,7 @@ export class HoldReader {
         crashCount: crashes.get(job.id),
         need: needs.get(job.id),
       };
-      return { ...job, holds: holdsOf(job, { ...lane, ...own }, scope.namespace) };
+      return { ...job, holds: waitReasonsOf(job, { ...lane, ...own }, scope.namespace) };
     });
   }
 
@@ -113,7 +123,7 @@ export class HoldReader {
       before = spec;
       if (results[index]?.state !== "queued") continue;
       const task = lanes.task(namespaceId, spec.task);
-      const [queue, wants] = [queueOf(spec, task), wantsText(spec, task)];
+      const [queue, wants] = [queueOf(spec, task), selectorText(spec, task)];
       const lane = lanes.find(namespaceId, queue, spec.task, false, wants);
       if (lane === undefined || seen.has(lane) || workers.groupsOf(lane).length > 0) continue;
       if (seen.size === HOLD_LIST_MAX) break;
@@ -139,7 +149,7 @@ export class HoldReader {
         const result = results[index];
         if (lane === undefined || result === undefined) continue;
         const job = { ...name, state: "queued", attempt: 0, createdAt: now } as const;
-        const hold = holdsOf(job, lane, namespace).find(isWithoutWorker);
+        const hold = waitReasonsOf(job, lane, namespace).find(isWithoutWorker);
         if (hold !== undefined) warned[index] = { ...result, warning: hold.message };
       }
       return warned;
@@ -167,10 +177,10 @@ export class HoldReader {
 
   /** The crashes of waiting suspects, by their ids. What cannot be read is left out. */
   async crashes(jobs: readonly JobView[]): Promise<ReadonlyMap<string, number>> {
-    const lost = jobs.filter((job) => isWaiting(job) && job.attempt >= SUSPECT_CRASHES);
+    const lost = jobs.filter((job) => isWaiting(job) && job.attempt >= POISON_CRASHES);
     if (lost.length === 0) return new Map();
     const ids = lost.map(({ id }) => id);
-    return suspectCrashes(this.#options.db, ids).catch((error: unknown) => {
+    return poisonJobCrashes(this.#options.db, ids).catch((error: unknown) => {
       this.#options.onError(error);
       return new Map<string, number>();
     });
@@ -234,7 +244,7 @@ export class HoldReader {
     }
     const workers = await workerOffers(db, namespaceId);
     const wanting = names.map((name) => {
-      const { requires, slots = 1 } = readWants(name.wants ?? ANYWHERE);
+      const { requires, slots = 1 } = readSelector(name.wants ?? ANYWHERE);
       if (requires === undefined && slots === 1) return name;
       const able = workers.filter(
         (worker) => worker.slots >= slots && hasLabels(worker.labels, requires),
@@ -246,7 +256,7 @@ export class HoldReader {
 }
 
 /** What a watcher is told the changes of. */
-export function holdsText(holds: readonly Hold[] | undefined): string {
+export function waitReasonsText(holds: readonly WaitReason[] | undefined): string {
   return (holds ?? []).map((hold) => hold.kind).join(" ");
 }
 
@@ -254,7 +264,7 @@ export function isWaiting({ state }: Pick<JobView, "state">): boolean {
   return state === "queued" || state === "scheduled" || state === "waiting";
 }
 
-const WITHOUT_WORKER: ReadonlySet<Hold["kind"]> = new Set([
+const WITHOUT_WORKER: ReadonlySet<WaitReason["kind"]> = new Set([
   "no_worker",
   "queue_not_served",
   "labels_missing",
@@ -262,6 +272,6 @@ const WITHOUT_WORKER: ReadonlySet<Hold["kind"]> = new Set([
   "slots_missing",
 ]);
 
-function isWithoutWorker({ kind }: Hold): boolean {
+function isWithoutWorker({ kind }: WaitReason): boolean {
   return WITHOUT_WORKER.has(kind);
 }

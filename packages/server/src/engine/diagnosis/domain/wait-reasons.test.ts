@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { holdsOf, type HeldJob, type LaneFacts } from "./wait-reasons.ts";
+import { waitReasonsOf, type WaitingJob, type LaneFacts } from "./wait-reasons.ts";
 
 const CREATED = new Date("2026-11-22T10:00:00Z");
 const LATER = new Date("2026-11-22T11:00:00Z");
 const END = new Date("2026-11-22T12:00:00Z");
 
-const queued: HeldJob = {
+const queued: WaitingJob = {
   task: "mail",
   queue: "default",
   state: "queued",
@@ -28,14 +28,14 @@ const served: LaneFacts = {
 describe("why a job does not run", () => {
   it("has no reason for a job that is about to start, runs or has ended", () => {
     const holds = (["queued", "running", "succeeded", "dead"] as const).map((state) =>
-      holdsOf({ ...queued, state }, served, "default"),
+      waitReasonsOf({ ...queued, state }, served, "default"),
     );
 
     assert.deepEqual(holds, [[], [], [], []]);
   });
 
   const cases: Readonly<
-    Record<string, readonly [Partial<HeldJob>, Partial<LaneFacts>, readonly unknown[]]>
+    Record<string, readonly [Partial<WaitingJob>, Partial<LaneFacts>, readonly unknown[]]>
   > = {
     "that no worker has its task": [
       {},
@@ -169,7 +169,10 @@ describe("why a job does not run", () => {
   };
   for (const [what, [job, lane, expected]] of Object.entries(cases)) {
     it(`says ${what}`, () => {
-      assert.deepEqual(holdsOf({ ...queued, ...job }, { ...served, ...lane }, "default"), expected);
+      assert.deepEqual(
+        waitReasonsOf({ ...queued, ...job }, { ...served, ...lane }, "default"),
+        expected,
+      );
     });
   }
 });

@@ -17,10 +17,16 @@ import {
   splitCodeVersions,
 } from "../../jobs/domain/code-versions.ts";
 import { missingTimeText, type TimeNeed, type WorkerTimes } from "../../jobs/domain/time-fit.ts";
-import { SCHEMAS_LABEL, VALUES_LABEL, labelsText, type Labels, TEMPLATES_LABEL } from "../../jobs/domain/worker-selector.ts";
+import {
+  SCHEMAS_LABEL,
+  VALUES_LABEL,
+  labelsText,
+  type Labels,
+  TEMPLATES_LABEL,
+} from "../../jobs/domain/worker-selector.ts";
 import { TICK_AWAITED } from "../../jobs/domain/job.ts";
 import { MISMATCH_CODE, RISKS } from "../../risks/domain/risks.ts";
-import type { HoldKind, Hold } from "../../jobs/domain/wait-reason-view.ts";
+import type { WaitReasonKind, WaitReason } from "../../jobs/domain/wait-reason-view.ts";
 
 /** What decides whether jobs of one task in one queue can start. Workers count while they are connected and take jobs. */
 export interface LaneFacts {
@@ -83,7 +89,7 @@ export interface LimitFacts {
 }
 
 /** What a hold depends on in the job itself. */
-export interface HeldJob {
+export interface WaitingJob {
   readonly task: string;
   readonly queue: string;
   readonly state: JobState;
@@ -98,11 +104,15 @@ const KEY_SHOWN_MAX = 100;
 const QUEUES_SHOWN_MAX = 5;
 
 /** Every reason why a job does not run; none when it runs, has ended, or is about to start. */
-export function holdsOf(job: HeldJob, lane: LaneFacts, namespace: string): readonly Hold[] {
+export function waitReasonsOf(
+  job: WaitingJob,
+  lane: LaneFacts,
+  namespace: string,
+): readonly WaitReason[] {
   if (job.state === "scheduled") return [timeHold(job)];
   if (job.state !== "queued" && job.state !== "waiting") return [];
   const pauses = lane.pauses.map((pause) => {
-    const hold = pauseHold(pause, namespace);
+    const hold = pauseWaitReason(pause, namespace);
     return { ...hold, since: later(hold.since, job.createdAt) };
   });
   // A shared order and its limits name the same blocker.
@@ -114,7 +124,7 @@ export function holdsOf(job: HeldJob, lane: LaneFacts, namespace: string): reado
         all.findIndex((one) => one.pause === undefined && one.blocker?.jobId === blocker.jobId),
   );
   const holds = [
-    ...limits.map((one) => limitHold(one, namespace)),
+    ...limits.map((one) => limitWaitReason(one, namespace)),
     ...pauses,
     deadlineHold(lane),
     workerHold(job, lane, namespace),
@@ -122,12 +132,12 @@ export function holdsOf(job: HeldJob, lane: LaneFacts, namespace: string): reado
   return holds.filter((hold) => hold !== undefined);
 }
 
-function deadlineHold({ need, times }: LaneFacts): Hold | undefined {
+function deadlineHold({ need, times }: LaneFacts): WaitReason | undefined {
   const message = need && times && missingTimeText(need, times);
   return message === undefined ? undefined : { kind: "time_missing", message };
 }
 
-function timeHold({ attempt, runAt, createdAt, error }: HeldJob): Hold {
+function timeHold({ attempt, runAt, createdAt, error }: WaitingJob): WaitReason {
   const at = runAt === undefined ? "later" : `at ${runAt.toISOString()}`;
   if (attempt === 0) {
     return {
@@ -160,9 +170,9 @@ export function limitWithin(
   };
 }
 
-export function limitHold(facts: LimitFacts, namespace: string): Hold {
+export function limitWaitReason(facts: LimitFacts, namespace: string): WaitReason {
   const { limit, key, count, inUse, opensAt, pause, overdue } = facts;
-  if (pause !== undefined) return pauseHold(pause, namespace);
+  if (pause !== undefined) return pauseWaitReason(pause, namespace);
   if (limit === RUNNING_QUOTA) {
     return {
       kind: "limit_reached",
@@ -221,7 +231,7 @@ function limitFlags({ definition = {}, rate }: LimitFacts): NonNullable<CommandL
   };
 }
 
-function turnHold(rule: string, blocker: Blocker, namespace: string): Hold {
+function turnHold(rule: string, blocker: Blocker, namespace: string): WaitReason {
   const { jobId, state, event, runId, runState } = blocker;
   const explain = (id: string): string =>
     commandText({ name: "explain", operands: [id] }, namespace);
@@ -234,7 +244,7 @@ function turnHold(rule: string, blocker: Blocker, namespace: string): Hold {
   const what = event
     ? `quarantined app event ${event.name} ${JSON.stringify(event.id)}`
     : `dead job ${jobId}`;
-  const blocked = (outlook: string, command = again): Hold => ({
+  const blocked = (outlook: string, command = again): WaitReason => ({
     kind: "key_blocked",
     message: `${rule}, and the ${what} blocks it. ${outlook} go on without it: ${skip}`,
     command,
@@ -259,7 +269,7 @@ function turnHold(rule: string, blocker: Blocker, namespace: string): Hold {
 }
 
 /** The hold that a pause is. */
-export function pauseHold(pause: Pause, namespace: string): Hold {
+export function pauseWaitReason(pause: Pause, namespace: string): WaitReason {
   const { at, by, until } = pause;
   const command = commandText(resumeCommand(pause), namespace);
   return {
@@ -281,7 +291,7 @@ const KIND_OF_PAUSE = {
   workflow: "workflow_paused",
   run: "run_paused",
   schedule: "schedule_paused",
-} as const satisfies Readonly<Record<Pausable["kind"], HoldKind>>;
+} as const satisfies Readonly<Record<Pausable["kind"], WaitReasonKind>>;
 
 /** One sentence. Example: `The queue "mails" is paused by ada until 2026-11-22T18:00:00.000Z (relay down).` */
 function pauseText({ kind, name, by, reason, until }: Pause): string {
@@ -291,7 +301,7 @@ function pauseText({ kind, name, by, reason, until }: Pause): string {
   return `The ${kind} "${name}" is paused${who}${end}${why}.`;
 }
 
-function workerHold(job: HeldJob, lane: LaneFacts, namespace: string): Hold | undefined {
+function workerHold(job: WaitingJob, lane: LaneFacts, namespace: string): WaitReason | undefined {
   const { task, queue, createdAt } = job;
   const { slots = 1 } = lane;
   const since = later(lane.workerSeenAt, createdAt);
@@ -400,7 +410,7 @@ function workerHold(job: HeldJob, lane: LaneFacts, namespace: string): Hold | un
   };
 }
 
-function slotHold(job: HeldJob, lane: LaneFacts, namespace: string): Hold | undefined {
+function slotHold(job: WaitingJob, lane: LaneFacts, namespace: string): WaitReason | undefined {
   const { slots = 1, slotsKept } = lane;
   const command = commandText({ name: "worker", flags: { slots: { blank: "n" } } }, namespace);
   const remedy = `Start more workers, or give them more slots: ${command}`;
@@ -437,7 +447,7 @@ function slotHold(job: HeldJob, lane: LaneFacts, namespace: string): Hold | unde
 }
 
 /** Without one, a job that has free slots is on its way to them. */
-function batchHold({ state }: HeldJob, { batch, pauses }: LaneFacts): Hold | undefined {
+function batchHold({ state }: WaitingJob, { batch, pauses }: LaneFacts): WaitReason | undefined {
   if (!batch?.waitMs || state !== "queued" || pauses.length > 0) return undefined;
   const jobs = `${batch.size} jobs${batch.key === undefined ? "" : " with its key"}`;
   return {

@@ -6,7 +6,7 @@ import type { SharedRead } from "../../background/dispatch/shared-reads.ts";
 import { riskFindings, riskViews } from "../../risks/domain/risk-list.ts";
 import type { DiagnosisView, LoopView } from "../../risks/domain/health-view.ts";
 import { RISK_PAYLOADS, type RiskView } from "../../risks/domain/risk-view.ts";
-import { setAsideList } from "../../background/store/quarantine.ts";
+import { quarantineList } from "../../background/store/quarantine.ts";
 import type { EngineContext } from "../../context.ts";
 
 const READS = { ...GLOBAL, permission: "servers:read", object: "none", payloads: "none" } as const;
@@ -61,7 +61,7 @@ export const HEALTH = {
         return {
           findings: findings.toSorted((a, b) => a.severity.localeCompare(b.severity)),
           risks: riskViews(found),
-          setAside: await setAsideList(reads),
+          setAside: await quarantineList(reads),
         };
       }),
   }),

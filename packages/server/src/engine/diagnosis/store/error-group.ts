@@ -5,7 +5,12 @@ import { GROUPS_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import type { JobFilter } from "../../jobs/domain/job-filter.ts";
 import type { ErrorGroups, ErrorGroupView } from "../../jobs/domain/job-statistics.ts";
 import { dayAgo, isAsked, isAskedTask, namespaceName } from "../../risks/store/risk.ts";
-import { errorMember, errorMessageStart, fingerprintOf, isGrouped } from "../../jobs/store/error-fingerprint.ts";
+import {
+  errorMember,
+  errorMessageStart,
+  fingerprintOf,
+  isGrouped,
+} from "../../jobs/store/error-fingerprint.ts";
 import { filterConditions, isInDoubt } from "../../jobs/store/job-change.ts";
 
 /** Dead jobs whose errors are grouped. */
@@ -157,7 +162,7 @@ interface DeadPlace {
 }
 
 /** Where jobs have died during the last day, or else in doubt at any time. */
-export function deadPlaces(
+export function deadLanes(
   db: Db,
   query: RiskQuery,
   areInDoubt: boolean,

@@ -86,7 +86,7 @@ export function laneBacklogs(db: Db, most: number): Promise<readonly LaneBacklog
 }
 
 /** The latest place in line that was given out. */
-export async function linePosition(db: Db): Promise<number> {
+export async function lastQueuePosition(db: Db): Promise<number> {
   const [row] = await db.query<{ last_value: number }>(
     sql`select last_value from baton.job_queue_position_seq`,
   );

@@ -3,7 +3,7 @@ import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { running } from "../../jobs/store/lease-batch.ts";
 
-export interface QueueFigures {
+export interface QueueMetrics {
   readonly namespace: string;
   readonly queue: string;
   /** The queue, its namespace, or the tasks of all jobs that wait in it. */
@@ -17,10 +17,10 @@ export interface QueueFigures {
 }
 
 /** Queues with their live jobs, the longest first. @param most queued jobs counted in each lane, and running ones in all */
-export function queueFigures(
+export function queueMetrics(
   db: Db,
   limits: { readonly most: number; readonly queuesMax: number },
-): Promise<readonly QueueFigures[]> {
+): Promise<readonly QueueMetrics[]> {
   return db.query(sql`
     with ready as (
       select lane.namespace_id, lane.queue, sum(ready.count)::bigint as count,

@@ -4,11 +4,11 @@ import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { LaneFacts, LimitFacts } from "../domain/wait-reasons.ts";
 import type { Pause } from "../../pauses/domain/pause.ts";
-import { ANYWHERE, readWants, type Labels } from "../../jobs/domain/worker-selector.ts";
+import { ANYWHERE, readSelector, type Labels } from "../../jobs/domain/worker-selector.ts";
 import { handlerCount } from "../../jobs/store/batch-membership.ts";
 import { runsWith } from "../../jobs/store/lease-batch.ts";
 import { slotsTaken, type LaneName } from "../../queues/store/lane.ts";
-import { isSuspect } from "../../lease/store/poison-job.ts";
+import { isPoison } from "../../lease/store/poison-job.ts";
 import { isWorkerPaused } from "../../pauses/store/pause.ts";
 import { keepersOf } from "../../limits/store/reservation.ts";
 import { overdueHolderOf } from "../../limits/store/overdue-attempt.ts";
@@ -149,7 +149,7 @@ export async function laneFacts(
            exists (select
                      from (select distinct job.lane_id, job.worker_id
                              from baton.job
-                            where ${isSuspect} and job.crash_count > 2 and job.state in ('queued', 'running')) as suspect
+                            where ${isPoison} and job.crash_count > 2 and job.state in ('queued', 'running')) as suspect
                      join baton.lane on lane.id = suspect.lane_id and not lane.is_held
                      join baton.worker on worker.id = coalesce(suspect.worker_id, worker.id)
                     where worker.id = any(serving.worker_ids)
@@ -167,8 +167,8 @@ export async function laneFacts(
     task: row.task,
     wants: row.wants,
     facts: {
-      requires: readWants(row.wants).requires,
-      slots: readWants(row.wants).slots,
+      requires: readSelector(row.wants).requires,
+      slots: readSelector(row.wants).slots,
       slotsKept: row.slots_kept ?? undefined,
       isReserved: row.is_reserved,
       pauses: (row.pauses ?? []).map(toPause),

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { AppError } from "../../../base/errors.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import { SEARCH_MS_MAX } from "../../../base/limits.ts";
-import { searchJobs, type Search } from "./search-jobs.ts";
+import { searchJobs, type JobSearch } from "./search-jobs.ts";
 
 const START_MS = Date.parse("2026-11-22T10:00:00Z");
 const JOBS = 100_000;
@@ -12,7 +12,10 @@ const HOUR_MS = 3_600_000;
 /** A history of one job each ten seconds, newest first, in which only some match. */
 const history = Array.from({ length: JOBS }, (_, index) => newJobId(START_MS - index * 10_000));
 
-function aSearch(matching: readonly number[], given: Partial<Search<string>> = {}): Search<string> {
+function aSearch(
+  matching: readonly number[],
+  given: Partial<JobSearch<string>> = {},
+): JobSearch<string> {
   const matches = matching.map((index) => history[index] ?? assert.fail());
   return {
     limit: 2,

@@ -18,7 +18,7 @@ export interface Stretch {
   readonly downTo: string | undefined;
 }
 
-export interface Search<Item> {
+export interface JobSearch<Item> {
   /** As many items are enough. */
   readonly limit: number;
   readonly before: string | undefined;
@@ -40,7 +40,7 @@ export interface Search<Item> {
   readonly nowMs?: () => number;
 }
 
-export interface Found<Item> {
+export interface SearchPage<Item> {
   readonly items: readonly Item[];
   /** Where the search stopped before it was over: jobs below this id were not looked at. */
   readonly stoppedAt: string | undefined;
@@ -50,7 +50,7 @@ export interface Found<Item> {
 const CLOCK_DIFFERENCE_MS_MAX = 24 * 60 * 60 * 1_000;
 
 /** @throws AppError query_timed_out when not even the first stretch could be read in time */
-export async function searchJobs<Item>(search: Search<Item>): Promise<Found<Item>> {
+export async function searchJobs<Item>(search: JobSearch<Item>): Promise<SearchPage<Item>> {
   const { limit, find, idBelow, searchMs = SEARCH_MS_MAX } = search;
   const { nowMs = () => performance.now(), foundMs = searchMs, stretchMs = Infinity } = search;
   const sinceMs = (search.createdAfter?.getTime() ?? 0) - CLOCK_DIFFERENCE_MS_MAX;

@@ -17,7 +17,13 @@ import {
   NOTIFY_NAMES_MAX,
   REASON_CHARACTERS_MAX,
 } from "../../../base/limits.ts";
-import { checkName, checkText, checkWorkName, show, type SpecProblem } from "../../../base/names.ts";
+import {
+  checkName,
+  checkText,
+  checkWorkName,
+  show,
+  type SpecProblem,
+} from "../../../base/names.ts";
 import { validTraceParent } from "../../../base/trace-parent.ts";
 import { checkInteger, checkOption, checkOptions, checkTag } from "./check-options.ts";
 import type { JobSpec } from "./job-spec.ts";

@@ -11,7 +11,7 @@ import {
   withDefault,
 } from "../../../base/schema.ts";
 import { JOB_STATES, OUTCOMES } from "./job.ts";
-import { HoldSchema } from "./wait-reason-view.ts";
+import { WaitReasonSchema } from "./wait-reason-view.ts";
 
 export const State = Type.Enum(JOB_STATES, { type: "string" });
 
@@ -74,7 +74,7 @@ export const Job = resource(
       ),
     ),
     holds: withDefault(
-      Type.Array(refTo(HoldSchema), {
+      Type.Array(refTo(WaitReasonSchema), {
         description: "Why a waiting job does not run. Not in lists of more than 100 jobs.",
       }),
       [],

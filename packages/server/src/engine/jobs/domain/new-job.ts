@@ -5,7 +5,7 @@ import { fingerprintsOf, type Fingerprints } from "../../../base/json/fingerprin
 import type { SpecProblem } from "../../../base/names.ts";
 import { isAtMostOnce } from "./at-most-once.ts";
 import { jobOptions, STATUS_TASK, SYSTEM_QUEUE, type JobOptions } from "./check-spec.ts";
-import type { Share } from "../../limits/domain/fair-share.ts";
+import type { FairShare } from "../../limits/domain/fair-share.ts";
 import type { Permits, PermitsOfJob } from "../../limits/domain/job-limit.ts";
 import type { JobSpec } from "./job-spec.ts";
 import type { Owner } from "./job.ts";
@@ -42,7 +42,7 @@ export interface NewJobExtra {
   /** What it takes while it runs. Its lane is a limited one. */
   readonly permits?: Permits | undefined;
   /** Its part of a line that keys share. */
-  readonly share?: Share | undefined;
+  readonly share?: FairShare | undefined;
   /** Limits that do not let it wait. */
   readonly caps?: readonly Cap[] | undefined;
   /** Those of its keys in which it takes a turn. */

@@ -3,7 +3,7 @@ import { Type } from "typebox";
 
 import { instant, optional, resource, type View } from "../../../base/schema.ts";
 
-export const HOLD_KINDS = [
+export const WAIT_REASON_KINDS = [
   "scheduled",
   "retry_delayed",
   "namespace_paused",
@@ -34,11 +34,11 @@ export const HOLD_KINDS = [
   "approval_awaited",
   "time_awaited",
 ] as const;
-export type HoldKind = (typeof HOLD_KINDS)[number];
+export type WaitReasonKind = (typeof WAIT_REASON_KINDS)[number];
 
-export const HoldSchema = resource(
+export const WaitReasonSchema = resource(
   {
-    kind: Type.Enum(HOLD_KINDS, { type: "string" }),
+    kind: Type.Enum(WAIT_REASON_KINDS, { type: "string" }),
     message: Type.String({ description: "The cause and how to resolve it." }),
     since: optional(instant()),
     by: optional(Type.String({ description: "Who caused it." })),
@@ -72,4 +72,4 @@ export const HoldSchema = resource(
   },
   { $id: "Hold", description: "A wait reason." },
 );
-export type Hold = View<typeof HoldSchema>;
+export type WaitReason = View<typeof WaitReasonSchema>;

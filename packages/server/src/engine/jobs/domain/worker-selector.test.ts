@@ -2,19 +2,19 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { checkDefinition } from "./check-spec.ts";
-import { hasLabels, wantsText, readWants } from "./worker-selector.ts";
+import { hasLabels, selectorText, readSelector } from "./worker-selector.ts";
 
 describe("what jobs want of workers", () => {
   it("is one text for the same wishes, in whatever order they come", () => {
-    const one = wantsText({ requires: { gpu: "true", region: "eu" } }, undefined);
-    const other = wantsText({}, { requires: { region: "eu", gpu: "true" }, prefers: {} });
+    const one = selectorText({ requires: { gpu: "true", region: "eu" } }, undefined);
+    const other = selectorText({}, { requires: { region: "eu", gpu: "true" }, prefers: {} });
 
     assert.equal(one, other);
-    assert.deepEqual(readWants(one).requires, { gpu: "true", region: "eu" });
+    assert.deepEqual(readSelector(one).requires, { gpu: "true", region: "eu" });
   });
 
   it("is nothing for plain jobs, and for those that do not want what their task does", () => {
-    const texts = [wantsText({}, {}), wantsText({ requires: {} }, { requires: { a: "b" } })];
+    const texts = [selectorText({}, {}), selectorText({ requires: {} }, { requires: { a: "b" } })];
 
     assert.deepEqual(texts, ["", ""]);
   });

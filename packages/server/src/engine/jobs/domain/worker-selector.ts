@@ -7,7 +7,7 @@ import { compareVersions } from "../../../base/compare-versions.ts";
 /** Values of labels by name. A value that begins with `>=` is the least version. */
 export type Labels = Readonly<Record<string, string>>;
 
-export interface Wants {
+export interface WorkerSelector {
   /** Only workers with these labels run the job. */
   readonly requires?: Labels | undefined;
   /** Workers with these labels get the job first, when they have a free slot. */
@@ -35,7 +35,7 @@ const LEAST = ">=";
  * {@link SCHEMAS_LABEL} is stored as the member `schemas`, which a server of release 0.4 ignores. Such a server gives that label to no
  * worker, so after a rollback, a job that listed the label under `requires` would wait for ever.
  */
-export function wantsText(job: Wants, task: Wants | undefined): string {
+export function selectorText(job: WorkerSelector, task: WorkerSelector | undefined): string {
   const requires = job.requires ?? task?.requires;
   const prefers = job.prefers ?? task?.prefers;
   const slots = job.slots ?? task?.slots ?? 1;
@@ -55,20 +55,20 @@ function sorted(name: string, labels: Labels = {}): Readonly<Record<string, obje
   return entries.length === 0 ? {} : { [name]: Object.fromEntries(entries) };
 }
 
-/** Reads what {@link wantsText} wrote. */
-export function readWants(text: string): Wants {
+/** Reads what {@link selectorText} wrote. */
+export function readSelector(text: string): WorkerSelector {
   const { schemas, ...wants } = parseWants(text);
   if (schemas === undefined) return wants;
   return { ...wants, requires: { ...wants.requires, [SCHEMAS_LABEL]: schemas } };
 }
 
-/** As {@link readWants}, without the version that Baton has chosen for the job's input. */
-export function wantsBesideVersion(text: string): Wants {
+/** As {@link readSelector}, without the version that Baton has chosen for the job's input. */
+export function selectorBesideVersion(text: string): WorkerSelector {
   const { schemas: _version, ...wants } = parseWants(text);
   return wants;
 }
 
-function parseWants(text: string): Wants & { readonly schemas?: string | undefined } {
+function parseWants(text: string): WorkerSelector & { readonly schemas?: string | undefined } {
   if (text === ANYWHERE) return {};
   const wanted: unknown = JSON.parse(text);
   if (typeof wanted !== "object" || wanted === null) return {};

@@ -21,13 +21,7 @@ import type { JobFilter } from "../domain/job-filter.ts";
 import type { JobCounts } from "../domain/job-statistics.ts";
 import type { EventPosition, JobEventView, JobView } from "../domain/job-view.ts";
 import { jobCount } from "../store/job-count.ts";
-import {
-  finishedJobBelow,
-  historyOf,
-  isRareTag,
-  jobCounts,
-  jobList,
-} from "../store/job-read.ts";
+import { finishedJobBelow, historyOf, isRareTag, jobCounts, jobList } from "../store/job-read.ts";
 import type { EngineContext } from "../../context.ts";
 import { JOB_PAYLOADS, OF_FILTER, withinTasks, withoutRunPayloads } from "./job-policy.ts";
 

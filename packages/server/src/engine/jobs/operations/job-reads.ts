@@ -1,6 +1,10 @@
 /** Operations that show single jobs. */
 import { jobNotFound } from "../../../base/errors.ts";
-import { ATTEMPT_LIST_MAX, LOG_LIST_LIMIT_DEFAULT, LOG_LIST_LIMIT_MAX } from "../../../base/limits.ts";
+import {
+  ATTEMPT_LIST_MAX,
+  LOG_LIST_LIMIT_DEFAULT,
+  LOG_LIST_LIMIT_MAX,
+} from "../../../base/limits.ts";
 import { operation, stream } from "../../../base/operation.ts";
 import type { Page } from "../../../base/page.ts";
 import { checkLimit, page, positionOf, type PageOptions } from "../../../base/pages.ts";

@@ -29,7 +29,7 @@ export async function jobEndTickWait(tx: Db, jobId: string): Promise<void> {
 }
 
 /** Those of these jobs that have a turn in an order. */
-export async function jobsWithTurn(tx: Db, jobIds: readonly string[]): Promise<Set<string>> {
+export async function jobsWithTicket(tx: Db, jobIds: readonly string[]): Promise<Set<string>> {
   const rows = await tx.query<{ readonly id: string }>(sql`
     select job_id as id from baton.job_turn where job_id = any(${uuidArray(jobIds)}::uuid[])`);
   return new Set(rows.map(({ id }) => id));

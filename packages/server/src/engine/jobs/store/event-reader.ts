@@ -111,7 +111,7 @@ export async function readerCreate(db: Db, name: string): Promise<void> {
 }
 
 /** Takes or keeps a reader's place. @returns nothing while another server holds it */
-export function readerHold(
+export function readerClaim(
   db: Db,
   name: string,
   holder: string,

@@ -124,7 +124,7 @@ export function finishedLock(
 }
 
 /** The live job that holds a unique key. */
-export function jobHoldingKey(
+export function jobWithUniqueKey(
   tx: Db,
   uniqueKey: string,
 ): Promise<readonly { readonly id: string; readonly task: string }[]> {

@@ -15,7 +15,7 @@ import {
   isRareTag,
   jobGet,
   jobList,
-  type JobListOptions,
+  type JobListQuery,
 } from "./job-read.ts";
 
 describe("jobGet", () => {
@@ -81,7 +81,7 @@ describe("jobList", () => {
     db = await aDatabase(cleanup);
     laneId = await aLane(db);
   });
-  const idsOf = async (options: Partial<JobListOptions>): Promise<readonly string[]> => {
+  const idsOf = async (options: Partial<JobListQuery>): Promise<readonly string[]> => {
     const all = { filter: {}, limit: 50, beforeId: undefined, includePayloads: false };
     return (await jobList(db, 1, { ...all, ...options })).map(({ id }) => id);
   };

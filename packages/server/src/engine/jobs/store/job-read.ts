@@ -4,16 +4,10 @@ import type { Db } from "../../../db/db.ts";
 import { readableJson, sql, type Statement } from "../../../db/sql.ts";
 import type { JobOptions } from "../domain/check-spec.ts";
 import type { JobSpec } from "../domain/job-spec.ts";
-import {
-  isFinal,
-  LIVE_STATES,
-  type JobError,
-  type JobState,
-  type Outcome,
-} from "../domain/job.ts";
+import { isFinal, LIVE_STATES, type JobError, type JobState, type Outcome } from "../domain/job.ts";
 import type { JobFilter } from "../domain/job-filter.ts";
 import type { AttemptView, JobView, LogLevel, LogLineView } from "../domain/job-view.ts";
-import { wantsBesideVersion } from "../domain/worker-selector.ts";
+import { selectorBesideVersion } from "../domain/worker-selector.ts";
 import { inNamespace, isIndexedFor, isOfNamespace } from "./namespace.ts";
 import type { AttemptKey } from "./fence.ts";
 import { filterConditions } from "./job-change.ts";
@@ -168,7 +162,7 @@ export async function jobGlance(db: Db, jobId: string): Promise<JobGlance | unde
   );
 }
 
-export interface JobListOptions {
+export interface JobListQuery {
   readonly filter: JobFilter;
   readonly limit: number;
   /** Only jobs whose id sorts before this one. */
@@ -187,7 +181,7 @@ const ID_TEXT = sql`job.id::text collate "C"`;
 export async function jobList(
   db: Db,
   namespaceId: number,
-  options: JobListOptions,
+  options: JobListQuery,
 ): Promise<readonly JobView[]> {
   const { filter, limit, beforeId, downToId, includePayloads, isTagRare = false } = options;
   const states =
@@ -434,7 +428,7 @@ function toSpec(row: JobRow): JobSpec {
     priority: row.priority,
     maxAttempts: row.max_attempts,
     ...options,
-    ...wantsBesideVersion(row.wants),
+    ...selectorBesideVersion(row.wants),
     tags: row.tags ?? undefined,
     uniqueKey: job.uniqueKey,
   };

@@ -20,7 +20,7 @@ import { queueList } from "../../queues/store/lane.ts";
 import { workerList } from "../../workers/store/worker.ts";
 import { jobInsert } from "../../submit/store/job-insert.ts";
 import { jobReschedule, jobSucceed } from "../../outcomes/store/job-finish.ts";
-import { jobHeldBy, jobHeldLong } from "../../lease/store/job-lease.ts";
+import { jobLeasedBy, jobLeasedLong } from "../../lease/store/job-lease.ts";
 import { jobCounts, jobList } from "./job-read.ts";
 import { leaseBatchTidy } from "./lease-batch.ts";
 
@@ -37,7 +37,7 @@ describe("batches of leases", () => {
   });
 
   const heldBy = async (workerId: number) =>
-    new Set((await jobHeldBy(db, [workerId])).map((job) => job.id));
+    new Set((await jobLeasedBy(db, [workerId])).map((job) => job.id));
   const batchesOf = (workerId: number) =>
     db.query<{ readonly generation: number; readonly job_ids: readonly string[] }>(sql`
       select generation, job_ids from baton.lease_batch where worker_id = ${workerId} order by generation`);
@@ -73,7 +73,7 @@ describe("batches of leases", () => {
 
     await clock.advance(-24 * 60 * 60 * 1_000);
 
-    assert.deepEqual(await jobHeldLong(own, [workerId], 2_000), [
+    assert.deepEqual(await jobLeasedLong(own, [workerId], 2_000), [
       { worker_id: workerId, job_ids: [id], attempts: [1] },
     ]);
     assert.equal(await leaseBatchTidy(own, 2_000, BATCHES_MAX, JOBS_MAX), 1);
@@ -107,7 +107,7 @@ describe("batches of leases", () => {
       (await workerList(own, 1)).map((worker) => worker.runningCount),
       [1],
     );
-    assert.deepEqual(await jobHeldLong(own, [workerId], 0), [
+    assert.deepEqual(await jobLeasedLong(own, [workerId], 0), [
       { worker_id: workerId, job_ids: [second], attempts: [1] },
     ]);
   });

@@ -58,7 +58,7 @@ function fingerprintOf({ requestId }: Receipt): number | undefined {
   return typeof requestId === "string" ? undefined : requestId.fingerprint;
 }
 
-export function isHeld(requestId: string): boolean {
+export function isDeferred(requestId: string): boolean {
   return /^f{8}/i.test(requestId);
 }
 
@@ -82,7 +82,7 @@ export async function outboxIsUsable(db: Db): Promise<boolean> {
 
 function keptMs(receipt: Receipt): number {
   const requestId = uuidOf(receipt.requestId);
-  if (isHeld(requestId)) return HELD_MS_MAX;
+  if (isDeferred(requestId)) return HELD_MS_MAX;
   const version = requestId[14];
   return version === "8" ? NAMED_RECEIPT_KEPT_MS : RECEIPT_KEPT_MS;
 }

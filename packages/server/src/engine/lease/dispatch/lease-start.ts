@@ -7,7 +7,7 @@
  * wanted, and after a rest otherwise. Where such reads are slow, one from where statements ended some seconds ago decides
  * whether the lane is empty: jobs may be committed in another order than that of their places.
  */
-import { LANE_HEAD, type LanePlace } from "../store/job-lease.ts";
+import { LANE_HEAD, type LanePosition } from "../store/job-lease.ts";
 
 /** A read from the head that takes the database longer is slow. Statements of 1,000 rows take 20 to 40 ms on a busy machine. */
 const SLOW_MS = 50;
@@ -19,20 +19,20 @@ const REST_MS_MAX = 30_000;
 const WRITE_MS_MAX = 2_000;
 
 export class LeaseStart {
-  #end: LanePlace = LANE_HEAD;
+  #end: LanePosition = LANE_HEAD;
   /** Where statements had ended at #markedAtMs, and WRITE_MS_MAX or longer before that. */
-  #mark: LanePlace = LANE_HEAD;
-  #beforeMark: LanePlace = LANE_HEAD;
+  #mark: LanePosition = LANE_HEAD;
+  #beforeMark: LanePosition = LANE_HEAD;
   #markedAtMs = Number.NEGATIVE_INFINITY;
   /** Whether the next look begins there, and where the last such look began. */
   #looksBack = false;
-  #lookedBackFrom: LanePlace | undefined;
+  #lookedBackFrom: LanePosition | undefined;
   #headMs = 0;
   #isHeadSlow = false;
   #restsUntilMs = 0;
 
   /** Where to begin now. */
-  next(nowMs: number): LanePlace {
+  next(nowMs: number): LanePosition {
     if (nowMs >= this.#restsUntilMs) return LANE_HEAD;
     if (!this.#looksBack) return this.#end;
     this.#looksBack = false;
@@ -60,7 +60,7 @@ export class LeaseStart {
    * @returns how long the lane counts as empty, in milliseconds, until it is looked at from its head; 0: not before the next look,
    *   which begins further back
    */
-  foundTooFew(from: LanePlace, nowMs: number): number {
+  foundTooFew(from: LanePosition, nowMs: number): number {
     if (!this.#isHeadSlow) {
       this.lookFromHead();
       return 0;
@@ -94,6 +94,6 @@ export class LeaseStart {
 }
 
 /** The place, or the head of jobs of a priority where that comes first. */
-function atLatest(place: LanePlace, priority: number): LanePlace {
+function atLatest(place: LanePosition, priority: number): LanePosition {
   return priority > place.priority ? { priority, position: 0 } : place;
 }

@@ -6,7 +6,7 @@
  */
 
 /** Crashes that make a job a suspect. Also in the index `job_suspect`. */
-export const SUSPECT_CRASHES = 2;
+export const POISON_CRASHES = 2;
 /** Crashes after which a job runs alone. */
 export const ALONE_CRASHES = 4;
 
@@ -24,9 +24,9 @@ export const HARMLESS_LOSSES: readonly string[] = ["worker_stopped", LEASE_LOST]
 const RESERVED_MS_MIN = 60_000;
 
 /** How many suspects may share a worker with so many slots, this one included. */
-export function suspectsMax(crashCount: number, slots: number): number {
+export function poisonJobsMax(crashCount: number, slots: number): number {
   if (crashCount >= ALONE_CRASHES) return 1;
-  return Math.max(1, Math.floor(slots / (crashCount === SUSPECT_CRASHES ? 4 : 32)));
+  return Math.max(1, Math.floor(slots / (crashCount === POISON_CRASHES ? 4 : 32)));
 }
 
 /**
@@ -34,7 +34,7 @@ export function suspectsMax(crashCount: number, slots: number): number {
  * the only worker. Doubled with each crash, so that it outgrows the delay of a culprit that crashes late.
  */
 export function reservedMs(crashCount: number): number {
-  return crashCount <= SUSPECT_CRASHES ? 0 : RESERVED_MS_MIN * 2 ** (crashCount - 3);
+  return crashCount <= POISON_CRASHES ? 0 : RESERVED_MS_MIN * 2 ** (crashCount - 3);
 }
 
 /** How long a suspect waits for the ordinary jobs of a worker to end. Then it starts beside them. */

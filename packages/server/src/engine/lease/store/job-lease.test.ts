@@ -14,7 +14,7 @@ import { pauseQueue, resumeQueue } from "../../../../test/engine/pause-queue.ts"
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { BATCH_BYTES_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
-import { jobLease, laneReady, laneShares } from "./job-lease.ts";
+import { jobLease, laneReady, laneQuotas } from "./job-lease.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
 
 describe("jobLease", () => {
@@ -156,7 +156,7 @@ describe("laneShares", () => {
     await aQueuedJob(db, two, { priority: 4 });
     await aQueuedJob(db, one);
 
-    const { rows } = await laneShares(
+    const { rows } = await laneQuotas(
       db,
       [one, two, paused].map((laneId) => aShare(laneId, 3)),
       3,

@@ -28,7 +28,7 @@ import { fenceRows, runsUnder, type AttemptKey } from "../../jobs/store/fence.ts
 import { runsLongWith, runsWith } from "../../jobs/store/lease-batch.ts";
 import { jobColumns, leaseTransition } from "./lease-transition.ts";
 import type { OwnerColumns } from "../../jobs/store/owner.ts";
-import { isSuspect } from "./poison-job.ts";
+import { isPoison } from "./poison-job.ts";
 import { fitsInto, type TimeFit } from "./time-fit.ts";
 import { hasCode } from "../../jobs/store/error-fingerprint.ts";
 
@@ -55,7 +55,7 @@ interface JobRow {
 }
 
 /** A running job without its input, which can be large and is read where it is needed. */
-export interface HeldJob extends JobRow {
+export interface RunningJob extends JobRow {
   readonly worker_id: number;
   readonly is_cancel_requested: boolean;
   /** Its error, if that says that its handler has blocked a worker. */
@@ -72,19 +72,19 @@ const heldColumns = sql`${jobColumns}, ${runningBatch} as batch,
     case when job.lost_count > 0 and ${hasCode(sql`job.error`, BLOCKED)} then job.error end as blocked_error`;
 
 /** A place in the order in which a lane's jobs are leased. */
-export interface LanePlace {
+export interface LanePosition {
   readonly priority: number;
   readonly position: number;
 }
 
 /** The place before all jobs. */
-export const LANE_HEAD: LanePlace = { priority: PRIORITY_MAX, position: 0 };
+export const LANE_HEAD: LanePosition = { priority: PRIORITY_MAX, position: 0 };
 
 /** A lane to lease from. */
-export interface LaneShare {
+export interface LaneQuota {
   readonly laneId: number;
   /** Jobs before this place are not seen. */
-  readonly from: LanePlace;
+  readonly from: LanePosition;
   /** Jobs to take from it, at most. */
   readonly most: number;
   /** Only suspects with this crash count, or any job. The same in all shares of a statement. Absent: no suspects. */
@@ -96,10 +96,10 @@ export interface LaneShare {
 }
 
 /** Which of the ready jobs a lease may take. */
-export type JobChoice = Pick<LaneShare, "among" | "fit">;
+export type JobChoice = Pick<LaneQuota, "among" | "fit">;
 
 /** What a statement found that looks for ready jobs, and what the search cost. */
-export interface Search<Row> {
+export interface TimedSearch<Row> {
   readonly rows: readonly Row[];
   /**
    * How long the search took inside the database, in milliseconds: the distance to it is no part of that. By a clock that may
@@ -115,11 +115,11 @@ const searchCost = sql`(select date_part('epoch', clock_timestamp() - statement_
  * Of the `limit` jobs that come first in these lanes' shares, how many stand in each: so that a lease locks rows that it takes,
  * and no others. Held lanes have none.
  */
-export async function laneShares(
+export async function laneQuotas(
   db: Db,
-  shares: readonly LaneShare[],
+  shares: readonly LaneQuota[],
   limit: number,
-): Promise<Search<{ readonly lane_id: number; readonly count: number }>> {
+): Promise<TimedSearch<{ readonly lane_id: number; readonly count: number }>> {
   const rows = await db.query<
     { readonly search_ms: number } & (
       | { readonly lane_id: number; readonly count: number }
@@ -171,10 +171,10 @@ export interface LeaseRow extends LeasedJob {
  */
 export async function jobLease(
   db: Db,
-  shares: readonly LaneShare[],
+  shares: readonly LaneQuota[],
   workerIds: readonly number[],
   inputBytesMax: number,
-): Promise<Search<LeaseRow>> {
+): Promise<TimedSearch<LeaseRow>> {
   // All for one worker, as with few large ones, needs neither numbers nor a join: 3.6 ms of 14 for 1,000 rows.
   const isForOne = workerIds.every((workerId) => workerId === workerIds[0]);
   const { assigned, workerId, matching } = isForOne
@@ -217,7 +217,7 @@ export async function jobLease(
     else leased.push(row);
   }
   // They come nearly in this order; PostgreSQL would sort whole rows.
-  leased.sort(byPlace);
+  leased.sort(byPosition);
   return { rows: leased, searchMs };
 }
 
@@ -231,12 +231,12 @@ export async function jobTake(
   namespaceId: number,
   jobId: string,
   workerId: number,
-): Promise<Pick<HeldJob, "attempt" | "permits"> | undefined> {
+): Promise<Pick<RunningJob, "attempt" | "permits"> | undefined> {
   const rows = sql`
         from baton.lane
        where job.id = ${jobId}::uuid and job.state in ('waiting', 'scheduled', 'queued')
          and lane.id = job.lane_id and lane.namespace_id = ${namespaceId}`;
-  const [row] = await db.query<Pick<HeldJob, "attempt" | "permits">>(sql`
+  const [row] = await db.query<Pick<RunningJob, "attempt" | "permits">>(sql`
     with ${leaseTransition({ workerId: sql`${workerId}::bigint`, rows })}
     select attempt, permits from leased`);
   return row;
@@ -269,7 +269,7 @@ export function lockedLease(tx: Db, jobs: readonly AssignedJob[]): Promise<reado
 }
 
 /** Sorts jobs as their lanes do. */
-export function byPlace(a: LeaseRow, b: LeaseRow): number {
+export function byPosition(a: LeaseRow, b: LeaseRow): number {
   return b.priority - a.priority || a.queue_position - b.queue_position;
 }
 
@@ -319,7 +319,7 @@ function toWorkers(workerIds: readonly number[], inputBytesMax: number): LeasePa
 }
 
 /** Those of these lanes that no pause holds. */
-export function openLane(shares: readonly LaneShare[]): Statement {
+export function openLane(shares: readonly LaneQuota[]): Statement {
   return sql`open_lane as (
       select lane.id, share.most, share.urgency, share.position
         from unnest(
@@ -334,18 +334,18 @@ export function openLane(shares: readonly LaneShare[]): Statement {
 }
 
 /** The condition that a row called `job` can be leased from {@link openLane}. */
-export function isReadyIn(shares: readonly LaneShare[]): Statement {
+export function isReadyIn(shares: readonly LaneQuota[]): Statement {
   const { crashes, among, fit } = shares[0] ?? {};
   const canStart = fit === undefined ? isReady : sql`${isReady} and ${fitsInto(fit)}`;
   const isTaken =
     among === undefined ? canStart : sql`${canStart} and ${isAmong(sql`job.id`, among)}`;
-  if (crashes === undefined) return sql`${isTaken} and not ${isSuspect}`;
+  if (crashes === undefined) return sql`${isTaken} and not ${isPoison}`;
   if (crashes === "any") return isTaken;
-  return sql`${isTaken} and ${isSuspect} and job.crash_count = ${crashes}`;
+  return sql`${isTaken} and ${isPoison} and job.crash_count = ${crashes}`;
 }
 
 /** The name of a prepared statement that contains {@link isReadyIn}. */
-export function nameFor(shares: readonly LaneShare[], statement: string): string {
+export function nameFor(shares: readonly LaneQuota[], statement: string): string {
   const { crashes, among, fit } = shares[0] ?? {};
   const stem = fit === undefined ? statement : `${statement}_fit`;
   const name = among === undefined ? stem : `${stem}_among`;
@@ -354,13 +354,13 @@ export function nameFor(shares: readonly LaneShare[], statement: string): string
 }
 
 /** The queued jobs that come first in these lanes. Locks nothing. */
-export function jobsFirstInLine(
+export function jobsFirstReady(
   db: Db,
   laneIds: readonly number[],
   most: number,
   among: Among,
 ): Promise<readonly DueItem[]> {
-  const shares = laneIds.map((laneId): LaneShare => ({
+  const shares = laneIds.map((laneId): LaneQuota => ({
     laneId,
     from: LANE_HEAD,
     most,
@@ -401,11 +401,11 @@ const isReady = sql`job.lane_id = open_lane.id
                   and (- job.priority, job.queue_position) >= (open_lane.urgency::smallint, open_lane.position)`;
 
 /** The jobs that a worker holds, and how large their inputs are. */
-export function jobHeldBy(
+export function jobLeasedBy(
   db: Db,
   workerIds: readonly number[],
 ): Promise<
-  readonly (HeldJob & { readonly input_bytes: number; readonly leased_ago_ms: number })[]
+  readonly (RunningJob & { readonly input_bytes: number; readonly leased_ago_ms: number })[]
 > {
   return db.query(sql`
     select ${heldColumns}, octet_length(job.input) as input_bytes,
@@ -416,12 +416,12 @@ export function jobHeldBy(
 }
 
 /** Of these jobs, those that a worker holds. */
-export function jobHeldAmong(
+export function jobLeasedAmong(
   tx: Db,
   workerId: number,
   ids: readonly string[],
-): Promise<readonly HeldJob[]> {
-  return tx.query<HeldJob>(sql`
+): Promise<readonly RunningJob[]> {
+  return tx.query<RunningJob>(sql`
     select ${heldColumns}
       from baton.job
      where job.id = any(${ids}::uuid[]) and job.worker_id = ${workerId}
@@ -442,7 +442,7 @@ export function jobInputs(
 }
 
 /** The attempts that each of these workers has held for longer than `heldMs`; no row for a worker without any. */
-export function jobHeldLong(
+export function jobLeasedLong(
   db: Db,
   workerIds: readonly number[],
   heldMs: number,
@@ -464,8 +464,8 @@ export function jobHeldLong(
 }
 
 /** Of these fences, the jobs that run. */
-export function jobRunning(db: Db, fences: readonly AttemptKey[]): Promise<readonly HeldJob[]> {
-  return db.query<HeldJob>(sql`
+export function jobRunning(db: Db, fences: readonly AttemptKey[]): Promise<readonly RunningJob[]> {
+  return db.query<RunningJob>(sql`
     with told as (${fenceRows(fences)})
     select ${heldColumns}
       from told

@@ -5,10 +5,10 @@ import type { AttemptRef, JobError } from "../../jobs/domain/job.ts";
 import { hasCode } from "../../jobs/store/error-fingerprint.ts";
 
 /** The condition that a row called `job` is a suspect. A literal, so that prepared statements use the index `job_suspect`. */
-export const isSuspect: Statement = sql`job.crash_count >= 2`;
+export const isPoison: Statement = sql`job.crash_count >= 2`;
 
 /** The suspects of one lane that have the same number of crashes, and do not run. */
-export interface SuspectRow {
+export interface PoisonJobRow {
   readonly lane_id: number;
   readonly crash_count: number;
   /** The others wait for a key of a limit. */
@@ -16,12 +16,12 @@ export interface SuspectRow {
 }
 
 /** Suspects that wait in lanes without a pause, those with the fewest crashes first. */
-export function suspectWaiting(db: Db): Promise<readonly SuspectRow[]> {
+export function poisonJobWaiting(db: Db): Promise<readonly PoisonJobRow[]> {
   return db.query(
     sql`
     select job.lane_id, job.crash_count, count(*) filter (where job.state = 'queued') as queued_count
       from baton.job
-     where ${isSuspect}
+     where ${isPoison}
        and job.state in ('queued', 'waiting')
        and job.lane_id <> all(array(select id from baton.lane where is_held))
      group by job.lane_id, job.crash_count
@@ -31,12 +31,12 @@ export function suspectWaiting(db: Db): Promise<readonly SuspectRow[]> {
 }
 
 /** The crashes of those of these jobs that are suspects, by their ids. */
-export async function suspectCrashes(
+export async function poisonJobCrashes(
   db: Db,
   jobIds: readonly string[],
 ): Promise<ReadonlyMap<string, number>> {
   const rows = await db.query<{ readonly id: string; readonly crash_count: number }>(sql`
-    select job.id, job.crash_count from baton.job where job.id = any(${jobIds}::uuid[]) and ${isSuspect}`);
+    select job.id, job.crash_count from baton.job where job.id = any(${jobIds}::uuid[]) and ${isPoison}`);
   return new Map(rows.map((row) => [row.id, row.crash_count]));
 }
 

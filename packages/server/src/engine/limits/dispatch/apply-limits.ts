@@ -7,7 +7,7 @@ import type { Among } from "../../../db/among.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { isolate } from "../../../db/isolate.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { setAsideNote } from "../../background/store/quarantine.ts";
+import { quarantineNote } from "../../background/store/quarantine.ts";
 import { jobIdBefore } from "../../../base/job-id.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { withConflictRetry, withRetry } from "../../../db/retry.ts";
@@ -18,11 +18,11 @@ import { jobLockMany, jobPromote } from "../../jobs/store/job-change.ts";
 import { outboxIsUsable } from "../../jobs/store/receipt.ts";
 import * as store from "../store/limit-change.ts";
 import { memberAdd } from "../store/limit-member.ts";
-import { turnTake } from "../../ordering/store/ticket.ts";
+import { ticketTake } from "../../ordering/store/ticket.ts";
 import type { LimitRedriven } from "../../changes/transactions/change-jobs.ts";
 import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { countChanged, withinBytes } from "../transactions/permits.ts";
-import { findPlaces, takePlaces } from "../transactions/fair-positions.ts";
+import { findPositions, takePositions } from "../transactions/fair-positions.ts";
 import type { Defining } from "./job-limits.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 
@@ -69,7 +69,7 @@ export async function defineLimits(
   );
   announce(effects);
   if (effects.isHoldChanged !== true) return;
-  await sleep(store.HELD_MS_MIN);
+  await sleep(store.PAUSED_MS_MIN);
   await withRetry(db, () => applyLimitsOf(scope.namespaceId, db, lanes, announce));
 }
 
@@ -155,7 +155,7 @@ async function placeShared(tx: Db, queued: readonly LimitedJob[]): Promise<void>
     extra: { share },
   }));
   const states = jobs.map(() => "queued");
-  await takePlaces(tx, jobs, states, await findPlaces(tx, jobs));
+  await takePositions(tx, jobs, states, await findPositions(tx, jobs));
 }
 
 /** @returns whether there was a change */
@@ -196,7 +196,7 @@ async function applyNext(
           apply(part, lanes, namespaceId, await withLimits(part, lanes, some), "created"),
         ),
       async ({ id }, error) => {
-        await setAsideNote(tx, {
+        await quarantineNote(tx, {
           loop: "apply_limits",
           item: `job ${id}`,
           namespaceId,
@@ -261,7 +261,7 @@ async function apply(
   lanes: Lanes,
   namespaceId: number,
   jobs: readonly LimitedJob[],
-  place: Parameters<typeof turnTake>[2],
+  place: Parameters<typeof ticketTake>[2],
 ): Promise<readonly number[]> {
   // They count where new jobs do not wait, even when what they take is as before.
   const cappedIds: string[] = [];
@@ -281,7 +281,7 @@ async function apply(
   if (orderedIds.length > 0)
     await jobLockMany(tx, [...orderedIds, ...changed.map(({ id }) => id)], LIVE_STATES);
   const moved = changed.length === 0 ? [] : await move(tx, lanes, namespaceId, changed);
-  if (orderedIds.length > 0) await turnTake(tx, orderedIds, place);
+  if (orderedIds.length > 0) await ticketTake(tx, orderedIds, place);
   if (cappedIds.length > 0) await memberAdd(tx, cappedIds);
   const running = moved.filter((job) => job.is_running);
   const { requeuedLaneIds = [] } =

@@ -11,7 +11,7 @@ import {
   type Permits,
   type StoredLimit,
 } from "../domain/job-limit.ts";
-import { isSharedOrder, keepingShare } from "../../ordering/domain/shared-order.ts";
+import { isSharedOrder, keepingSharedOrder } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit } from "../domain/limit-view.ts";
 import type { TaskDefinition } from "../../queues/domain/task-view.ts";
@@ -27,7 +27,7 @@ import {
   hasServerWithoutOrder,
   upgradeUnfinished,
 } from "../../jobs/store/old-server.ts";
-import { limitChangeHold } from "../store/limit-change.ts";
+import { limitChangePause } from "../store/limit-change.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
 import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
@@ -113,7 +113,7 @@ export class JobLimits {
     const paused = await this.#pausedFor(namespaceId, caller, stored);
     const declared = given.map((limit) =>
       besidePaused(
-        besideForeign(caller, isComplete ? limit : keepingShare(limit, stored), stored),
+        besideForeign(caller, isComplete ? limit : keepingSharedOrder(limit, stored), stored),
         paused,
       ),
     );
@@ -148,7 +148,7 @@ export class JobLimits {
       const held = wanted
         .filter((limit) => needsOtherPermits(limit, before))
         .map(({ task }) => task);
-      const isHeld = await limitChangeHold(tx, namespaceId, held);
+      const isHeld = await limitChangePause(tx, namespaceId, held);
       // Jobs of a held task stop waiting for a deleted limit when they get their new permits.
       const freed = [...ended].flatMap(([id, task = ""]) =>
         held.includes(task) ? [] : (id ?? []),

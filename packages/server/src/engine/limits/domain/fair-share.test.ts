@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { placesOf } from "./fair-share.ts";
+import { positionsOf } from "./fair-share.ts";
 
 /** The keys in the order of their places. */
 function order(keys: readonly string[], places: readonly number[]): readonly string[] {
@@ -17,7 +17,7 @@ describe("placesOf", () => {
     const keys = Object.keys(weights).flatMap((key) => Array.from({ length: 1_000 }, () => key));
     const shares = keys.map((key) => ({ key, weight: key === "a" ? 1 : key === "b" ? 2 : 4 }));
 
-    const first = order(keys, placesOf(shares, 0, new Map())).slice(0, 700);
+    const first = order(keys, positionsOf(shares, 0, new Map())).slice(0, 700);
 
     const counts = Map.groupBy(first, (key) => key);
     assert.deepEqual(
@@ -28,12 +28,12 @@ describe("placesOf", () => {
 
   it("lets a key that arrives late begin where the line is", () => {
     const nextOf = new Map<string, number>();
-    placesOf(
+    positionsOf(
       Array.from({ length: 1_000 }, () => ({ key: "a", weight: 1 })),
       0,
       nextOf,
     );
 
-    assert.deepEqual(placesOf([{ key: "b", weight: 1 }], 50_000, nextOf), [50_000]);
+    assert.deepEqual(positionsOf([{ key: "b", weight: 1 }], 50_000, nextOf), [50_000]);
   });
 });

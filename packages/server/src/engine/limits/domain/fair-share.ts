@@ -7,7 +7,7 @@
  */
 
 /** What a job's key gets of the line. */
-export interface Share {
+export interface FairShare {
   readonly key: string;
   readonly weight: number;
 }
@@ -21,8 +21,8 @@ const STEP = 10_000;
  * @param lineAt where the line is now
  * @param nextOf the next place of each key; it is moved on
  */
-export function placesOf(
-  shares: readonly Share[],
+export function positionsOf(
+  shares: readonly FairShare[],
   lineAt: number,
   nextOf: Map<string, number>,
 ): readonly number[] {

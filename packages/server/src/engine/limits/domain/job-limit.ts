@@ -23,7 +23,7 @@ import {
   WEIGHT_MAX,
 } from "../../../base/limits.ts";
 import { checkName, checkText, checkWorkName, type SpecProblem } from "../../../base/names.ts";
-import type { Share } from "./fair-share.ts";
+import type { FairShare } from "./fair-share.ts";
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import { sharedOrderName } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
@@ -188,7 +188,7 @@ function checkPermits(permits: number, count: number): SpecProblem | undefined {
 export interface PermitsOfJob {
   /** Undefined: no limit is for it. */
   readonly permits: Permits | undefined;
-  readonly share?: Share | undefined;
+  readonly share?: FairShare | undefined;
   /** Of limits that do not let it wait. */
   readonly caps?: readonly Cap[] | undefined;
   /** Those of its keys in which it takes a turn. */
@@ -211,7 +211,7 @@ const MISSING_KEY = "(no value)";
 
 const NO_PERMITS: PermitsOfJob = { permits: undefined };
 /** Of all jobs that other limits bring into a shared line: with ordinary places, they would go ahead of all keys. */
-const SHARE_WITHOUT_KEY: Share = { key: "", weight: 1 };
+const SHARE_WITHOUT_KEY: FairShare = { key: "", weight: 1 };
 
 /** Finds out what jobs of one queue and task take. */
 export class LimitedJobs {
@@ -244,7 +244,7 @@ export class LimitedJobs {
     const context = templateContext(spec, queue, this.readsInput);
     const permits: Record<string, number> = {};
     let problem: SpecProblem | undefined;
-    let share: Share | undefined;
+    let share: FairShare | undefined;
     let keyCount = 0;
     let hasListKey = false;
     let orderedKeys: string[] | undefined;

@@ -61,7 +61,7 @@ export interface PermitDecision<Job> {
 }
 
 /** A job that waits for its turn waits for this and the key. It sorts after all keys, and is a literal in statements. */
-export const TURN_PREFIX = "~";
+export const TICKET_PREFIX = "~";
 
 /** Jobs that wait for a rate return in groups, so that a thousand a second are not a thousand transactions. */
 const GROUP_MS = 100;
@@ -223,7 +223,7 @@ export function decidePermits<Job extends Candidate>(
       paid.size === 0 ? all : all.filter(([name]) => !paid.has(`${job.batchId} ${name}`));
     const early = all.find(([name]) => !hasTurn(job, keys.get(name)));
     if (early !== undefined) {
-      blocked.push({ job, key: TURN_PREFIX + early[0] });
+      blocked.push({ job, key: TICKET_PREFIX + early[0] });
       continue;
     }
     const full = wanted.find(([name, permits]) => {

@@ -64,7 +64,7 @@ export function renamedLimits(
 }
 
 /** The same for the shared orders that end while one of their members begins another. */
-export function renamedShares(
+export function renamedSharedOrders(
   before: readonly StoredLimit[],
   after: readonly StoredLimit[],
 ): readonly Renamed[] {

@@ -11,7 +11,7 @@ import type { Db } from "../../../db/sql.ts";
 import { applyLimitsOf } from "../dispatch/apply-limits.ts";
 import { requireOrderKept } from "../dispatch/job-limits.ts";
 import { checkJobLimit, withImpliedCount, type StoredLimit } from "../domain/job-limit.ts";
-import { isSharedOrder, keepingShare } from "../../ordering/domain/shared-order.ts";
+import { isSharedOrder, keepingSharedOrder } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit, JobLimitView } from "../domain/limit-view.ts";
 import { limitList, limitPut, limitUse } from "../store/job-limit.ts";
@@ -141,7 +141,12 @@ async function put(
       throw new AppError("invalid_argument", message, { field: "ordered" });
     }
     await requireOrderKept(tx, [limit]);
-    return limitPut(tx, namespaceId, keepingShare(limit, stored ? [stored] : []), JOB_LIMITS_MAX);
+    return limitPut(
+      tx,
+      namespaceId,
+      keepingSharedOrder(limit, stored ? [stored] : []),
+      JOB_LIMITS_MAX,
+    );
   };
   const written = await withRetry(db, () =>
     lanes.limits.inTurn(namespaceId, () => changeLimits(db, namespaceId, write)),

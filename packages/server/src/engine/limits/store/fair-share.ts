@@ -5,7 +5,7 @@ import { sql } from "../../../db/sql.ts";
 import { KEY_LOCK } from "./permit.ts";
 
 /** Makes transactions that place jobs of these keys take turns. @param locks ascending */
-export async function shareLock(tx: Db, locks: readonly number[]): Promise<void> {
+export async function fairShareLock(tx: Db, locks: readonly number[]): Promise<void> {
   await tx.query(
     sql`
     select pg_advisory_xact_lock(${KEY_LOCK + 1}, lock) from unnest(${integerArray(locks)}::integer[]) as lock`,
@@ -14,18 +14,18 @@ export async function shareLock(tx: Db, locks: readonly number[]): Promise<void>
 }
 
 /** Where the next job of a key stands in the line of a lane. */
-export interface SharePlace {
+export interface FairPosition {
   readonly laneId: number;
   readonly key: string;
   readonly position: number;
 }
 
 /** The next places of keys that have had one in these lanes. */
-export function shareGet(
+export function fairShareGet(
   tx: Db,
   laneIds: readonly number[],
   keys: readonly string[],
-): Promise<readonly SharePlace[]> {
+): Promise<readonly FairPosition[]> {
   return tx.query(
     sql`
     select lane_id as "laneId", key, next_position as position
@@ -36,7 +36,7 @@ export function shareGet(
 }
 
 /** Notes the next places of keys that this transaction has locked. */
-export async function sharePut(tx: Db, places: readonly SharePlace[]): Promise<void> {
+export async function fairSharePut(tx: Db, places: readonly FairPosition[]): Promise<void> {
   await tx.query(
     sql`
     insert into baton.share_place (lane_id, key, next_position)
@@ -49,7 +49,7 @@ export async function sharePut(tx: Db, places: readonly SharePlace[]): Promise<v
 }
 
 /** Forgets places that their line has passed, and those of empty lines. @returns how many of at most `limit` */
-export async function sharePrune(db: Db, limit: number): Promise<number> {
+export async function fairSharePrune(db: Db, limit: number): Promise<number> {
   const rows = await db.query(sql`
     with line as materialized (
       select lane_id, position,
@@ -110,7 +110,7 @@ export async function sharedLaneMove(tx: Db, places: ReadonlyMap<number, number>
 }
 
 /** Gives jobs that this transaction has queued their places. */
-export async function jobPlace(tx: Db, places: ReadonlyMap<string, number>): Promise<void> {
+export async function jobPositionSet(tx: Db, places: ReadonlyMap<string, number>): Promise<void> {
   await tx.query(
     sql`
     update baton.job

@@ -7,7 +7,7 @@ import { runningBatch } from "../../jobs/store/batch-membership.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 import { isIndexedFor } from "../../jobs/store/namespace.ts";
 import { KEY_LOCK } from "./permit.ts";
-import { hasTurn } from "../../ordering/store/ticket.ts";
+import { hasTicket } from "../../ordering/store/ticket.ts";
 
 /** Notes that limits of a namespace changed. For a `with`. @param isChanged a condition */
 export function noteLimitChange(namespaceId: number, isChanged: Statement): Statement {
@@ -32,10 +32,10 @@ export interface LimitChange {
  * A submit that began before a change has the former limits. Jobs are held at least this long, so that its jobs are found too. Those of a
  * slower submit are found by the second look.
  */
-export const HELD_MS_MIN = 200;
+export const PAUSED_MS_MIN = 200;
 
 /** Marks tasks as held by the change that this transaction has noted. @returns false if none of them has ever had a job */
-export async function limitChangeHold(
+export async function limitChangePause(
   tx: Db,
   namespaceId: number,
   tasks: readonly string[],
@@ -75,7 +75,7 @@ export async function limitChangeLock(tx: Db, againMs: number): Promise<LimitCha
     select ${columns}
       from baton.limit_change
      where (not is_again or at <= baton.clock() - ${againMs}::integer * interval '1 ms')
-       and (held_tasks = '{}' or baton.clock() not between at and at + ${HELD_MS_MIN}::integer * interval '1 ms')
+       and (held_tasks = '{}' or baton.clock() not between at and at + ${PAUSED_MS_MIN}::integer * interval '1 ms')
      order by held_tasks = '{}', at
      limit 1
        for update skip locked`,
@@ -132,7 +132,7 @@ type OtherJob = Pick<LiveJob, "id" | "input_bytes"> & { readonly queue: null };
 
 const liveColumns = sql`job.id, lane.namespace_id, job.lane_id, lane.queue, lane.task, lane.wants,
            job.state = 'running' as is_running, job.tags, job.input_content_type,
-           case when lane.id is null then 0 else octet_length(job.input) end as input_bytes, job.permits, ${hasTurn} as has_turn`;
+           case when lane.id is null then 0 else octet_length(job.input) end as input_bytes, job.permits, ${hasTicket} as has_turn`;
 
 /**
  * Jobs that did not end, the oldest first. Locks nothing.

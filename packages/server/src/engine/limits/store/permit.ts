@@ -6,7 +6,7 @@ import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { integerArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
-import { isAnyPlaceKept, keepersOf } from "./reservation.ts";
+import { isAnyReserved, keepersOf } from "./reservation.ts";
 import { firstOf } from "../../ordering/store/ticket.ts";
 
 export interface KeyRow {
@@ -53,7 +53,7 @@ export function limitKeyGet(tx: Db, keys: readonly string[]): Promise<readonly K
     sql`
     select key, limit_id, in_use, has_waiting, is_held, larger, overtaken,
            ${firstOf(sql`limit_key.key`)} as first_id, ${hasFollowers} as has_followers,
-           case when ${isAnyPlaceKept} then array(select job.id::text from ${keepersOf(sql`limit_key.key`)}) end as kept_by,
+           case when ${isAnyReserved} then array(select job.id::text from ${keepersOf(sql`limit_key.key`)}) end as kept_by,
            date_part('epoch', next_at - baton.clock()) * 1000 as next_in_ms,
            date_part('epoch', closed_until - baton.clock()) * 1000 as closed_for_ms
       from baton.limit_key
@@ -170,7 +170,7 @@ export async function limitKeyOvertake(
 }
 
 /** Notes whether pauses keep the jobs of these keys, which this transaction has locked, from starting. */
-export async function limitKeyHold(
+export async function limitKeyPause(
   tx: Db,
   keys: readonly string[],
   isHeld: boolean,

@@ -16,10 +16,10 @@ export function keepersOf(key: Statement): Statement {
 }
 
 /** Whether any place is kept. Evaluated once, it saves most statements a search for each of their keys. "!" follows the space. */
-export const isAnyPlaceKept = sql`exists (select from baton.limit_member where key >= 'kept ' and key < 'kept!')`;
+export const isAnyReserved = sql`exists (select from baton.limit_member where key >= 'kept ' and key < 'kept!')`;
 
 /** Notes the places of jobs that this transaction has snoozed. @param jobs each with the name that a limit has in its task */
-export async function keptPlaceAdd(
+export async function reservationAdd(
   tx: Db,
   jobs: readonly { readonly jobId: string; readonly keptLimit?: string | undefined }[],
 ): Promise<void> {
@@ -36,7 +36,7 @@ export async function keptPlaceAdd(
 }
 
 /** Frees the places of jobs that this transaction has locked. */
-export async function keptPlaceDelete(tx: Db, jobIds: readonly string[]): Promise<void> {
+export async function reservationDelete(tx: Db, jobIds: readonly string[]): Promise<void> {
   await tx.query(
     sql`
     delete from baton.limit_member

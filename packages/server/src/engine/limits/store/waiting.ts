@@ -11,9 +11,9 @@ import { sql } from "../../../db/sql.ts";
 import type { Permits } from "../domain/job-limit.ts";
 import { jobsForBatches } from "./batch-permit.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
-import { isReadyIn, nameFor, openLane, type LaneShare } from "../../lease/store/job-lease.ts";
+import { isReadyIn, nameFor, openLane, type LaneQuota } from "../../lease/store/job-lease.ts";
 import { fitsInto, type TimeFit } from "../../lease/store/time-fit.ts";
-import { isAnyPlaceKept, keepersOf } from "./reservation.ts";
+import { isAnyReserved, keepersOf } from "./reservation.ts";
 import type { KeyChange } from "./permit.ts";
 
 /** A job in line that may need permits. */
@@ -28,7 +28,7 @@ export interface ReadyJob {
 /** Locks the jobs that come first in these lanes. Passes over those that another server is leasing. */
 export function readyLock(
   tx: Db,
-  shares: readonly LaneShare[],
+  shares: readonly LaneQuota[],
   limit: number,
 ): Promise<readonly ReadyJob[]> {
   return tx.query<ReadyJob>(
@@ -115,7 +115,7 @@ export async function waitingReturn(
         from room
        cross join lateral (select job.id from ${keepersOf(sql`room.key`)} and job.waits_for = room.key
                               for update of job skip locked) as keeper
-       where room.wake > 0 and ${isAnyPlaceKept}
+       where room.wake > 0 and ${isAnyReserved}
     ),
     moved as (
       update baton.job

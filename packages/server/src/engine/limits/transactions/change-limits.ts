@@ -2,29 +2,19 @@ import type { Database, Db } from "../../../db/db.ts";
 import type { StoredLimit } from "../domain/job-limit.ts";
 import { stateKindsOf } from "../domain/limit-state.ts";
 import { isSharedOrder, looksShared, sharedOrdersOf } from "../../ordering/domain/shared-order.ts";
-import {
-  definitionOf,
-  limitDelete,
-  limitList,
-  limitPut,
-  limitRename,
-} from "../store/job-limit.ts";
+import { definitionOf, limitDelete, limitList, limitPut, limitRename } from "../store/job-limit.ts";
 import {
   inactiveDelete,
   inactiveNames,
   inactiveRestore,
   inactiveSave,
 } from "../store/inactive-limit.ts";
-import {
-  limitChangeAwait,
-  limitChangeLockOf,
-  limitSearchLock,
-} from "../store/limit-change.ts";
+import { limitChangeAwait, limitChangeLockOf, limitSearchLock } from "../store/limit-change.ts";
 import { inactiveDeclarationPut } from "../store/inactive-declaration.ts";
 import { namespaceLock, resourceLock } from "../../jobs/store/namespace.ts";
-import { laneHoldsRefresh } from "../../pauses/store/pause.ts";
+import { lanePausesRefresh } from "../../pauses/store/pause.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
-import { renamedShares } from "../domain/renamed-order.ts";
+import { renamedSharedOrders } from "../domain/renamed-order.ts";
 
 /** Deletes a limit. @returns its id, if it existed */
 export type EndLimit = (name: string) => Promise<number | undefined>;
@@ -61,7 +51,7 @@ export function changeLimits<Result>(
       return limitDelete(tx, namespaceId, name);
     };
     const result = await change(tx, end);
-    for (const pair of renamedShares(before, await limitList(tx, namespaceId)))
+    for (const pair of renamedSharedOrders(before, await limitList(tx, namespaceId)))
       await limitRename(tx, namespaceId, pair);
     const limits = await limitList(tx, namespaceId);
     const stored = new Map(
@@ -80,7 +70,7 @@ export function changeLimits<Result>(
     // Last, because transactions that have locked keys can be waiting for a new lane, which needs this lock.
     if ((await limitChangeLockOf(tx, namespaceId))?.held_tasks.length) {
       await namespaceLock(tx, namespaceId);
-      await laneHoldsRefresh(tx, namespaceId);
+      await lanePausesRefresh(tx, namespaceId);
     }
     return result;
   });

@@ -1,6 +1,6 @@
 /** Gives jobs their places when they join lines that keys share, see engine/limits/domain/fair-share.ts. */
 import type { Db } from "../../../db/db.ts";
-import { placesOf } from "../domain/fair-share.ts";
+import { positionsOf } from "../domain/fair-share.ts";
 import type { NewJob } from "../../submit/store/job-insert.ts";
 import * as store from "../store/fair-share.ts";
 import { locksOf } from "./key-locks.ts";
@@ -8,13 +8,16 @@ import { locksOf } from "./key-locks.ts";
 type JoiningJob = Pick<NewJob, "id" | "laneId" | "extra">;
 
 /** By the ids of lanes: where the line is, and the next places of keys in it. */
-export interface Places {
+export interface FairPositions {
   readonly lines: ReadonlyMap<number, number>;
-  readonly next: ReadonlyMap<number, readonly store.SharePlace[]>;
+  readonly next: ReadonlyMap<number, readonly store.FairPosition[]>;
 }
 
 /** Locks and reads the next places, before this transaction locks permits. @returns undefined when no job has a share */
-export async function findPlaces(tx: Db, jobs: readonly JoiningJob[]): Promise<Places | undefined> {
+export async function findPositions(
+  tx: Db,
+  jobs: readonly JoiningJob[],
+): Promise<FairPositions | undefined> {
   const shared = jobs.flatMap(({ laneId, extra }) =>
     extra?.share === undefined ? [] : [{ laneId, key: extra.share.key }],
   );
@@ -23,8 +26,8 @@ export async function findPlaces(tx: Db, jobs: readonly JoiningJob[]): Promise<P
   const laneIds = [...new Set(shared.map(({ laneId }) => laneId))];
   // Sent behind the locks: it sees what was written under them.
   const [, next, lines] = await Promise.all([
-    store.shareLock(tx, locksOf(keys)),
-    store.shareGet(tx, laneIds, keys),
+    store.fairShareLock(tx, locksOf(keys)),
+    store.fairShareGet(tx, laneIds, keys),
     store.sharedLaneGet(tx, laneIds),
   ]);
   return { lines, next: Map.groupBy(next, ({ laneId }) => laneId) };
@@ -36,11 +39,11 @@ export async function findPlaces(tx: Db, jobs: readonly JoiningJob[]): Promise<P
  *
  * @param states in the order of the jobs; undefined for one that was not inserted
  */
-export async function takePlaces(
+export async function takePositions(
   tx: Db,
   jobs: readonly JoiningJob[],
   states: readonly (string | undefined)[],
-  places: Places | undefined,
+  places: FairPositions | undefined,
 ): Promise<void> {
   if (places === undefined) return;
   const joining = jobs.flatMap(({ id, laneId, extra }, index) => {
@@ -50,10 +53,10 @@ export async function takePlaces(
   });
   const waiting = new Map<string, number>();
   const lines = new Map<number, number>();
-  const next: store.SharePlace[] = [];
+  const next: store.FairPosition[] = [];
   for (const [laneId, own] of Map.groupBy(joining, (job) => job.laneId)) {
     const nextOf = new Map(places.next.get(laneId)?.map(({ key, position }) => [key, position]));
-    const found = placesOf(own, places.lines.get(laneId) ?? 0, nextOf);
+    const found = positionsOf(own, places.lines.get(laneId) ?? 0, nextOf);
     own.forEach(({ id, isRunning }, index) => {
       const place = found[index] ?? 0;
       if (isRunning) lines.set(laneId, Math.max(place, lines.get(laneId) ?? 0));
@@ -62,8 +65,8 @@ export async function takePlaces(
     for (const [key, position] of nextOf) next.push({ laneId, key, position });
   }
   await Promise.all([
-    next.length === 0 ? undefined : store.sharePut(tx, next),
-    waiting.size === 0 ? undefined : store.jobPlace(tx, waiting),
+    next.length === 0 ? undefined : store.fairSharePut(tx, next),
+    waiting.size === 0 ? undefined : store.jobPositionSet(tx, waiting),
     lines.size === 0 ? undefined : store.sharedLaneMove(tx, lines),
   ]);
 }

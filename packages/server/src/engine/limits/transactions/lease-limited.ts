@@ -4,7 +4,12 @@ import type { Database, Db } from "../../../db/db.ts";
 import { withConflictRetry } from "../../../db/retry.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { decidePermits, type PermitDecision, type PermitKey } from "../domain/permits.ts";
-import { byPlace, lockedLease, type LaneShare, type LeaseRow } from "../../lease/store/job-lease.ts";
+import {
+  byPosition,
+  lockedLease,
+  type LaneQuota,
+  type LeaseRow,
+} from "../../lease/store/job-lease.ts";
 import type { KeyChange } from "../store/permit.ts";
 import { sharedLaneMove } from "../store/fair-share.ts";
 import { readyLock, readyWait, type ReadyJob } from "../store/waiting.ts";
@@ -40,7 +45,7 @@ const WOKEN_PER_BLOCKED = 4;
  */
 export async function leaseLimited(
   database: Database,
-  shares: readonly LaneShare[],
+  shares: readonly LaneQuota[],
   workerIds: readonly number[],
 ): Promise<LimitedLease> {
   const looked = Math.max(LOOKED_MIN, workerIds.length * LOOKED_PER_SLOT);
@@ -53,7 +58,7 @@ export async function leaseLimited(
 
 function lease(
   database: Database,
-  shares: readonly LaneShare[],
+  shares: readonly LaneQuota[],
   workerIds: readonly number[],
   most: number,
 ): Promise<LimitedLease> {
@@ -74,7 +79,7 @@ function lease(
       // The writes travel with the commit: each round trip under the locks of keys holds up the ends of jobs.
       if (started.length > 0)
         await lockedLease(
-          tx.unawaited((leased: readonly LeaseRow[]) => rows.push(...leased.toSorted(byPlace))),
+          tx.unawaited((leased: readonly LeaseRow[]) => rows.push(...leased.toSorted(byPosition))),
           started.map(({ id }, index) => ({ id, workerId: workerIds[index] ?? 0 })),
         );
       const isShort = ready.length < most;

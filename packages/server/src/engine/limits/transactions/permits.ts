@@ -15,13 +15,13 @@ import { batchPermitLeave } from "../store/batch-permit.ts";
 import type { NewJob } from "../../submit/store/job-insert.ts";
 import { jobTake } from "../../lease/store/job-lease.ts";
 import { limitGet, type ClockedLimit } from "../store/job-limit.ts";
-import { keptPlaceAdd, keptPlaceDelete } from "../store/reservation.ts";
+import { reservationAdd, reservationDelete } from "../store/reservation.ts";
 import * as store from "../store/permit.ts";
 import { waitingReturn } from "../store/waiting.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { locksOf } from "./key-locks.ts";
 import { wakeFirst } from "../../ordering/transactions/tickets.ts";
-import { laneHeld } from "../../pauses/store/pause.ts";
+import { lanePaused } from "../../pauses/store/pause.ts";
 
 /** New jobs that may be inserted as leased. */
 export interface Starting {
@@ -125,7 +125,7 @@ async function freedByItems(
 }
 
 /** Records the places that snoozed jobs keep in their limits, and frees those of jobs whose attempts have failed. */
-export async function keepPlaces(
+export async function keepReservations(
   tx: Db,
   ended: readonly {
     readonly jobId: string;
@@ -135,9 +135,9 @@ export async function keepPlaces(
 ): Promise<void> {
   const kept = ended.filter(({ keptLimit }) => keptLimit !== undefined);
   const failed = ended.filter(({ outcome }) => outcome === "retry" || outcome === "timed_out");
-  if (kept.length > 0) await keptPlaceAdd(tx, kept);
+  if (kept.length > 0) await reservationAdd(tx, kept);
   if (failed.length > 0)
-    await keptPlaceDelete(
+    await reservationDelete(
       tx,
       failed.map(({ jobId }) => jobId),
     );
@@ -195,7 +195,7 @@ export async function noteOvertaken(tx: Db, { overtaken }: PermitDecision<unknow
 }
 
 /** Lets others stand in line for jobs that ended without an attempt. Locks no keys. */
-export function replaceInLine(tx: Db, ended: readonly Taking[]): Promise<Effects> {
+export function queueReplacements(tx: Db, ended: readonly Taking[]): Promise<Effects> {
   const left = sumOf(ended);
   return changeKeys(
     tx,
@@ -271,7 +271,7 @@ export async function awaitsNewLimits(
     Object.keys(permits ?? {}).some((key) => keys.get(key)?.clockMs === undefined),
   );
   if (outdated.length === 0) return false;
-  const held = new Set((await laneHeld(tx)).map(({ id }) => id));
+  const held = new Set((await lanePaused(tx)).map(({ id }) => id));
   return outdated.some((job) => held.has(job.lane_id));
 }
 

@@ -9,14 +9,14 @@ import { waitingKeys } from "../store/waiting.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { locksOf } from "./key-locks.ts";
 import { changeKeys } from "./permits.ts";
-import { wakeTurns } from "./wake-ordered-keys.ts";
+import { wakeOrderedKeys } from "./wake-ordered-keys.ts";
 
 /**
  * Keeps jobs with keys of limits from starting, or lets them go on.
  *
  * @param names of the keys, see engine/pauses/domain/pause.ts
  */
-export async function holdKeys(
+export async function pauseKeys(
   tx: Db,
   namespaceId: number,
   names: readonly string[],
@@ -31,7 +31,7 @@ export async function holdKeys(
   if (keys.length === 0) return NO_EFFECTS;
   await store.limitKeyLock(tx, locksOf(keys));
   await store.limitKeyCreate(tx, keys);
-  await store.limitKeyHold(tx, keys, isHeld);
+  await store.limitKeyPause(tx, keys, isHeld);
   if (isHeld) return NO_EFFECTS;
   return changeKeys(
     tx,
@@ -70,7 +70,7 @@ export async function wakeWaitingJobs(
   limitId?: number,
   most = LEASE_BATCH_MAX,
 ): Promise<Effects> {
-  const effects = [await wakeTurns(db, limitId)];
+  const effects = [await wakeOrderedKeys(db, limitId)];
   for (let woken = 0; woken < most; woken += LEASE_BATCH_MAX) {
     const round = await wakeOnce(db, limitId);
     if ((round.requeuedLaneIds ?? []).length === 0) break;

@@ -33,7 +33,7 @@ export function sharedOrdersOf(limits: readonly JobLimit[]): readonly JobLimit[]
 }
 
 /** Older code and clients know no `sharedAs`, so a definition without it does not leave the order. */
-export function keepingShare<Limit extends JobLimit>(
+export function keepingSharedOrder<Limit extends JobLimit>(
   limit: Limit,
   stored: readonly JobLimit[],
 ): Limit {

@@ -12,14 +12,14 @@ function firstTurns(key: Statement, most: Statement): Statement {
 }
 
 /** One such turn of a row called `job`, as JSON. */
-export const batchedTurn = sql`(
+export const batchedTicket = sql`(
   select json_build_object('key', key, 'position', position::text)
     from (select key, position from baton.job_turn where job.permits is not null and job_id = job.id offset 0) as own
    where ${countsBatches(sql`key`)}
    order by key limit 1)`;
 
 /** The ids of the jobs that could share a batch with the first of a key; null unless that one is about to start. */
-export function turnsBatchedWith(key: Statement, firstId: Statement): Statement {
+export function ticketsBatchedWith(key: Statement, firstId: Statement): Statement {
   return sql`case when ${countsBatches(key)} then (
     select ${firstTurns(
       key,
@@ -32,7 +32,7 @@ export function turnsBatchedWith(key: Statement, firstId: Statement): Statement 
 }
 
 /** The ids of the first jobs of locked keys, in their order. */
-export function turnLines(
+export function ticketQueues(
   tx: Db,
   wanted: readonly { readonly key: string; readonly most: number }[],
 ): Promise<readonly { readonly key: string; readonly ids: readonly string[] }[]> {

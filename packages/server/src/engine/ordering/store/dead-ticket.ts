@@ -7,7 +7,13 @@ import type { Blocker } from "../domain/blocker.ts";
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { expiryOf } from "../../jobs/store/event.ts";
 import { errorMember } from "../../jobs/store/error-fingerprint.ts";
-import { isAsked, isAskedTask, isAskedWork, namespaceName, type RiskRow } from "../../risks/store/risk.ts";
+import {
+  isAsked,
+  isAskedTask,
+  isAskedWork,
+  namespaceName,
+  type RiskRow,
+} from "../../risks/store/risk.ts";
 import { firstOf, whenDeadOf } from "./ticket.ts";
 
 interface RunStep {
@@ -40,7 +46,7 @@ export const DECLARED_STEPS = { release: -1, keep: -2 } as const;
  * @param declared the steps that have just failed and have `keyOnFailure`
  * @returns the runs that got any
  */
-export async function deadTurnAdopt(
+export async function deadTicketAdopt(
   tx: Db,
   runIds: readonly string[],
   children: readonly (RunStep & { readonly childId: string })[],
@@ -85,7 +91,7 @@ export async function deadTurnAdopt(
  * @param handled of these runs; without a step, all of its run, or with `sparesKept` all but those that their steps keep
  * @returns the keys of all these turns
  */
-export async function deadTurnPass(
+export async function deadTicketRelease(
   tx: Db,
   runIds: readonly string[],
   handled: readonly Handled[],
@@ -143,7 +149,7 @@ const jobsBehind = sql`
  * The live runs that hold dead turns, and wait behind the dead turn of another such run. It leaves out a wait that can end by itself: the
  * job has a deadline, or the run has a timer, as in a race against a sleep.
  */
-export function deadTurnWaits(db: Db): Promise<
+export function deadTicketWaits(db: Db): Promise<
   readonly {
     readonly runId: string;
     readonly holderId: string;
@@ -179,7 +185,7 @@ export function deadTurnWaits(db: Db): Promise<
  *
  * @param tx has locked the key @returns whether it has
  */
-export async function deadTurnLend(
+export async function deadTicketLend(
   tx: Db,
   { runId, jobId, key }: { readonly runId: string; readonly jobId: string; readonly key: string },
 ): Promise<boolean> {
@@ -194,7 +200,7 @@ export async function deadTurnLend(
 }
 
 /** Gives lent turns back to their holders, once the run that has passed has no job left in their keys. @returns these keys */
-export async function deadTurnReclaim(db: Db): Promise<readonly string[]> {
+export async function deadTicketReclaim(db: Db): Promise<readonly string[]> {
   const rows = await db.query<{ readonly key: string }>(sql`
     update baton.job_turn
        set passed_by = holder_id, is_lent = false

@@ -11,7 +11,7 @@ import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobState } from "../../jobs/domain/job.ts";
-import { turnsBatchedWith } from "./batched-ticket.ts";
+import { ticketsBatchedWith } from "./batched-ticket.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 
 /** Subtracted from a position, it makes that negative. */
@@ -20,7 +20,7 @@ const FRONT = sql`(1::bigint << 61)`;
 const createdPosition = sql`(extract(epoch from job.created_at) * 1000000)::bigint`;
 
 /** Of a row called `job`. */
-export const hasTurn = sql`case when job.permits is null then false else exists (select from baton.job_turn where job_id = job.id offset 0) end`;
+export const hasTicket = sql`case when job.permits is null then false else exists (select from baton.job_turn where job_id = job.id offset 0) end`;
 
 /** The id of the job whose turn it is. A run that goes on after its dead job has that job's turn. */
 export function firstOf(key: Statement): Statement {
@@ -41,7 +41,7 @@ export function whenDeadOf(key: Statement): Statement {
  * @param jobIds in their order, inserted or locked by this transaction
  * @param place of the others: behind all jobs of their keys, even if the clock was set back; or by the time of their creation
  */
-export async function turnTake(
+export async function ticketTake(
   tx: Db,
   jobIds: readonly string[],
   place: "last" | "created",
@@ -83,7 +83,7 @@ export async function turnTake(
  *
  * @returns the keys of these turns
  */
-export async function turnInherit(tx: Db, jobIds: readonly string[]): Promise<readonly string[]> {
+export async function ticketInherit(tx: Db, jobIds: readonly string[]): Promise<readonly string[]> {
   const rows = await tx.query<{ readonly key: string }>(
     sql`
     with pair as materialized (
@@ -122,7 +122,7 @@ const WORK = sql`
   (select task from baton.lane where lane.id = job.lane_id) as task,
   array(select key from baton.job_turn where job_id = job.id order by key) as keys`;
 
-export interface TurnEnd {
+export interface TicketEnd {
   readonly jobId: string;
   /** Absent: it is tried again. */
   readonly state?: JobState | undefined;
@@ -134,9 +134,9 @@ export interface TurnEnd {
  * @param hasRun whether these are the ends of attempts
  * @returns their keys
  */
-export async function turnEnd(
+export async function ticketEnd(
   tx: Db,
-  ends: readonly TurnEnd[],
+  ends: readonly TicketEnd[],
   hasRun: boolean,
 ): Promise<readonly string[]> {
   const idsIn = (wanted: JobState | undefined): Statement =>
@@ -159,7 +159,7 @@ export async function turnEnd(
 }
 
 /** Ends the turns of a dead job, which retention may have deleted. @returns their keys */
-export async function turnSkip(
+export async function ticketSkip(
   tx: Db,
   namespaceId: number,
   jobId: string,
@@ -175,7 +175,7 @@ export async function turnSkip(
 }
 
 /** Ends the turns of dead jobs whose limits no longer let them block. */
-export async function turnUnblock(db: Db): Promise<void> {
+export async function ticketUnblock(db: Db): Promise<void> {
   await db.query(
     sql`delete from baton.job_turn where is_dead and ${whenDeadOf(sql`key`)} is distinct from 'block'`,
     "turn_unblock",
@@ -183,7 +183,7 @@ export async function turnUnblock(db: Db): Promise<void> {
 }
 
 /** Forgets the turns of deleted limits. @returns how many of at most `limit` */
-export async function turnPrune(db: Db, limit: number): Promise<number> {
+export async function ticketPrune(db: Db, limit: number): Promise<number> {
   const rows = await db.query(sql`
     delete from baton.job_turn
      where ctid = any(array(select ctid from baton.job_turn
@@ -198,7 +198,7 @@ export async function turnPrune(db: Db, limit: number): Promise<number> {
  *
  * @returns the lanes of these jobs
  */
-export async function turnWake(
+export async function ticketWake(
   db: Db,
   keys: readonly string[],
   most: number,
@@ -213,7 +213,7 @@ export async function turnWake(
       select job.id
         from line
        -- "is true" keeps the planner from searching all jobs that wait for the key.
-       cross join lateral (select id from baton.job where id = any(line.first_id || ${turnsBatchedWith(sql`line.key`, sql`line.first_id`)})
+       cross join lateral (select id from baton.job where id = any(line.first_id || ${ticketsBatchedWith(sql`line.key`, sql`line.first_id`)})
                               and (waits_for = line.awaited) is true
                               for update skip locked) as job
        union all

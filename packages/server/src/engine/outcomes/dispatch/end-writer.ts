@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { isolate } from "../../../db/isolate.ts";
-import { setAsideClear, setAsideNote } from "../../background/store/quarantine.ts";
+import { quarantineClear, quarantineNote } from "../../background/store/quarantine.ts";
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { Batcher } from "../../../base/batcher.ts";
 import {
@@ -210,10 +210,10 @@ export class EndWriter {
     const { db, onError } = this.#options;
     onError(error);
     const note = { loop: "outcomes", item: `job ${end.jobId}`, error, isRetried: true };
-    const waitMs = await withEndlessRetry(db, () => setAsideNote(db, note), onError);
+    const waitMs = await withEndlessRetry(db, () => quarantineNote(db, note), onError);
     await sleep(waitMs, undefined, { signal: db.abandoned, ref: false });
     const stale = await this.write([end]);
-    await setAsideClear(db, note.loop, note.item).catch(onError);
+    await quarantineClear(db, note.loop, note.item).catch(onError);
     return stale;
   }
 }

@@ -22,7 +22,7 @@ import { undoLeases } from "../transactions/undo-leases.ts";
 import type { JobSpans } from "../../workers/dispatch/job-spans.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { HeldAttempt, WorkerSession } from "../../workers/dispatch/worker-session.ts";
+import type { LeasedAttempt, WorkerSession } from "../../workers/dispatch/worker-session.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { EndWriter, type EndWriterOptions } from "./end-writer.ts";
 
@@ -90,9 +90,9 @@ export class Outcomes {
   ): Promise<readonly AttemptRef[]> {
     const nowMs = this.#options.now();
     const unknown: AttemptOutcome[] = [];
-    const ended: HeldAttempt[] = [];
+    const ended: LeasedAttempt[] = [];
     const ends: AttemptEnd[] = [];
-    const unstarted: HeldAttempt[] = [];
+    const unstarted: LeasedAttempt[] = [];
     for (const outcome of outcomes) {
       const held = session.find(outcome.jobId, outcome.attempt);
       if (held === undefined) {
@@ -158,7 +158,7 @@ export class Outcomes {
   }
 
   /** @throws AppError unavailable when the commit is in doubt: that ends the stream, and the worker's next connection settles it */
-  async #undo(session: WorkerSession, attempts: readonly HeldAttempt[]): Promise<void> {
+  async #undo(session: WorkerSession, attempts: readonly LeasedAttempt[]): Promise<void> {
     const { db, owners, announce } = this.#options;
     const jobs = attempts.map(({ jobId, attempt, owner }) => ({ id: jobId, attempt, owner }));
     try {
@@ -181,7 +181,7 @@ export class Outcomes {
   }
 
   /** Ends an attempt in its worker's place. */
-  end(session: WorkerSession, held: HeldAttempt, reported: ReportedOutcome): void {
+  end(session: WorkerSession, held: LeasedAttempt, reported: ReportedOutcome): void {
     this.#options.workers.letGo(session, held, this.#options.now());
     const { jobId, attempt } = held;
     this.#writer
@@ -262,7 +262,7 @@ export class Outcomes {
   /** What follows from an outcome. @param known of the attempt, as its session holds it or as its row says */
   #decide(
     session: WorkerSession,
-    known: HeldAttempt | (EndedAttempt & Pick<HeldAttempt, "options" | "owner" | "permits">),
+    known: LeasedAttempt | (EndedAttempt & Pick<LeasedAttempt, "options" | "owner" | "permits">),
     outcome: AttemptOutcome,
     laneId: number,
   ): AttemptEnd {
@@ -327,7 +327,7 @@ function refOf({ jobId, attempt }: AttemptRef): AttemptRef {
   return { jobId, attempt };
 }
 
-function endedOf(held: HeldAttempt, { lanes, now }: OutcomesOptions): EndedAttempt {
+function endedOf(held: LeasedAttempt, { lanes, now }: OutcomesOptions): EndedAttempt {
   return {
     attempt: held.attempt,
     failureCount: held.failureCount,

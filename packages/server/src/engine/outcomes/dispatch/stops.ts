@@ -15,7 +15,11 @@ import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import { jobHeard } from "../store/job-notes.ts";
 import type { StopNotice } from "../../jobs/transactions/effects.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { HeldAttempt, StopReason, WorkerSession } from "../../workers/dispatch/worker-session.ts";
+import type {
+  LeasedAttempt,
+  StopReason,
+  WorkerSession,
+} from "../../workers/dispatch/worker-session.ts";
 import { CATCH_UP_MS } from "../../workers/dispatch/stream-reading.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import type { Outcomes } from "./outcomes.ts";
@@ -50,7 +54,7 @@ export class Stops {
   }
 
   /** Takes note of an attempt that is held, started, heard of or told to stop from now on. */
-  watch(held: HeldAttempt): void {
+  watch(held: LeasedAttempt): void {
     this.#wakeAt(this.#dueAtMs(held));
   }
 
@@ -85,7 +89,7 @@ export class Stops {
     this.#timerAtMs = Number.POSITIVE_INFINITY;
     let nextMs = Number.POSITIVE_INFINITY;
     const abandoned = new Set<number>();
-    const silent = new Map<HeldAttempt, WorkerSession>();
+    const silent = new Map<LeasedAttempt, WorkerSession>();
     for (const session of this.#options.workers.all()) {
       for (const held of session.held.values()) {
         const dueAtMs = this.#dueAtMs(held);
@@ -129,7 +133,7 @@ export class Stops {
 
   /** Workers that poll send heartbeats to any server: stops only the attempts of which no other one has heard. */
   async #stopSilent(
-    silent: ReadonlyMap<HeldAttempt, WorkerSession>,
+    silent: ReadonlyMap<LeasedAttempt, WorkerSession>,
     askedAtMs: number,
   ): Promise<void> {
     const { db, now } = this.#options;
@@ -146,7 +150,7 @@ export class Stops {
     }
   }
 
-  #stop(session: WorkerSession, held: HeldAttempt, reason: StopReason, message: string): void {
+  #stop(session: WorkerSession, held: LeasedAttempt, reason: StopReason, message: string): void {
     const graceMs =
       held.options?.cancelGraceMs ??
       this.#options.lanes.task(held.lane.namespaceId, held.lane.task)?.cancelGraceMs ??
@@ -162,7 +166,7 @@ export class Stops {
     return this.#options.usualAttemptTimeoutMs?.() ?? ATTEMPT_TIMEOUT_MS_DEFAULT;
   }
 
-  #dueAtMs(held: HeldAttempt): number {
+  #dueAtMs(held: LeasedAttempt): number {
     if (held.stop !== undefined) {
       const overdueMs = held.isOverdue === true ? OVERDUE_MS_MAX : 0;
       return held.stop.endsAtMs + overdueMs + (held.transfer ? TRANSFER_MS_MAX : 0);
@@ -177,7 +181,7 @@ export class Stops {
   }
 
   /** What happens to an attempt that is due and was not told to stop. */
-  #dueReason(held: HeldAttempt): StopReason {
+  #dueReason(held: LeasedAttempt): StopReason {
     if (held.isCancelRequested) return "cancelled";
     const dueAtMs = this.#dueAtMs(held);
     if (dueAtMs === held.deadlineAtMs) return "deadline_exceeded";
@@ -209,13 +213,13 @@ export class Stops {
 }
 
 /** The time of a transfer is not the handler's. */
-function afterTransfer(atMs: number, transfer: HeldAttempt["transfer"]): number {
+function afterTransfer(atMs: number, transfer: LeasedAttempt["transfer"]): number {
   if (transfer === undefined) return atMs;
   return Math.max(atMs, transfer.sinceMs + (transfer.isUnderWay ? TRANSFER_MS_MAX : 0));
 }
 
 function timesOutAtMs(
-  { options, startedAtMs, transfer }: HeldAttempt,
+  { options, startedAtMs, transfer }: LeasedAttempt,
   task: TaskDefinition | undefined,
   usualMs: number,
 ): number {
@@ -227,7 +231,7 @@ function timesOutAtMs(
 }
 
 function fallsSilentAtMs(
-  { options, startedAtMs, heardAtMs, transfer }: HeldAttempt,
+  { options, startedAtMs, heardAtMs, transfer }: LeasedAttempt,
   task: TaskDefinition | undefined,
 ): number {
   if (startedAtMs === undefined) return Number.POSITIVE_INFINITY;

@@ -14,7 +14,7 @@ import { FATAL_TIMEOUT } from "../../jobs/domain/retry.ts";
 import { ALONE_CRASHES, HARMLESS_LOSSES } from "../../lease/domain/poison-jobs.ts";
 import { runningBatch } from "../../jobs/store/batch-membership.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
-import { hasTurn } from "../../ordering/store/ticket.ts";
+import { hasTicket } from "../../ordering/store/ticket.ts";
 import { incidentInsert } from "../../risks/store/risk.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "../../jobs/store/fence.ts";
 import { startByBeforeLease } from "../../lease/store/lease-transition.ts";
@@ -249,7 +249,7 @@ export function jobEnd(
     ),
     told as (${insertJobEvents(sql`moved`, state)}
     )
-    select id, lane_id, attempt, error, run_id, step, branch, schedule_id, permits, ${hasTurn} as has_turn,
+    select id, lane_id, attempt, error, run_id, step, branch, schedule_id, permits, ${hasTicket} as has_turn,
            options->'idempotent' = 'false' as is_at_most_once
       from moved as job`);
 }

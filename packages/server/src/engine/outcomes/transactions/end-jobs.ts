@@ -10,7 +10,7 @@ import type { Permits } from "../../limits/domain/job-limit.ts";
 import { fenceOf, type AttemptRef, type Owner } from "../../jobs/domain/job.ts";
 import type { EndedAttempt } from "../domain/outcome.ts";
 import type { RetryPolicy } from "../../jobs/domain/retry.ts";
-import { SUSPECT_CRASHES } from "../../lease/domain/poison-jobs.ts";
+import { POISON_CRASHES } from "../../lease/domain/poison-jobs.ts";
 import type { AttemptKey } from "../../jobs/store/fence.ts";
 import {
   attemptOwned,
@@ -23,9 +23,9 @@ import {
   type Ownership,
   type RescheduledAttempt,
 } from "../store/job-finish.ts";
-import type { HeldJob } from "../../lease/store/job-lease.ts";
+import type { RunningJob } from "../../lease/store/job-lease.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
-import { turnEnd } from "../../ordering/store/ticket.ts";
+import { ticketEnd } from "../../ordering/store/ticket.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import {
   lockOwners,
@@ -34,8 +34,13 @@ import {
   type EndedJob,
   type JobOwners,
 } from "../../jobs/transactions/job-owner.ts";
-import { closeKeys, givePermitsBack, keepPlaces, replaceInLine } from "../../limits/transactions/permits.ts";
-import { passTurns } from "../../ordering/transactions/tickets.ts";
+import {
+  closeKeys,
+  givePermitsBack,
+  keepReservations,
+  queueReplacements,
+} from "../../limits/transactions/permits.ts";
+import { passTickets } from "../../ordering/transactions/tickets.ts";
 
 /** How an attempt ends, as it was decided. */
 export type AttemptEnd = Pick<EndedJob, "isAtMostOnce" | "cause"> & {
@@ -64,7 +69,7 @@ export interface EndedAttempts {
 }
 
 /** What a decision needs to know of a running row. @param retry unless the job brings its own */
-export function endedAttempt(row: HeldJob, retry: RetryPolicy): EndedAttempt {
+export function endedAttempt(row: RunningJob, retry: RetryPolicy): EndedAttempt {
   return {
     attempt: row.attempt,
     failureCount: row.failure_count,
@@ -147,9 +152,9 @@ export async function endIdleJobs(
   });
   const endedIds = rows.map((row) => row.id);
   const ordered = rows.filter((row) => row.has_turn).map(({ id }) => ({ jobId: id, state }));
-  const passed = await passTurns(tx, ordered);
+  const passed = await passTickets(tx, ordered);
   const reaction = await reactToEnds(tx, owners, owned);
-  const returning = await replaceInLine(tx, rows);
+  const returning = await queueReplacements(tx, rows);
   const endings = rows.map((row) => ({ laneId: row.lane_id, state }));
   const effects = [{ changedJobIds: endedIds, endings }, passed, reaction, returning];
   return { endedIds, effects: mergeEffects(effects) };
@@ -196,7 +201,7 @@ async function endLimited(tx: Transaction, ends: readonly Finish[]): Promise<End
     finish(tx, ends, "limited"),
   ]);
   const endings = matching(ends, unmatched);
-  await turnEnd(tx.unawaited(), endings, true);
+  await ticketEnd(tx.unawaited(), endings, true);
   const returning = await givePermitsBack(tx, running);
   return { unmatched, effects: mergeEffects([{ endings }, returning]) };
 }
@@ -262,13 +267,13 @@ async function endAttended(
   const endings = [...moved.endings, ...finished];
   const isLimited = running.some(({ permits }) => permits !== null);
   // Before the owners react, which may go on past a dead job or repeat it.
-  if (isLimited) await turnEnd(tx.unawaited(), endings, true);
+  if (isLimited) await ticketEnd(tx.unawaited(), endings, true);
   const [, reaction] = await Promise.all([
     // Sent first: what the owners write can be rolled back without it.
     finish(tx, finished, "owned"),
     reactToEnds(tx, owners, finished.filter(hasOwner)),
   ]);
-  if (isLimited) await keepPlaces(tx, moved.endings);
+  if (isLimited) await keepReservations(tx, moved.endings);
   const returning = await givePermitsBack(tx, running);
   const closing = await closeKeys(tx, matched);
   return {
@@ -355,7 +360,7 @@ function isOwnedAlone(end: AttemptEnd): end is OwnedFinish {
 }
 
 function mayBeSuspect({ outcome, lostCount }: Reschedule): boolean {
-  return outcome === "lost" && lostCount >= SUSPECT_CRASHES;
+  return outcome === "lost" && lostCount >= POISON_CRASHES;
 }
 
 function isFinish(end: AttemptEnd): end is Finish {

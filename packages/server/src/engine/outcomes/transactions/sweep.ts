@@ -3,18 +3,18 @@ import { ALL, type Among } from "../../../db/among.ts";
 import { isolate } from "../../../db/isolate.ts";
 import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
 import { lanesAtMostOnce } from "../../queues/store/lane.ts";
-import { setAsideNote } from "../../background/store/quarantine.ts";
+import { quarantineNote } from "../../background/store/quarantine.ts";
 import type { Database } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { decideOutcome, GIVEN_BACK, type ReportedOutcome } from "../domain/outcome.ts";
 import type { RetryPolicy } from "../../jobs/domain/retry.ts";
 import { jobExpired, jobLockExpired } from "../../jobs/store/job-change.ts";
-import { jobHeldAmong } from "../../lease/store/job-lease.ts";
+import { jobLeasedAmong } from "../../lease/store/job-lease.ts";
 import { leaseBatchRestore, leaseBatchTake } from "../../jobs/store/lease-batch.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
 import {
   workerEventInsert,
-  workerGoneHolding,
+  workerGoneWithLeases,
   workerLeave,
   workerTakeLost,
   workerWasLost,
@@ -88,7 +88,7 @@ export function reapGoneWorker(
   among: Among = ALL,
 ): Promise<ReapReport> {
   return database.transaction(async (tx) => {
-    const gone = await workerGoneHolding(tx, 1, among);
+    const gone = await workerGoneWithLeases(tx, 1, among);
     // A lost worker also keeps the jobs that `takeBack` has set aside, and those it did start.
     const mayHaveBegun = gone[0] && (await workerWasLost(tx, gone[0].id));
     return takeBack(tx, owners, gone, { ...GIVEN_BACK, mayHaveBegun, isUnstarted: !mayHaveBegun });
@@ -143,7 +143,7 @@ async function takeBack(
     async ({ jobId }, error) => {
       // It stays with its worker, where `reapGoneWorker` finds it.
       await leaseBatchRestore(tx, jobId);
-      await setAsideNote(tx, {
+      await quarantineNote(tx, {
         loop: "reap_gone_workers",
         item: `job ${jobId}`,
         error,
@@ -166,7 +166,7 @@ async function endsOf(
   workerId: number,
   outcome: ReportedOutcome,
 ): Promise<readonly AttemptEnd[]> {
-  const rows = await jobHeldAmong(tx, workerId, await leaseBatchTake(tx, workerId));
+  const rows = await jobLeasedAmong(tx, workerId, await leaseBatchTake(tx, workerId));
   if (rows.length === 0) return [];
   const lanes = await lanesAtMostOnce(tx, [...new Set(rows.map((row) => row.lane_id))], workerId);
   return rows.map((row) => {

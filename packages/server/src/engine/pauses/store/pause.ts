@@ -8,7 +8,7 @@ import type { Pausable, PausableKind, Pause } from "../domain/pause.ts";
  * The condition that the jobs of a row called `lane` must not start: they are paused, or not all of them have their changed limits yet.
  * The trigger `limit_change_release` repeats the condition on pauses.
  */
-export const isLaneHeld: Statement = sql`(exists (
+export const isLanePaused: Statement = sql`(exists (
              select from baton.pause
               where pause.namespace_id = lane.namespace_id
                 and (pause.kind = 'namespace'
@@ -141,11 +141,11 @@ export function pauseNextOver(
 }
 
 /** Notes in the lanes of a namespace which of them are held now. */
-export async function laneHoldsRefresh(tx: Db, namespaceId: number): Promise<void> {
+export async function lanePausesRefresh(tx: Db, namespaceId: number): Promise<void> {
   await tx.query(sql`
     update baton.lane
        set is_held = not is_held
-     where namespace_id = ${namespaceId} and is_held <> ${isLaneHeld}`);
+     where namespace_id = ${namespaceId} and is_held <> ${isLanePaused}`);
 }
 
 /** Wakes the live runs of a workflow that was paused. */
@@ -206,6 +206,6 @@ function toPause({ reason, until, then_stops: thenStops, ...row }: PauseRow): Pa
 }
 
 /** The lanes whose jobs a pause keeps from starting, of all namespaces. */
-export function laneHeld(db: Db): Promise<readonly { readonly id: number }[]> {
+export function lanePaused(db: Db): Promise<readonly { readonly id: number }[]> {
   return db.query(sql`select id from baton.lane where is_held`, "lane_held");
 }

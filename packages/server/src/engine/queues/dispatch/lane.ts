@@ -1,6 +1,6 @@
 import { Outage } from "../domain/batch-outage.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
-import { readWants, type Wants } from "../../jobs/domain/worker-selector.ts";
+import { readSelector, type WorkerSelector } from "../../jobs/domain/worker-selector.ts";
 import type { LaneRow } from "../store/lane.ts";
 import { LeaseStart } from "../../lease/dispatch/lease-start.ts";
 
@@ -15,7 +15,7 @@ export class Lane {
   readonly namespaceId: number;
   readonly queue: string;
   readonly task: string;
-  readonly wants: Wants;
+  readonly wants: WorkerSelector;
   /** Slots of a worker that each of its jobs takes. */
   readonly slots: number;
   /** Whether it is for jobs with limits. */
@@ -50,7 +50,7 @@ export class Lane {
     this.namespaceId = row.namespaceId;
     this.queue = row.queue;
     this.task = row.task;
-    this.wants = readWants(row.wants);
+    this.wants = readSelector(row.wants);
     this.slots = this.wants.slots ?? 1;
     this.isLimited = row.isLimited;
     this.isFunction = row.task.startsWith(FUNCTION_TASK_PREFIX);

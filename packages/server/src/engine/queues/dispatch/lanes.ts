@@ -19,7 +19,7 @@ import {
 } from "../transactions/make-lanes.ts";
 import { JobLimits } from "../../limits/dispatch/job-limits.ts";
 import { Lane } from "./lane.ts";
-import { laneHeld } from "../../pauses/store/pause.ts";
+import { lanePaused } from "../../pauses/store/pause.ts";
 
 /** A call that waits for new lanes. */
 interface MakeCall {
@@ -76,7 +76,7 @@ export class Lanes {
     this.hasAtMostOnce = false;
     const [lanes, held, tasks] = await Promise.all([
       store.laneList(this.#db, LANES_MAX),
-      laneHeld(this.#db),
+      lanePaused(this.#db),
       store.taskRecent(this.#db, TASKS_MAX),
       this.limits.load(),
     ]);
@@ -94,7 +94,7 @@ export class Lanes {
 
   /** Reads which lanes are held. Jobs of those that no longer are can be leased from now on. */
   async loadHeld(): Promise<void> {
-    this.#setHeld(await laneHeld(this.#db));
+    this.#setHeld(await lanePaused(this.#db));
   }
 
   /** Calls `listener` for each lane that becomes known from now on. */
@@ -269,7 +269,7 @@ export class Lanes {
     return lane;
   }
 
-  #setHeld(rows: Awaited<ReturnType<typeof laneHeld>>): void {
+  #setHeld(rows: Awaited<ReturnType<typeof lanePaused>>): void {
     const held = new Set(rows.map(({ id }) => id));
     for (const lane of this.#byId.values()) lane.setHeld(held.has(lane.id));
   }

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { LineClock } from "./queue-clock.ts";
+import { QueueClock } from "./queue-clock.ts";
 
 describe("LineClock", () => {
   it("dates a place in line by the latest sample before it", () => {
-    const line = new LineClock();
+    const line = new QueueClock();
     line.note(100, 0);
     line.note(200, 60_000);
 
@@ -14,14 +14,14 @@ describe("LineClock", () => {
   });
 
   it("knows nothing of places from before its first sample", () => {
-    const line = new LineClock();
+    const line = new QueueClock();
     line.note(100, 0);
 
     assert.equal(line.mostAgoMs(100, 90_000), Number.POSITIVE_INFINITY);
   });
 
   it("keeps the oldest sample however many come", () => {
-    const line = new LineClock();
+    const line = new QueueClock();
     for (let step = 0; step < 10_000; step += 1) line.note(step, step * 5_000);
 
     assert.equal(line.mostAgoMs(1, 50_000_000), 50_000_000);

@@ -6,7 +6,7 @@ const SAMPLES_MAX = 1_000;
  * Tells for how long jobs have been in line. Their rows say only when they were submitted, which for delayed jobs and
  * retries was long before. But places in line are given out in ascending order, so samples of the latest one date them all.
  */
-export class LineClock {
+export class QueueClock {
   #samples: { readonly position: number; readonly atMs: number }[] = [];
 
   /** @param position the latest that was given out at `nowMs` */

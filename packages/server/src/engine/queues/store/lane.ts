@@ -7,7 +7,7 @@ import type { TaskDefinition } from "../domain/task-view.ts";
 import { ANYWHERE } from "../../jobs/domain/worker-selector.ts";
 import { running } from "../../jobs/store/lease-batch.ts";
 import { inNamespace } from "../../jobs/store/namespace.ts";
-import { isLaneHeld } from "../../pauses/store/pause.ts";
+import { isLanePaused } from "../../pauses/store/pause.ts";
 
 /** Slots that each job of a lane takes. */
 export const slotsTaken = sql`(case when lane.wants = '' then 1 else coalesce((lane.wants::json ->> 'slots')::int, 1) end)`;
@@ -77,7 +77,7 @@ export async function laneCreate(
 ): Promise<void> {
   await db.query(sql`
     insert into baton.lane (namespace_id, queue, task, is_limited, wants, is_held)
-    select lane.*, ${isLaneHeld}
+    select lane.*, ${isLanePaused}
       from (select ${namespaceId}::integer as namespace_id, name.queue, name.task, name.is_limited, name.wants
               from ${named(names)}
              order by name.queue, name.task, name.is_limited, name.wants) as lane

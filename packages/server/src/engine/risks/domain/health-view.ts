@@ -21,7 +21,7 @@ export const Loop = resource(
 );
 export type LoopView = View<typeof Loop>;
 
-export const SetAsideItem = resource(
+export const QuarantinedItem = resource(
   {
     loop: Type.String(),
     item: Type.String({ description: "Its kind and id." }),
@@ -37,7 +37,7 @@ export const SetAsideItem = resource(
   },
   { $id: "SetAsideItem", description: "An item that a background loop could not process." },
 );
-export type SetAsideView = View<typeof SetAsideItem>;
+export type QuarantinedView = View<typeof QuarantinedItem>;
 
 const Finding = resource(
   {
@@ -56,7 +56,7 @@ export const Diagnosis = resource(
     risks: Type.Array(refTo(RiskSchema), {
       description: "The subjects and repairs of the findings; at most 10 namespaces of each kind.",
     }),
-    setAside: Type.Array(SetAsideItem, {
+    setAside: Type.Array(QuarantinedItem, {
       description: "The latest first; at most 100 of each loop.",
     }),
   },

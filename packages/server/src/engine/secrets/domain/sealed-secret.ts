@@ -18,7 +18,7 @@ export interface SealedSecret {
 }
 
 /** What a value belongs to: a row that was copied to another name or namespace cannot be decrypted. */
-export interface SecretPlace {
+export interface SecretIdentity {
   readonly namespaceId: number;
   readonly name: string;
 }
@@ -36,7 +36,7 @@ export function readSecretKeys(text: string): readonly SecretKey[] | undefined {
 /** @param nonce random, and never used twice with the same key */
 export function sealSecret(
   key: SecretKey,
-  place: SecretPlace,
+  place: SecretIdentity,
   value: string,
   nonce: Buffer,
 ): SealedSecret {
@@ -48,7 +48,7 @@ export function sealSecret(
 /** @returns undefined when no key fits, or the value was changed */
 export function openSecret(
   keys: readonly SecretKey[],
-  place: SecretPlace,
+  place: SecretIdentity,
   { keyId, sealed }: SealedSecret,
 ): string | undefined {
   const key = keys.find(({ id }) => id === keyId);
@@ -66,6 +66,6 @@ export function openSecret(
   }
 }
 
-function contextOf({ namespaceId, name }: SecretPlace): Buffer {
+function contextOf({ namespaceId, name }: SecretIdentity): Buffer {
   return Buffer.from(`${namespaceId}/${name}`);
 }

@@ -3,10 +3,10 @@ import { LINK_PLACEHOLDER_BEGIN } from "../../../base/secret-text.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
-import type { SealedSecret, SecretPlace } from "../domain/sealed-secret.ts";
+import type { SealedSecret, SecretIdentity } from "../domain/sealed-secret.ts";
 import type { SecretView } from "../domain/secret-view.ts";
 
-export type StoredSecret = SecretPlace & SealedSecret;
+export type StoredSecret = SecretIdentity & SealedSecret;
 
 export function secretList(db: Db, namespaceId: number): Promise<readonly SecretView[]> {
   return db.query(sql`

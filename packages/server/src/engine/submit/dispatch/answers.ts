@@ -6,9 +6,9 @@ import type { SubmitResult } from "../../jobs/domain/job-spec.ts";
 import { debounceKeyOf, fingerprintOf } from "../../jobs/domain/new-job.ts";
 import {
   isRefusal,
-  type Entrant,
+  type Candidate,
   type Refusal,
-  type Verdict,
+  type AdmissionVerdict,
 } from "../transactions/candidate.ts";
 import type { CheckedJob } from "./submit-check.ts";
 
@@ -21,7 +21,10 @@ export function keysOf({ keyed }: CheckedJob): readonly string[] {
   );
 }
 
-export function answerOf(job: CheckedJob, verdict: Verdict | undefined): SubmitResult | AppError {
+export function answerOf(
+  job: CheckedJob,
+  verdict: AdmissionVerdict | undefined,
+): SubmitResult | AppError {
   assert(verdict !== undefined, "each job has a verdict");
   if (isRefusal(verdict)) return refusal(job, verdict);
   const isDuplicate = verdict.kind === "duplicate";
@@ -57,7 +60,10 @@ function refusal(job: CheckedJob, result: Refusal): AppError {
 }
 
 /** @param callerTasks those that its submitter is restricted to */
-export function entrantOf(job: CheckedJob, callerTasks?: ReadonlySet<string>): Entrant<CheckedJob> {
+export function candidateOf(
+  job: CheckedJob,
+  callerTasks?: ReadonlySet<string>,
+): Candidate<CheckedJob> {
   const { keyed, extra, lane } = job;
   if (keyed === undefined) return { job, task: lane.task, callerTasks };
   const debounceKey = debounceKeyOf(keyed);

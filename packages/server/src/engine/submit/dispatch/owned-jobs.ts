@@ -3,16 +3,16 @@ import { newJobId } from "../../../base/job-id.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { PermitsOfJob } from "../../limits/domain/job-limit.ts";
 import { isWithoutDefinition, queueOf, isOrdered } from "../../jobs/domain/new-job.ts";
-import { wantsText } from "../../jobs/domain/worker-selector.ts";
+import { selectorText } from "../../jobs/domain/worker-selector.ts";
 import { jobTakeBack } from "../../jobs/store/job-change.ts";
 import { refersToValues, valuesOwn } from "../../jobs/store/value-owner.ts";
 import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import type { OwnedJob } from "../../jobs/transactions/job-owner.ts";
-import { inheritTurns } from "../../ordering/transactions/tickets.ts";
+import { inheritTickets } from "../../ordering/transactions/tickets.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { Placement } from "./start-jobs.ts";
-import { admitted, type CheckedJob } from "./submit-check.ts";
+import { withTaskDefaults, type CheckedJob } from "./submit-check.ts";
 
 interface NumberedJob extends OwnedJob {
   readonly attemptsBefore?: number | undefined;
@@ -48,7 +48,7 @@ export class OwnedJobs {
       all.map((job) => ({ job })),
       { source: "owner" },
     );
-    const effects = all.some(isOrdered) ? await inheritTurns(tx, all) : NO_EFFECTS;
+    const effects = all.some(isOrdered) ? await inheritTickets(tx, all) : NO_EFFECTS;
     return all.some((job) => job.workerId === undefined)
       ? { ...effects, hasQueued: true }
       : effects;
@@ -60,7 +60,7 @@ export class OwnedJobs {
     const queue = queueOf(spec, task);
     // Nobody is there to be told of a problem: such a job takes the permits that come closest.
     const limits = this.#lanes.limits.of(namespaceId, queue, spec.task).permitsOf(spec, queue);
-    return { queue, limits, wants: wantsText(spec, task), ...job };
+    return { queue, limits, wants: selectorText(spec, task), ...job };
   }
 
   #laneOf({ namespaceId, queue, spec, limits, wants }: PlacedJob): Lane | undefined {
@@ -79,7 +79,7 @@ export class OwnedJobs {
     const known = this.#lanes.task(namespaceId, spec.task);
     const isDefined = known !== undefined && !isWithoutDefinition(known);
     const task = isDefined ? known : { name: spec.task, ...known, ...owned.taskDefaults };
-    const job = admitted(spec, lane, task, owned.limits, id);
+    const job = withTaskDefaults(spec, lane, task, owned.limits, id);
     // A job with nothing but an owner and a key takes the faster insert.
     const refusal = owned.limits.isOpaque === true ? owned.limits.problem?.message : undefined;
     const keyed = ((hasStreams ?? refusal) !== undefined || effectKey !== id) && {

@@ -3,12 +3,8 @@
  * as leased to that slot's worker, so that it starts right after the commit; others are queued.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import {
-  admitJobs,
-  type AdmitOptions,
-  type Admitted,
-} from "../transactions/admit-jobs.ts";
-import { jobsOf, stateOf, type Entrant } from "../transactions/candidate.ts";
+import { admitJobs, type AdmitOptions, type Admitted } from "../transactions/admit-jobs.ts";
+import { jobsOf, stateOf, type Candidate } from "../transactions/candidate.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { JobDelivery } from "../../workers/dispatch/worker-session.ts";
@@ -54,7 +50,7 @@ export class Placement {
    */
   async admit(
     tx: Transaction,
-    entrants: readonly Entrant<CheckedJob>[],
+    entrants: readonly Candidate<CheckedJob>[],
     { defer = (deliver) => deliver(), ...admission }: Admission,
   ): Promise<Admitted["verdicts"]> {
     const { idempotencyMs, announce } = this.#options;

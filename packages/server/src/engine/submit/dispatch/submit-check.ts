@@ -16,7 +16,7 @@ import {
   repeatedKey,
 } from "../../jobs/domain/new-job.ts";
 import type { TaskDefinition } from "../../queues/domain/task-view.ts";
-import { wantsText } from "../../jobs/domain/worker-selector.ts";
+import { selectorText } from "../../jobs/domain/worker-selector.ts";
 import type { NewJob } from "../store/job-insert.ts";
 import type { LaneName } from "../../queues/store/lane.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
@@ -100,12 +100,12 @@ export class SubmitCheck {
       const queue = queueOf(spec, task);
       const limits = this.#permitsOf(namespaceId, spec, queue);
       const { permits, problem } = limits;
-      const wants = wantsText(spec, task);
+      const wants = selectorText(spec, task);
       const lane = lanes.find(namespaceId, queue, spec.task, permits !== undefined, wants);
       if (lane === undefined || task === undefined || (problem ?? this.#problem(spec))) {
         return undefined;
       }
-      jobs.push(admitted(spec, lane, task, limits));
+      jobs.push(withTaskDefaults(spec, lane, task, limits));
       hasSchema ||= task.inputSchema !== undefined;
     }
     if (!hasSchema) return jobs;
@@ -149,7 +149,7 @@ export class SubmitCheck {
       const queue = queueOf(spec, task);
       const found = this.#permitsOf(namespaceId, spec, queue);
       if (found.problem !== undefined) problems.push({ index, error: refusalOf(found.problem) });
-      return { queue, wants: wantsText(spec, task), ...found };
+      return { queue, wants: selectorText(spec, task), ...found };
     });
     const names = runnable.map(({ spec }, place) => ({
       queue: permits[place]?.queue ?? DEFAULT_QUEUE,
@@ -207,7 +207,7 @@ export class SubmitCheck {
     const isLimited = limits?.permits !== undefined;
     const lane = name && lanes.find(namespaceId, name.queue, name.task, isLimited, name.wants);
     if (lane === undefined || task === undefined) throw new Error(`${spec.task} was not looked up`);
-    return admitted(spec, lane, task, limits);
+    return withTaskDefaults(spec, lane, task, limits);
   }
 
   #permitsOf(namespaceId: number, spec: JobSpec, queue: string): PermitsOfJob {
@@ -240,7 +240,7 @@ export function isDelayed({ extra }: CheckedJob): boolean {
 }
 
 /** A checked job, filled in with what its task's definition says. */
-export function admitted(
+export function withTaskDefaults(
   spec: JobSpec,
   lane: Lane,
   task: TaskDefinition,

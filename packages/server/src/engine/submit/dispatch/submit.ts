@@ -22,9 +22,9 @@ import { valuesOwn, refersToValues } from "../../jobs/store/value-owner.ts";
 import { requireValues } from "../../jobs/dispatch/require-values.ts";
 import type { Receipt } from "../../jobs/store/receipt.ts";
 import { inOwnCommit } from "../transactions/admit-jobs.ts";
-import { isRefusal, type Verdict } from "../transactions/candidate.ts";
+import { isRefusal, type AdmissionVerdict } from "../transactions/candidate.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
-import { answerOf, entrantOf, keysOf } from "./answers.ts";
+import { answerOf, candidateOf, keysOf } from "./answers.ts";
 import type { Placement } from "./start-jobs.ts";
 import { requireOrder } from "./require-order.ts";
 import type { Caller, CheckedJob, SubmitCall, SubmitCheck } from "./submit-check.ts";
@@ -161,13 +161,13 @@ export class Submissions {
   async #admit(calls: readonly SubmitCall[], doubt: Doubt): Promise<() => void> {
     const { db, placement, onError } = this.#options;
     const entrants = calls.flatMap(({ jobs, callerTasks }) =>
-      jobs.map((job) => entrantOf(job, callerTasks)),
+      jobs.map((job) => candidateOf(job, callerTasks)),
     );
     const defer =
       calls.length === 1 && this.#pace.answersFirst(calls[0]?.jobs ?? [])
         ? (deliver: () => void) => void setImmediate().then(deliver).catch(onError)
         : undefined;
-    const receiptsOf = (all: readonly Verdict[]): readonly Receipt[] =>
+    const receiptsOf = (all: readonly AdmissionVerdict[]): readonly Receipt[] =>
       byCall(calls, all, receiptsOfCall).flat();
     const verdicts = await withRetry(db, (isRetry) => {
       if (isRetry) doubt.workerIds ??= new Set(entrants.flatMap(({ job }) => job.workerId ?? []));
@@ -202,8 +202,8 @@ function roundsOf(calls: readonly SubmitCall[]): readonly (readonly SubmitCall[]
 /** @param verdicts of the jobs of all calls, in order */
 function byCall<Result>(
   calls: readonly SubmitCall[],
-  verdicts: readonly Verdict[],
-  take: (call: SubmitCall, own: readonly Verdict[]) => Result,
+  verdicts: readonly AdmissionVerdict[],
+  take: (call: SubmitCall, own: readonly AdmissionVerdict[]) => Result,
 ): readonly Result[] {
   let end = 0;
   return calls.map((call) => take(call, verdicts.slice(end, (end += call.jobs.length))));
@@ -211,7 +211,7 @@ function byCall<Result>(
 
 function answersOf(
   { jobs }: SubmitCall,
-  verdicts: readonly Verdict[],
+  verdicts: readonly AdmissionVerdict[],
 ): { readonly results: readonly SubmitResult[]; readonly problems: readonly BadJob[] } {
   const results: SubmitResult[] = [];
   const problems: BadJob[] = [];
@@ -224,7 +224,10 @@ function answersOf(
 }
 
 /** @throws AppError bulk_rejected, because a call is accepted whole. The other calls of its batch are then written without it */
-function receiptsOfCall(call: SubmitCall, verdicts: readonly Verdict[]): readonly Receipt[] {
+function receiptsOfCall(
+  call: SubmitCall,
+  verdicts: readonly AdmissionVerdict[],
+): readonly Receipt[] {
   const { jobs, requestId } = call;
   const isRefused = verdicts.some(isRefusal);
   if (isRefused && jobs.length > 1) refuseBadJobs(answersOf(call, verdicts).problems, jobs.length);

@@ -8,7 +8,7 @@ import { sql } from "../../../db/sql.ts";
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import type { Permits } from "../../limits/domain/job-limit.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
-import { hasTurn } from "../../ordering/store/ticket.ts";
+import { hasTicket } from "../../ordering/store/ticket.ts";
 import type { NewJob } from "./job-insert.ts";
 
 export interface DebounceClaim {
@@ -46,7 +46,7 @@ const liveHolders = sql`array(
                or exists (select from baton.run where run.id = holder.id offset 0))`;
 
 /** Gives locked keys to new jobs. @returns by the ids of those that have any, the unfinished earlier holders */
-export async function debounceHold(
+export async function debounceAssign(
   tx: Db,
   namespaceId: number,
   claims: readonly DebounceClaim[],
@@ -121,7 +121,7 @@ export function jobReplace(
                select least(baton.clock() + coalesce((extra->>'delayMs')::bigint, 0) * interval '1 ms',
                             job.created_at + (extra->>'maxDelayMs')::bigint * interval '1 ms') as run_at) as due
        where job.id = any(array(select id from given))
-         and job.state <> 'running' and not ${hasTurn}
+         and job.state <> 'running' and not ${hasTicket}
          and (not extra ? 'caps' or job.permits::jsonb = extra->'permits')
        order by job.id
          for no key update of job

@@ -50,7 +50,7 @@ export interface IdempotencyClaim extends Fingerprints {
   readonly jobId: string;
 }
 
-export interface HeldKey {
+export interface TakenKey {
   readonly key: string;
   readonly fingerprint: string;
   readonly unordered_fingerprint: string | null;
@@ -58,7 +58,7 @@ export interface HeldKey {
 }
 
 /** Whether a key is held for the same request. */
-export function isHeldFor(holder: HeldKey, { fingerprint, unordered }: Fingerprints): boolean {
+export function isTakenFor(holder: TakenKey, { fingerprint, unordered }: Fingerprints): boolean {
   return (
     holder.fingerprint === fingerprint || holder.unordered_fingerprint === unordered + holder.job_id
   );
@@ -100,12 +100,12 @@ export async function idempotencyClaim(
 }
 
 /** Who holds these keys. */
-export function idempotencyHeld(
+export function idempotencyTaken(
   tx: Db,
   namespaceId: number,
   keys: readonly string[],
-): Promise<readonly HeldKey[]> {
-  return tx.query<HeldKey>(sql`
+): Promise<readonly TakenKey[]> {
+  return tx.query<TakenKey>(sql`
     select key, fingerprint, unordered_fingerprint, job_id
       from baton.idempotency
      where namespace_id = ${namespaceId} and key = any(${keys}::text[])`);

@@ -16,7 +16,7 @@ import { cancelJobsIn } from "../../changes/transactions/change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { locksOf } from "../../limits/transactions/key-locks.ts";
-import type { Entrant } from "./candidate.ts";
+import type { Candidate } from "./candidate.ts";
 
 /** Reasons that jobs of one call end with. Each takes statements of its own, and a bulk may bring thousands of keys. */
 const REASONS_MAX = 20;
@@ -30,7 +30,7 @@ export const ALL_WAIT: CapDecision = {
 /** Decides about jobs that this transaction is about to insert. Others with the same keys wait until it ends. */
 export async function decideCapped(
   tx: Transaction,
-  items: readonly Entrant[],
+  items: readonly Candidate[],
 ): Promise<CapDecision> {
   const capped = items.flatMap(({ job: { id, extra }, task, callerTasks, alwaysWaits }) =>
     extra?.caps ? [{ id, caps: extra.caps, task, callerTasks, alwaysWaits }] : [],

@@ -12,7 +12,7 @@ import { jobSucceed } from "../../outcomes/store/job-finish.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
 import { limitPut } from "../../limits/store/job-limit.ts";
 import { admit, admitAgain, admitPlain } from "../../../../test/engine/admit.ts";
-import type { Entrant, Verdict } from "./candidate.ts";
+import type { Candidate, AdmissionVerdict } from "./candidate.ts";
 
 describe("jobs with keys", () => {
   const cleanup = suiteCleanup();
@@ -27,7 +27,7 @@ describe("jobs with keys", () => {
     readonly fingerprint?: string;
     readonly unique?: string;
     readonly onConflict?: "reject";
-  }): Entrant => ({
+  }): Candidate => ({
     job: aNewJob(laneId, keys.unique === undefined ? {} : { extra: { uniqueKey: keys.unique } }),
     idempotency:
       keys.idempotency === undefined
@@ -40,13 +40,13 @@ describe("jobs with keys", () => {
     onConflict: keys.onConflict ?? "return_existing",
   });
   const enqueue = async (
-    items: readonly Entrant[],
+    items: readonly Candidate[],
     options: {
       readonly isAllOrNone?: boolean;
       readonly isRepeat?: boolean;
       readonly keepMs?: number;
     } = {},
-  ): Promise<readonly Verdict[]> =>
+  ): Promise<readonly AdmissionVerdict[]> =>
     (
       await admit(db, 1, items, {
         keepMs: 60_000,
@@ -221,7 +221,7 @@ describe("a submit with a limit that is repeated after a lost answer", () => {
     const limit = present(await limitPut(db, 1, { name: "one", count: 1, whenFull: "refuse" }, 10));
     const key = `${limit.id}:`;
     const cap = { key, limit: "one", permits: 1, whenFull: "refuse" } as const;
-    const item = (): Entrant => ({
+    const item = (): Candidate => ({
       job: aNewJob(laneId, { extra: { permits: { [key]: 1 }, caps: [cap] } }),
       idempotency: { key: "pay", fingerprint: "same", unordered: "same" },
       onConflict: "return_existing",
@@ -249,7 +249,7 @@ describe("a bulk of which a limit drops jobs with many keys", () => {
     const limit = present(
       await limitPut(db, 1, { name: "one", key: "${input}", count: 1, whenFull: "drop" }, 10),
     );
-    const bulk = (): readonly Entrant[] =>
+    const bulk = (): readonly Candidate[] =>
       Array.from({ length: 100 }, (_, n) => {
         const key = `${limit.id}:${n}`;
         const cap = { key, limit: "one", permits: 1, whenFull: "drop" } as const;

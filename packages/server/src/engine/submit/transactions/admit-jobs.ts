@@ -9,21 +9,21 @@ import type { InsertedJob, NewJob } from "../store/job-insert.ts";
 import { receiptInsert, type Receipt } from "../../jobs/store/receipt.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { decideStarts } from "../../limits/transactions/permits.ts";
-import { findPlaces, takePlaces } from "../../limits/transactions/fair-positions.ts";
+import { findPositions, takePositions } from "../../limits/transactions/fair-positions.ts";
 import { ALL_WAIT, decideCapped, settleCapped } from "./admit-capped.ts";
-import { holdDebounced, replaceDebounced } from "./debounce-jobs.ts";
+import { assignDebounceKeys, replaceDebounced } from "./debounce-jobs.ts";
 import {
   jobsOf,
   stateOf,
   undecided,
-  type Entrant,
-  type Verdict,
+  type Candidate,
+  type AdmissionVerdict,
   type Verdicts,
 } from "./candidate.ts";
 import {
   claimKeys,
   describeHolders,
-  insertUnlessHeld,
+  insertUnlessTaken,
   releaseKeys,
   type KeyOptions,
 } from "./job-keys.ts";
@@ -52,12 +52,12 @@ export interface AdmitOptions<Job extends NewJob = NewJob> extends KeyOptions {
   /** Sets the `workerId` of each job that is about to be inserted: undefined, unless it may start and finds a slot. */
   readonly place?: (jobs: readonly Job[], mayStart: (job: Job) => boolean) => void;
   /** The receipts to commit with these verdicts. It throws to roll all back. */
-  readonly receiptsOf?: (verdicts: readonly Verdict[]) => readonly Receipt[];
+  readonly receiptsOf?: (verdicts: readonly AdmissionVerdict[]) => readonly Receipt[];
 }
 
 export interface Admitted {
   /** In the order of the jobs. The states of accepted ones are final only with the commit, because the insert can travel with it. */
-  readonly verdicts: () => readonly Verdict[];
+  readonly verdicts: () => readonly AdmissionVerdict[];
   /** What has happened to other jobs. */
   readonly effects: Effects;
 }
@@ -65,7 +65,7 @@ export interface Admitted {
 /** Runs an admission by itself: as one statement where that is all, which saves two of three. */
 export function inOwnCommit<Result>(
   database: Database,
-  entrants: readonly Entrant[],
+  entrants: readonly Candidate[],
   isRepeat: boolean,
   admit: (tx: Transaction) => Promise<Result>,
 ): Promise<Result> {
@@ -78,12 +78,12 @@ export function inOwnCommit<Result>(
 /** @param entrants whose idempotency, unique and debounce keys are distinct */
 export async function admitJobs<Job extends NewJob>(
   tx: Transaction,
-  entrants: readonly Entrant<Job>[],
+  entrants: readonly Candidate<Job>[],
   options: AdmitOptions<Job>,
 ): Promise<Admitted> {
   const { source, isRepeat = false, place, receiptsOf } = options;
   const verdicts: Verdicts = new Map();
-  const inOrder = (): readonly Verdict[] =>
+  const inOrder = (): readonly AdmissionVerdict[] =>
     entrants.map(
       ({ job }) =>
         (verdicts.size > 0 && verdicts.get(job.id)) ||
@@ -109,15 +109,15 @@ export async function admitJobs<Job extends NewJob>(
   return { verdicts: inOrder, effects };
 }
 
-const QUEUED: Verdict = { kind: "accepted", state: "queued" };
-const RUNNING: Verdict = { kind: "accepted", state: "running" };
+const QUEUED: AdmissionVerdict = { kind: "accepted", state: "queued" };
+const RUNNING: AdmissionVerdict = { kind: "accepted", state: "running" };
 
 function isLimited({ extra }: NewJob): boolean {
   return extra?.permits !== undefined;
 }
 
 /** Whether unfinished jobs can keep it out, or must give way to it. */
-function hasRivals({ job: { extra }, debounce }: Entrant): boolean {
+function hasRivals({ job: { extra }, debounce }: Candidate): boolean {
   return (debounce ?? extra?.uniqueKey ?? extra?.caps) !== undefined;
 }
 
@@ -133,7 +133,7 @@ async function insertCertain(
   };
   if (!jobs.some(needsItsState))
     return void (await insertAdmitted(tx.unawaited(note), jobs, false, receipts));
-  const places = await findPlaces(tx, jobs);
+  const places = await findPositions(tx, jobs);
   const starting = await decideStarts(tx, jobs);
   for (const job of jobs) {
     if (!starting.ids.has(job.id)) job.workerId = undefined;
@@ -143,7 +143,7 @@ async function insertCertain(
   const states = jobs.map(({ id }) => stateOf(verdicts.get(id)));
   await Promise.all([
     starting.take(jobs.filter((_, index) => states[index] === "running")),
-    takePlaces(tx.unawaited(), jobs, states, places),
+    takePositions(tx.unawaited(), jobs, states, places),
   ]);
 }
 
@@ -155,7 +155,7 @@ function needsItsState(job: NewJob): boolean {
 /** Decides between new jobs and their rivals, and inserts those that stay. */
 async function insertContested(
   tx: Transaction,
-  entrants: readonly Entrant[],
+  entrants: readonly Candidate[],
   verdicts: Verdicts,
   { source, namespaceId, isRepeat }: Omit<AdmitOptions, "place">,
 ): Promise<Effects> {
@@ -168,9 +168,9 @@ async function insertContested(
     verdicts.set(id, { kind: "limit_reached", message: reachedText(cap) });
 
   const fresh = undecided(unheld, verdicts);
-  const places = await findPlaces(tx, jobsOf(fresh));
-  await insertUnlessHeld(tx, fresh, verdicts);
-  await takePlaces(
+  const places = await findPositions(tx, jobsOf(fresh));
+  await insertUnlessTaken(tx, fresh, verdicts);
+  await takePositions(
     tx,
     jobsOf(fresh),
     fresh.map(({ job }) => stateOf(verdicts.get(job.id))),
@@ -178,7 +178,7 @@ async function insertContested(
   );
   if (isRepeat === true) await refuseOvertaken(tx, entrants, verdicts);
 
-  const isAccepted = ({ job }: Entrant): boolean => verdicts.get(job.id)?.kind === "accepted";
+  const isAccepted = ({ job }: Candidate): boolean => verdicts.get(job.id)?.kind === "accepted";
   await releaseKeys(
     tx,
     namespaceId,
@@ -188,7 +188,7 @@ async function insertContested(
   const cappedIds = accepted.flatMap(({ job }) => (job.extra?.caps === undefined ? [] : job.id));
   const { endedIds, effects } = await settleCapped(tx, caps, new Set(cappedIds));
   for (const id of endedIds) verdicts.set(id, { kind: "accepted", state: "cancelled" });
-  const superseded = await holdDebounced(
+  const superseded = await assignDebounceKeys(
     tx,
     namespaceId,
     accepted.filter(({ job }) => !caps.dropped.has(job.id)),

@@ -5,7 +5,7 @@ import type { IdempotencyClaim } from "../store/job-enqueue.ts";
 import type { NewJob } from "../store/job-insert.ts";
 
 /** A job with its keys, on its way in. */
-export interface Entrant<Job extends NewJob = NewJob> extends Submitter {
+export interface Candidate<Job extends NewJob = NewJob> extends Submitter {
   readonly job: Job;
   readonly idempotency?: Omit<IdempotencyClaim, "jobId"> | undefined;
   /** Its key includes the task. */
@@ -19,30 +19,30 @@ export type Refusal =
   | { readonly kind: "idempotency_conflict" | "unique_conflict"; readonly jobId?: string }
   | { readonly kind: "limit_reached"; readonly message: string };
 
-export type Verdict =
+export type AdmissionVerdict =
   | { readonly kind: "accepted"; readonly state: string }
   | { readonly kind: "duplicate"; readonly jobId: string; readonly state: string | undefined }
   | Refusal;
 
 /** By the ids of new jobs. Each stage adds those that it decides. */
-export type Verdicts = Map<string, Verdict>;
+export type Verdicts = Map<string, AdmissionVerdict>;
 
-export function isRefusal(verdict: Verdict): verdict is Refusal {
+export function isRefusal(verdict: AdmissionVerdict): verdict is Refusal {
   return verdict.kind !== "accepted" && verdict.kind !== "duplicate";
 }
 
-export function undecided<One extends Entrant>(
+export function undecided<One extends Candidate>(
   entrants: readonly One[],
   verdicts: Verdicts,
 ): readonly One[] {
   return verdicts.size === 0 ? entrants : entrants.filter(({ job }) => !verdicts.has(job.id));
 }
 
-export function jobsOf<Job extends NewJob>(entrants: readonly Entrant<Job>[]): readonly Job[] {
+export function jobsOf<Job extends NewJob>(entrants: readonly Candidate<Job>[]): readonly Job[] {
   return entrants.map(({ job }) => job);
 }
 
 /** @returns undefined for a job that was not inserted */
-export function stateOf(verdict: Verdict | undefined): string | undefined {
+export function stateOf(verdict: AdmissionVerdict | undefined): string | undefined {
   return verdict?.kind === "accepted" ? verdict.state : undefined;
 }

@@ -8,8 +8,8 @@ import { valuesOwn } from "../../jobs/store/value-owner.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { endIdleJobs } from "../../outcomes/transactions/end-jobs.ts";
 import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
-import { replaceInLine } from "../../limits/transactions/permits.ts";
-import type { Entrant } from "./candidate.ts";
+import { queueReplacements } from "../../limits/transactions/permits.ts";
+import type { Candidate } from "./candidate.ts";
 
 /**
  * Locks the keys of those items that have one, and replaces what can be replaced.
@@ -20,7 +20,7 @@ import type { Entrant } from "./candidate.ts";
 export async function replaceDebounced(
   tx: Db,
   namespaceId: number,
-  items: readonly Entrant[],
+  items: readonly Candidate[],
 ): Promise<{ readonly holderIds: ReadonlyMap<string, string>; readonly effects: Effects }> {
   const none = { holderIds: new Map<string, string>(), effects: NO_EFFECTS };
   const claims = claimsOf(items);
@@ -50,7 +50,7 @@ export async function replaceDebounced(
   return {
     holderIds: new Map(replacing.map(({ job, holderId }) => [job.id, holderId])),
     effects: mergeEffects([
-      await replaceInLine(tx, rows),
+      await queueReplacements(tx, rows),
       {
         changedJobIds: [...changedJobIds],
         dueInMs: Math.min(...rows.map((row) => row.due_in_ms)),
@@ -63,14 +63,14 @@ export async function replaceDebounced(
  * Gives the keys that {@link replaceDebounced} has locked to the jobs that were inserted. Earlier jobs that could not be replaced
  * are cancelled, or finish their running attempt before the new ones start.
  */
-export async function holdDebounced(
+export async function assignDebounceKeys(
   tx: Transaction,
   namespaceId: number,
-  inserted: readonly Entrant[],
+  inserted: readonly Candidate[],
 ): Promise<Effects> {
   const claims = claimsOf(inserted);
   if (claims.length === 0) return NO_EFFECTS;
-  const earlier = await store.debounceHold(tx, namespaceId, claims);
+  const earlier = await store.debounceAssign(tx, namespaceId, claims);
   if (earlier.size === 0) return NO_EFFECTS;
   const locked = await jobLockMany(tx, [...earlier.values()].flat(), LIVE_STATES);
   await store.jobOptionsAdd(tx, [
@@ -82,6 +82,6 @@ export async function holdDebounced(
   return (await endIdleJobs(tx, NO_OWNERS, idleIds, "cancelled", reason)).effects;
 }
 
-function claimsOf(items: readonly Entrant[]): readonly store.DebounceClaim[] {
+function claimsOf(items: readonly Candidate[]): readonly store.DebounceClaim[] {
   return items.flatMap(({ job, debounce }) => (debounce ? [{ ...debounce, id: job.id }] : []));
 }

@@ -2,10 +2,10 @@
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { isOrdered } from "../../jobs/domain/new-job.ts";
-import { TURN_PREFIX } from "../../limits/domain/permits.ts";
+import { TICKET_PREFIX } from "../../limits/domain/permits.ts";
 import { jobInsert, type InsertedJob, type NewJob } from "../store/job-insert.ts";
 import type { Receipt } from "../../jobs/store/receipt.ts";
-import { turnTake } from "../../ordering/store/ticket.ts";
+import { ticketTake } from "../../ordering/store/ticket.ts";
 
 /** Inserts jobs, and gives each ordered job its ticket. @param db a transaction, if any job is ordered */
 export function insertAdmitted(
@@ -18,7 +18,7 @@ export function insertAdmitted(
   const ids = jobs.filter(isOrdered).map(({ id }) => id);
   return Promise.all([
     jobInsert(db, withWaits(jobs), skipConflicts, receipts),
-    turnTake(db, ids, "last"),
+    ticketTake(db, ids, "last"),
   ]).then(([rows]) => rows);
 }
 
@@ -39,6 +39,6 @@ function withWaits(jobs: readonly NewJob[]): readonly NewJob[] {
       for (const one of orderedKeys) taken.set(one, (taken.get(one) ?? 0) + 1);
     return key === undefined
       ? job
-      : { ...job, extra: { ...job.extra, waitsFor: TURN_PREFIX + key } };
+      : { ...job, extra: { ...job.extra, waitsFor: TICKET_PREFIX + key } };
   });
 }

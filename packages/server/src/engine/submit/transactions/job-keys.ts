@@ -2,7 +2,13 @@
 import type { Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
 import * as store from "../store/job-enqueue.ts";
-import { jobsOf, undecided, type Entrant, type Verdict, type Verdicts } from "./candidate.ts";
+import {
+  jobsOf,
+  undecided,
+  type Candidate,
+  type AdmissionVerdict,
+  type Verdicts,
+} from "./candidate.ts";
 import { insertAdmitted } from "./insert-jobs.ts";
 
 export interface KeyOptions {
@@ -15,7 +21,7 @@ export interface KeyOptions {
 /** Claims idempotency keys, and decides the jobs whose keys others hold. */
 export async function claimKeys(
   tx: Db,
-  entrants: readonly Entrant[],
+  entrants: readonly Candidate[],
   verdicts: Verdicts,
   { namespaceId, keepMs }: KeyOptions,
 ): Promise<void> {
@@ -23,14 +29,14 @@ export async function claimKeys(
   const lost = await store.idempotencyClaim(tx, namespaceId, claims, keepMs);
   if (lost.length === 0) return;
   const held = new Map(
-    (await store.idempotencyHeld(tx, namespaceId, lost)).map((row) => [row.key, row]),
+    (await store.idempotencyTaken(tx, namespaceId, lost)).map((row) => [row.key, row]),
   );
   for (const claim of claims) {
     const holder = held.get(claim.key);
     if (holder === undefined || holder.job_id === claim.jobId) continue;
     verdicts.set(
       claim.jobId,
-      store.isHeldFor(holder, claim)
+      store.isTakenFor(holder, claim)
         ? { kind: "duplicate", jobId: holder.job_id, state: undefined }
         : { kind: "idempotency_conflict", jobId: holder.job_id },
     );
@@ -41,13 +47,13 @@ export async function claimKeys(
 export async function releaseKeys(
   tx: Db,
   namespaceId: number,
-  keptOut: readonly Entrant[],
+  keptOut: readonly Candidate[],
 ): Promise<void> {
   const claims = claimsOf(keptOut);
   if (claims.length > 0) await store.idempotencyRelease(tx, namespaceId, claims);
 }
 
-function claimsOf(entrants: readonly Entrant[]): store.IdempotencyClaim[] {
+function claimsOf(entrants: readonly Candidate[]): store.IdempotencyClaim[] {
   return entrants.flatMap(({ job, idempotency }) =>
     idempotency ? { jobId: job.id, ...idempotency } : [],
   );
@@ -57,9 +63,9 @@ function claimsOf(entrants: readonly Entrant[]): store.IdempotencyClaim[] {
 const INSERT_TRIES = 2;
 
 /** Inserts the jobs whose ids and unique keys are free, and decides all. */
-export async function insertUnlessHeld(
+export async function insertUnlessTaken(
   tx: Db,
-  entrants: readonly Entrant[],
+  entrants: readonly Candidate[],
   verdicts: Verdicts,
 ): Promise<void> {
   let rest = entrants;
@@ -74,7 +80,7 @@ export async function insertUnlessHeld(
 
 async function findUniqueHolders(
   tx: Db,
-  keptOut: readonly Entrant[],
+  keptOut: readonly Candidate[],
   verdicts: Verdicts,
 ): Promise<void> {
   if (keptOut.length === 0) return;
@@ -97,7 +103,7 @@ async function findUniqueHolders(
 /** Completes the verdicts that name an earlier job. */
 export async function describeHolders(
   tx: Db,
-  entrants: readonly Entrant[],
+  entrants: readonly Candidate[],
   verdicts: Verdicts,
 ): Promise<void> {
   const ids = [...verdicts.values()].flatMap((one) => ("jobId" in one ? (one.jobId ?? []) : []));
@@ -115,10 +121,10 @@ export async function describeHolders(
  * or keep it from being created.
  */
 function withHolder(
-  { task = "", callerTasks }: Entrant,
-  verdict: Exclude<Verdict, { readonly kind: "accepted" | "limit_reached" }>,
+  { task = "", callerTasks }: Candidate,
+  verdict: Exclude<AdmissionVerdict, { readonly kind: "accepted" | "limit_reached" }>,
   holder: store.KeyHolder | undefined,
-): Verdict {
+): AdmissionVerdict {
   const isShown = callerTasks === undefined || callerTasks.has(holder?.task ?? "");
   if (verdict.kind !== "duplicate") return isShown ? verdict : { kind: verdict.kind };
   // Only an idempotency key outlives its job, and its duplicates have the same task.

@@ -3,7 +3,7 @@ import type { Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
 import { isFinal } from "../../jobs/domain/job.ts";
 import { jobPresent } from "../store/job-enqueue.ts";
-import type { Entrant, Verdicts } from "./candidate.ts";
+import type { Candidate, Verdicts } from "./candidate.ts";
 
 /** Rolls back a repeat whose earlier try was committed after the repeat began. */
 class Overtaken extends Error {}
@@ -19,7 +19,7 @@ export function untilNotOvertaken<Result>(transact: () => Promise<Result>): Prom
 /** Accepts the jobs that an earlier try inserted, and that may have run since. If there are any, the commit waits for standbys. */
 export async function acceptPresent(
   tx: Db,
-  entrants: readonly Entrant[],
+  entrants: readonly Candidate[],
   verdicts: Verdicts,
 ): Promise<void> {
   const rows = await jobPresent(
@@ -39,7 +39,7 @@ export async function acceptPresent(
  */
 export async function refuseOvertaken(
   tx: Db,
-  absent: readonly Entrant[],
+  absent: readonly Candidate[],
   verdicts: Verdicts,
 ): Promise<void> {
   const rows = await jobPresent(

@@ -7,7 +7,7 @@ import type { Database } from "../../../db/db.ts";
 import { isDuplicateError } from "../../../db/errors.ts";
 import { withRetry } from "../../../db/retry.ts";
 import {
-  isHeld,
+  isDeferred,
   isReceiptConflict,
   outboxFreeId,
   receiptFind,
@@ -60,7 +60,8 @@ export function entryIdOf(
   { db, namespace }: Pick<Scope, "namespace"> & { readonly db: Database },
   requestId: RequestId | undefined,
 ): Promise<string | undefined> | undefined {
-  if (typeof requestId !== "string" || !isHeld(requestId) || !isUuid(requestId)) return undefined;
+  if (typeof requestId !== "string" || !isDeferred(requestId) || !isUuid(requestId))
+    return undefined;
   return withRetry(db, () => outboxFreeId(db, namespace, requestId));
 }
 
@@ -91,7 +92,7 @@ export async function withRequestId<Result>(
     const isSuspect =
       error instanceof AppError
         ? CONFLICTS.has(error.code) || "quota" in error.details
-        : isHeld(requestId) && isDuplicateError(error);
+        : isDeferred(requestId) && isDuplicateError(error);
     if (!isSuspect && !isReceiptConflict(error)) throw error;
     const mustRead = isSuspect || typeof given !== "string";
     if (mustRead && !(await hasReceipt(db, namespaceId, given))) throw error;

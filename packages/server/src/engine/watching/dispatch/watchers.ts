@@ -19,7 +19,11 @@ import {
 } from "../../jobs/store/event.ts";
 import { jobGet, jobGlance, jobMatching, type JobGlance } from "../../jobs/store/job-read.ts";
 import { Hint, HintListeners } from "../../background/dispatch/hint-listeners.ts";
-import { holdsText, isWaiting, type HoldReader } from "../../diagnosis/dispatch/wait-reason-reader.ts";
+import {
+  waitReasonsText,
+  isWaiting,
+  type WaitReasonReader,
+} from "../../diagnosis/dispatch/wait-reason-reader.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 
 /** Least time between two views of one thing. */
@@ -33,7 +37,7 @@ const POSITION_INTERVAL_MS = 10_000;
 export interface WatchersOptions {
   readonly db: Database;
   readonly lanes: Lanes;
-  readonly holds: Pick<HoldReader, "explainOne">;
+  readonly holds: Pick<WaitReasonReader, "explainOne">;
   /** A watched job is looked at again after so long, hint or not. */
   readonly pollMs: number;
   /** Whether other servers write events, too. */
@@ -105,7 +109,7 @@ export class Watchers {
         } else if (waiting !== undefined && !isEarly) {
           // Nothing has happened for a while: say why, and again when the reason changes.
           const explained = await holds.explainOne(scope, waiting);
-          const text = holdsText(explained.holds);
+          const text = waitReasonsText(explained.holds);
           if (text !== shownHolds) {
             shownHolds = text;
             const job = await retry(db, () => jobGet(db, namespaceId, jobId));

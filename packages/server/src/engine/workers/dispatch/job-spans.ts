@@ -1,7 +1,7 @@
 /** Reports the stages of a job to a tracer. See tracing.ts. */
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import type { Outcome } from "../../jobs/domain/job.ts";
-import type { HeldAttempt, JobDelivery } from "./worker-session.ts";
+import type { LeasedAttempt, JobDelivery } from "./worker-session.ts";
 
 export interface JobSpans {
   /** Submits jobs inside of a span. They continue its trace on any worker. */
@@ -22,5 +22,5 @@ export interface JobSpans {
   /** Jobs go to a worker. */
   leased(jobs: readonly JobDelivery[], worker: string): void;
   /** The outcome of an attempt is durable. @param tookMs since it was reported */
-  ended(held: HeldAttempt, outcome: Outcome, tookMs: number): void;
+  ended(held: LeasedAttempt, outcome: Outcome, tookMs: number): void;
 }

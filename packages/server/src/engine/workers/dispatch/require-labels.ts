@@ -1,7 +1,7 @@
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
-import { wantsText, type Labels } from "../../jobs/domain/worker-selector.ts";
+import { selectorText, type Labels } from "../../jobs/domain/worker-selector.ts";
 import { jobLaneSet } from "../../queues/store/job-move.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
@@ -13,7 +13,7 @@ export async function requireLabels(
   lane: Lane,
   labels: Labels,
 ): Promise<boolean> {
-  const wants = wantsText({ requires: { ...lane.wants.requires, ...labels } }, lane.wants);
+  const wants = selectorText({ requires: { ...lane.wants.requires, ...labels } }, lane.wants);
   return (
     lanes
       .ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, wants)

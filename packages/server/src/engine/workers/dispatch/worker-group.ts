@@ -13,7 +13,7 @@ const CANDIDATES_MAX = 8;
 const LATELY_MS = 250;
 
 /** Free slots, and lanes with jobs that fit into them. */
-export interface LeaseTurn {
+export interface LeaseOffer {
   readonly lanes: readonly Lane[];
   /** Slots that each job of these lanes takes. */
   readonly slots: number;
@@ -338,7 +338,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
    *
    * @returns undefined when no job fits into the free slots, or none is ready
    */
-  nextLease(lanesMax: number, jobsMax: number): LeaseTurn | undefined {
+  nextLease(lanesMax: number, jobsMax: number): LeaseOffer | undefined {
     for (let step = 0; step < this.#sizes.length; step += 1) {
       const index = (this.#nextSize + step) % this.#sizes.length;
       const slots = this.#sizes[index] ?? 1;

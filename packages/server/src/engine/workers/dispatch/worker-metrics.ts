@@ -7,11 +7,11 @@ export interface CountedWorker {
   /** Jobs that it holds at most. */
   readonly capacity: number;
   readonly held: { readonly size: number };
-  figures: WorkerFigures | undefined;
+  figures: WorkerMetrics | undefined;
 }
 
 /** Of the workers of one name. */
-export interface WorkerFigures {
+export interface WorkerMetrics {
   readonly name: string;
   heartbeats: number;
   /** Those that came when the worker's lease was over. */
@@ -20,9 +20,9 @@ export interface WorkerFigures {
 }
 
 export class WorkerTally {
-  readonly #byName = new Map<string, WorkerFigures>();
+  readonly #byName = new Map<string, WorkerMetrics>();
 
-  all(): Iterable<WorkerFigures> {
+  all(): Iterable<WorkerMetrics> {
     return this.#byName.values();
   }
 

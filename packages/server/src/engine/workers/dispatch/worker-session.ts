@@ -9,9 +9,9 @@ import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import { idleSilenceMsMax } from "../domain/heartbeat.ts";
 import type { Permits } from "../../limits/domain/job-limit.ts";
 import { fenceOf, type AttemptRef, type Owner } from "../../jobs/domain/job.ts";
-import { SUSPECT_CRASHES } from "../../lease/domain/poison-jobs.ts";
+import { POISON_CRASHES } from "../../lease/domain/poison-jobs.ts";
 import type { Labels } from "../../jobs/domain/worker-selector.ts";
-import type { HeldJob, LeasedJob } from "../../lease/store/job-lease.ts";
+import type { RunningJob, LeasedJob } from "../../lease/store/job-lease.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
 import type { WorkerKey } from "../store/worker.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
@@ -20,7 +20,7 @@ import type { PrefetchBuffer } from "./prefetch-buffer.ts";
 import type { WorkerDeadline } from "./worker-deadline.ts";
 import { StartQueue } from "./start-queue.ts";
 import { StreamReading } from "./stream-reading.ts";
-import type { WorkerFigures } from "./worker-metrics.ts";
+import type { WorkerMetrics } from "./worker-metrics.ts";
 
 export const STOP_REASONS = [
   "cancelled",
@@ -84,7 +84,7 @@ export interface WorkerSink {
 }
 
 /** An attempt that a worker holds. Instants are of this process's monotonic clock. */
-export interface HeldAttempt {
+export interface LeasedAttempt {
   readonly jobId: string;
   readonly attempt: number;
   readonly lane: Lane;
@@ -119,7 +119,7 @@ export interface HeldAttempt {
 /** The items of a batch that have not ended. The first takes the slots, and the last frees them. */
 interface SharedSlots {
   readonly batchId: string;
-  readonly items: Set<HeldAttempt>;
+  readonly items: Set<LeasedAttempt>;
 }
 
 /** Counts the free slots of several workers. */
@@ -173,16 +173,16 @@ export class WorkerSession {
   readonly leaseMs: number;
   readonly sink: WorkerSink;
   readonly accessEnded: AbortSignal | undefined;
-  held = new Map<string, HeldAttempt>();
+  held = new Map<string, LeasedAttempt>();
   /** Those of them whose jobs may crash it. */
-  readonly suspects = new Set<HeldAttempt>();
+  readonly suspects = new Set<LeasedAttempt>();
   /** Attempts that are over but may still stand as running in the table. */
   readonly ending = new EndingAttempts();
   readonly prefetched: PrefetchBuffer<JobDelivery> | undefined;
   /** Has the prefetcher look at it. */
   wakePrefetcher: (() => void) | undefined;
   group: SlotCounter | undefined;
-  figures: WorkerFigures | undefined;
+  figures: WorkerMetrics | undefined;
   /** Its messages of outcomes since the last commit of any. */
   lingeringCount = 0;
   isDraining = false;
@@ -214,7 +214,7 @@ export class WorkerSession {
   /** Slots of jobs whose handlers can have started. */
   #startedSlots = 0;
   /** Held behind the slots, in the order the worker will start them. */
-  readonly #waiting = new StartQueue<HeldAttempt>(
+  readonly #waiting = new StartQueue<LeasedAttempt>(
     (held) =>
       (held.shared ? held.shared.items.size > 0 : this.held.get(held.jobId) === held) &&
       held.startedAtMs === undefined,
@@ -398,9 +398,9 @@ export class WorkerSession {
   }
 
   /** Books a job as held. The caller has delivered it, or the worker said that it has it. */
-  hold(job: Assignment, nowMs: number): HeldAttempt {
+  hold(job: Assignment, nowMs: number): LeasedAttempt {
     const startedAtMs = nowMs - job.runningMs;
-    const held: HeldAttempt = {
+    const held: LeasedAttempt = {
       jobId: job.id,
       attempt: job.attempt,
       lane: job.lane,
@@ -426,7 +426,7 @@ export class WorkerSession {
       this.#owesAnswerSinceMs = nowMs;
     }
     this.held.set(job.id, held);
-    if (held.crashCount >= SUSPECT_CRASHES && !this.isPolling) this.suspects.add(held);
+    if (held.crashCount >= POISON_CRASHES && !this.isPolling) this.suspects.add(held);
     if (held.shared !== undefined) {
       const [first = held] = held.shared.items.add(held);
       held.startedAtMs = first.startedAtMs;
@@ -448,7 +448,7 @@ export class WorkerSession {
   }
 
   /** The attempt of this fence, if the worker holds it. */
-  find(jobId: string, attempt: number): HeldAttempt | undefined {
+  find(jobId: string, attempt: number): LeasedAttempt | undefined {
     const held = this.held.get(jobId);
     return held?.attempt === attempt ? held : undefined;
   }
@@ -462,7 +462,7 @@ export class WorkerSession {
   }
 
   /** Frees the slots of an attempt that is over. @returns attempts that can have started in its place */
-  letGo(held: HeldAttempt, nowMs: number): readonly HeldAttempt[] {
+  letGo(held: LeasedAttempt, nowMs: number): readonly LeasedAttempt[] {
     if (!this.held.delete(held.jobId)) return NO_ATTEMPTS;
     // V8 rehashes an old map into the old generation, where each discarded table keeps its entries alive until a full collection.
     if (this.held.size === 0) this.held = new Map();
@@ -486,10 +486,10 @@ export class WorkerSession {
   }
 
   /** In the order in which they came, as the worker does: a small job does not overtake a large one. */
-  #startWaiting(nowMs: number): readonly HeldAttempt[] {
+  #startWaiting(nowMs: number): readonly LeasedAttempt[] {
     let next = this.#waiting.first();
     if (next === undefined || !this.#canStart(next)) return NO_ATTEMPTS;
-    const started: HeldAttempt[] = [];
+    const started: LeasedAttempt[] = [];
     while (next !== undefined && this.#canStart(next)) {
       this.#waiting.shift();
       this.#start(next, nowMs);
@@ -505,7 +505,7 @@ export class WorkerSession {
   }
 
   /** One that takes more slots than there are starts when nothing else runs: the worker had more when it was given the job. */
-  #canStart({ lane }: HeldAttempt): boolean {
+  #canStart({ lane }: LeasedAttempt): boolean {
     if (this.#startedSlots === 0) return true;
     return this.#startedSlots + this.#taken(lane.slots) <= this.slots;
   }
@@ -517,7 +517,7 @@ export class WorkerSession {
     this.group?.freeChanged(Math.max(0, free) - Math.max(0, free - by));
   }
 
-  #start(held: HeldAttempt, startedAtMs: number): void {
+  #start(held: LeasedAttempt, startedAtMs: number): void {
     this.#startedSlots += this.#taken(held.lane.slots);
     held.startedAtMs = startedAtMs;
     // A handler has its whole heartbeat timeout from when this server began to listen.
@@ -525,7 +525,7 @@ export class WorkerSession {
   }
 }
 
-const NO_ATTEMPTS: readonly HeldAttempt[] = [];
+const NO_ATTEMPTS: readonly LeasedAttempt[] = [];
 
 /** A leased row as a delivery. */
 export function toDelivery(row: LeasedJob, lane: Lane): JobDelivery {
@@ -553,7 +553,7 @@ export function toDelivery(row: LeasedJob, lane: Lane): JobDelivery {
 }
 
 /** A running row as what its worker holds. */
-export function toAssignment(row: HeldJob, lane: Lane): Assignment {
+export function toAssignment(row: RunningJob, lane: Lane): Assignment {
   return {
     ...toDelivery({ ...row, input: "" }, lane),
     isCancelRequested: row.is_cancel_requested,

@@ -13,12 +13,12 @@ import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef } from "../../jobs/domain/job.ts";
 import type { SchedulingPolicy } from "../domain/scheduling-policy.ts";
-import { SUSPECT_CRASHES } from "../../lease/domain/poison-jobs.ts";
+import { POISON_CRASHES } from "../../lease/domain/poison-jobs.ts";
 import { hasLabels } from "../../jobs/domain/worker-selector.ts";
 import type { PresentedAttempt } from "../domain/worker-hello.ts";
-import { jobHeldBy, jobHeldLong, jobInputs } from "../../lease/store/job-lease.ts";
+import { jobLeasedBy, jobLeasedLong, jobInputs } from "../../lease/store/job-lease.ts";
 import { workerPaused } from "../../pauses/store/pause.ts";
-import { workerHolding } from "../store/worker.ts";
+import { workerWithLeases } from "../store/worker.ts";
 import type { JobSpans } from "./job-spans.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
@@ -28,7 +28,7 @@ import { WorkerGroup } from "./worker-group.ts";
 import {
   toAssignment,
   type Assignment,
-  type HeldAttempt,
+  type LeasedAttempt,
   type JobDelivery,
   type WorkerSession,
 } from "./worker-session.ts";
@@ -68,13 +68,13 @@ export class Workers {
   /** Hundreds of workers can arrive at once, so their jobs are read together. */
   readonly #heldBy = batchCalls("arriving workers", async (workerIds: readonly number[]) => {
     const { db } = this.#options;
-    const rows = await withRetry(db, () => jobHeldBy(db, workerIds), Number.POSITIVE_INFINITY);
+    const rows = await withRetry(db, () => jobLeasedBy(db, workerIds), Number.POSITIVE_INFINITY);
     const byWorker = Map.groupBy(rows, (row) => row.worker_id);
     return (workerId) => byWorker.get(workerId) ?? [];
   });
 
   #onFree: (group: WorkerGroup) => void = () => undefined;
-  #onHeld: (held: HeldAttempt) => void = () => undefined;
+  #onHeld: (held: LeasedAttempt) => void = () => undefined;
   #onSuspects: (session: WorkerSession) => void = () => undefined;
   #onPrefetch: (session: WorkerSession) => void = () => undefined;
 
@@ -89,12 +89,12 @@ export class Workers {
   }
 
   /** Calls `listener` for each attempt that a worker holds, or that can have started, from now on. */
-  onHeld(listener: (held: HeldAttempt) => void): void {
+  onHeld(listener: (held: LeasedAttempt) => void): void {
     this.#onHeld = listener;
   }
 
   /** An attempt begins or ends to move stored values, which changes when it is due. */
-  noteTransfer(held: HeldAttempt, isUnderWay: boolean, sinceMs: number): void {
+  noteTransfer(held: LeasedAttempt, isUnderWay: boolean, sinceMs: number): void {
     if (held.transfer?.isUnderWay === isUnderWay) return;
     held.transfer = { isUnderWay, sinceMs };
     this.#onHeld(held);
@@ -352,10 +352,10 @@ export class Workers {
   }
 
   /** Frees the slot of an attempt that is over, whose outcome is on its way into the table. */
-  letGo(session: WorkerSession, held: HeldAttempt, nowMs: number): void {
+  letGo(session: WorkerSession, held: LeasedAttempt, nowMs: number): void {
     session.ending.add(held);
     for (const started of session.letGo(held, nowMs)) this.#onHeld(started);
-    if (session.isReserved || held.crashCount >= SUSPECT_CRASHES) this.#onSuspects(session);
+    if (session.isReserved || held.crashCount >= POISON_CRASHES) this.#onSuspects(session);
   }
 
   /** Takes promises back whose statement failed; what it may have leased all the same is found and delivered. */
@@ -401,13 +401,13 @@ export class Workers {
   async pollOnce(): Promise<void> {
     if (this.#byId.size === 0) return;
     // Of a thousand idle workers, none is asked for.
-    const holding = (await workerHolding(this.#options.db))
+    const holding = (await workerWithLeases(this.#options.db))
       .map((row) => row.worker_id)
       .filter((id) => this.#byId.has(id));
     if (holding.length === 0) return;
     // Noted before the table is read: what a worker there has held for longer than DELIVERY_MS_MAX was delivered before.
     const known = new Map(holding.map((id) => [id, this.#byId.get(id)?.fences()]));
-    const rows = await jobHeldLong(this.#options.db, holding, DELIVERY_MS_MAX);
+    const rows = await jobLeasedLong(this.#options.db, holding, DELIVERY_MS_MAX);
     for (const { worker_id: workerId, job_ids: jobIds, attempts } of rows) {
       const fences = known.get(workerId);
       const isMissing = (jobId: string, index: number): boolean =>
@@ -455,7 +455,7 @@ export class Workers {
         const input = inputs.get(job.id);
         // It has ended meanwhile.
         if (input === undefined) continue;
-        const isOrdinary = job.crashCount < SUSPECT_CRASHES && job.batch === undefined;
+        const isOrdinary = job.crashCount < POISON_CRASHES && job.batch === undefined;
         // Whatever its limits say now, it may have been leased ahead of a slot.
         if (session.prefetched && job.lane.slots === 1 && isOrdinary) {
           session.prefetch({ ...job, input });

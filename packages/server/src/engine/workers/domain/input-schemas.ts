@@ -2,7 +2,11 @@
 import { hashText } from "../../../base/hash-text.ts";
 import { AppError } from "../../../base/errors.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
-import { OLDER_INPUTS_LABEL, SCHEMAS_LABEL, type Labels } from "../../jobs/domain/worker-selector.ts";
+import {
+  OLDER_INPUTS_LABEL,
+  SCHEMAS_LABEL,
+  type Labels,
+} from "../../jobs/domain/worker-selector.ts";
 import type { WorkerHello } from "./worker-hello.ts";
 
 /** The error code of a job that waits for another version, because a worker's validator has refused its input. */

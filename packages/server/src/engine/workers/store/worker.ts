@@ -345,7 +345,7 @@ export async function workerIsKnown(db: Db, namespaceId: number, name: string): 
 }
 
 /** Workers, of all servers, that may hold running jobs. */
-export function workerHolding(db: Db): Promise<readonly { readonly worker_id: number }[]> {
+export function workerWithLeases(db: Db): Promise<readonly { readonly worker_id: number }[]> {
   return db.query(sql`select distinct worker_id from baton.lease_batch`, "worker_holding");
 }
 
@@ -353,7 +353,7 @@ export function workerHolding(db: Db): Promise<readonly { readonly worker_id: nu
  * Workers that are gone and may hold jobs all the same, locked: a statement that was under way when they went gave them
  * these.
  */
-export function workerGoneHolding(
+export function workerGoneWithLeases(
   tx: Db,
   limit: number,
   among: Among = ALL,

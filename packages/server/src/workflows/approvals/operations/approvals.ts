@@ -10,12 +10,16 @@ import type { ApprovalListView } from "../domain/approval-view.ts";
 import { decisionText, isApprover } from "../domain/approvers.ts";
 import { approvalOf } from "../../definitions/domain/program.ts";
 import {
-  approvalPlaces,
+  approvalAddresses,
   approvalPrograms,
   approvalRead,
-  type ApprovalPlace,
+  type ApprovalAddress,
 } from "../store/waiting-approval.ts";
-import { approvalLink, decideApproval, findApproval } from "../../decisions/transactions/decide-approval.ts";
+import {
+  approvalLink,
+  decideApproval,
+  findApproval,
+} from "../../decisions/transactions/decide-approval.ts";
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
 import { CHANGES_RUN, REQUEST_PAYLOADS, type WorkflowContext } from "../../context.ts";
 
@@ -92,19 +96,19 @@ export async function waitingApprovals(
     namespaceId,
     caller,
   }: Pick<WorkflowContext, "runs" | "namespaceId" | "caller"> & { readonly reads: Db },
-  after: ApprovalPlace | undefined,
+  after: ApprovalAddress | undefined,
   limit: number,
 ): Promise<ApprovalListView> {
   const programs = await runs.programs.read(reads, await approvalPrograms(reads, namespaceId));
   const steps = [...programs].flatMap(([programId, program]) =>
     program.steps.flatMap((one, step) => (approvalOf(one) ? { programId, step } : [])),
   );
-  const all = await approvalPlaces(reads, namespaceId, steps, {
+  const all = await approvalAddresses(reads, namespaceId, steps, {
     after: undefined,
     limit: COUNT_MAX,
   });
   const places = after
-    ? await approvalPlaces(reads, namespaceId, steps, { after, limit: limit + 1 })
+    ? await approvalAddresses(reads, namespaceId, steps, { after, limit: limit + 1 })
     : all;
   const { items, nextCursor } = page("approvals", places, limit, ({ id, step }) => `${id} ${step}`);
   const waiting = (await approvalRead(reads, items)).flatMap((row) => {

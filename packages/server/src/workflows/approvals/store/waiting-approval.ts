@@ -13,19 +13,19 @@ export async function approvalPrograms(db: Db, namespaceId: number): Promise<rea
   return rows.map(({ id }) => id);
 }
 
-export interface ApprovalPlace {
+export interface ApprovalAddress {
   readonly id: string;
   /** The number of the step; in a function, its place. */
   readonly step: number;
 }
 
 /** Where these steps of programs wait, and the approvals of functions, by run and step. */
-export function approvalPlaces(
+export function approvalAddresses(
   db: Db,
   namespaceId: number,
   steps: readonly { readonly programId: number; readonly step: number }[],
-  { after, limit }: { readonly after: ApprovalPlace | undefined; readonly limit: number },
-): Promise<readonly ApprovalPlace[]> {
+  { after, limit }: { readonly after: ApprovalAddress | undefined; readonly limit: number },
+): Promise<readonly ApprovalAddress[]> {
   return db.query(sql`
     select id, step from (
     select run.id, asking.step
@@ -45,7 +45,7 @@ export function approvalPlaces(
      limit ${limit}`);
 }
 
-export interface ApprovalRow extends ApprovalPlace {
+export interface ApprovalRow extends ApprovalAddress {
   readonly program_id: number;
   readonly state: Partial<RunState>;
   readonly workflow: string;
@@ -57,7 +57,7 @@ export interface ApprovalRow extends ApprovalPlace {
 /** The runs of these places that are still live. Items of `each` have the workflow and the correlation id of their owner. */
 export function approvalRead(
   db: Db,
-  places: readonly ApprovalPlace[],
+  places: readonly ApprovalAddress[],
 ): Promise<readonly ApprovalRow[]> {
   return db.query(sql`
     select run.id, place.step, run.program_id, run.state,

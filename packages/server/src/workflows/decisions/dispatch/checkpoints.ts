@@ -16,7 +16,7 @@ import {
   checkpointFences,
   recordPages,
   type FenceRow,
-  type HeldCheckpoint,
+  type ScopedCheckpoint,
 } from "../../functions/store/function-record.ts";
 import { failWaking } from "../transactions/fire-timers.ts";
 import type { Follower } from "../../functions/transactions/history-feed.ts";
@@ -24,15 +24,15 @@ import { writeCheckpoints } from "../transactions/write-checkpoints.ts";
 import type { RunBatchOptions } from "../../starts/dispatch/run-starts.ts";
 
 interface Call {
-  readonly checkpoint: HeldCheckpoint;
+  readonly checkpoint: ScopedCheckpoint;
   readonly resolve: (ack: CheckpointAck) => void;
   readonly reject: (error: unknown) => void;
 }
 
 interface Committed {
-  readonly fences: ReadonlyMap<HeldCheckpoint, FenceRow>;
+  readonly fences: ReadonlyMap<ScopedCheckpoint, FenceRow>;
   /** Those whose requests may have been left out. */
-  readonly held: ReadonlySet<HeldCheckpoint>;
+  readonly held: ReadonlySet<ScopedCheckpoint>;
   /** Not all of the new jobs went to workers at once. */
   readonly hasQueued: boolean;
 }
@@ -72,7 +72,7 @@ export class Checkpoints {
   }
 
   /** Resolves when the checkpoint is durable or refused. */
-  write(checkpoint: HeldCheckpoint): Promise<CheckpointAck> {
+  write(checkpoint: ScopedCheckpoint): Promise<CheckpointAck> {
     const { records } = checkpoint;
     const isAppended = records.length > 0 && records.every(isPlain) && !records.some(isLimited);
     const batcher = isAppended ? this.#plain : this.#others;
@@ -160,7 +160,7 @@ export class Checkpoints {
     else add(this.#others, { ...call, checkpoint: { ...call.checkpoint, records: [] } });
   }
 
-  async #read(calls: readonly Call[], held: ReadonlySet<HeldCheckpoint>): Promise<void> {
+  async #read(calls: readonly Call[], held: ReadonlySet<ScopedCheckpoint>): Promise<void> {
     const { db, onError } = this.#options;
     const checkpoints = calls.map(({ checkpoint }) => checkpoint);
     const fences = await withEndlessRetry(db, () => checkpointFences(db, checkpoints), onError);
@@ -188,9 +188,9 @@ export class Checkpoints {
   }
 
   /** A checkpoint that fails alone fails its run. */
-  async #commit(checkpoints: readonly HeldCheckpoint[]): Promise<Committed> {
+  async #commit(checkpoints: readonly ScopedCheckpoint[]): Promise<Committed> {
     const { db, runs, announce, onError } = this.#options;
-    const fences = new Map<HeldCheckpoint, FenceRow>();
+    const fences = new Map<ScopedCheckpoint, FenceRow>();
     let hasQueued = false;
     const held = await isolate(
       checkpoints,

@@ -6,8 +6,12 @@
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../../runs/domain/decision.ts";
+import {
+  mergeEffects,
+  NO_EFFECTS,
+  type Effects,
+} from "../../../engine/jobs/transactions/effects.ts";
+import type { RunEvent } from "../../runs/domain/decision.ts";
 import { EXECUTIONS_MAX, unpackStep, type Program } from "../../definitions/domain/program.ts";
 import { breakOff, initialState, readState, writeState } from "../../runs/domain/run-state.ts";
 import { runCommandInsert } from "../../runs/store/run-command.ts";
@@ -16,12 +20,17 @@ import { runAncestors, runChildren, type AncestorRow } from "../../runs/store/ru
 import * as store from "../../runs/store/run.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 import { startFollower } from "./child-runs.ts";
-import { adoptDeadTurns } from "../../limits/transactions/dead-tickets.ts";
+import { adoptDeadTickets } from "../../limits/transactions/dead-tickets.ts";
 import { behindEarlierRuns } from "../../limits/transactions/debounce-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { batchBudget, decideRun } from "./decide-run.ts";
 import { programOf } from "../../definitions/transactions/programs.ts";
-import type { Children, DecidedRun, RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
+import type {
+  Children,
+  DecidedRun,
+  RunDependencies,
+  RunStart,
+} from "../../runs/transactions/run-dependencies.ts";
 import { writeRuns } from "./write-runs.ts";
 import { closeMailbox } from "../../mailboxes/transactions/settle-messages.ts";
 import { resumeEvents } from "../../subscriptions/transactions/missed-events.ts";
@@ -31,7 +40,7 @@ import { passAwaitedTick } from "./awaited-tick.ts";
 /** Starts runs, and their first steps with them. @param known if this transaction has read them */
 export async function startRuns(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   starts: readonly RunStart[],
   known?: store.StartFactsOf,
 ): Promise<Effects> {
@@ -66,9 +75,9 @@ export const PARENT_ENDS = "The parent run is ending.";
 /** Decides about locked runs, and writes what follows. @throws RefusedChange, UnchangedRun */
 export async function advanceRuns(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   rows: readonly store.RunRow[],
-  happeningsOf: (row: store.RunRow) => readonly Happening[],
+  happeningsOf: (row: store.RunRow) => readonly RunEvent[],
 ): Promise<Effects> {
   if (rows.length === 0) return NO_EFFECTS;
   const parentIds = new Set(
@@ -86,7 +95,7 @@ export async function advanceRuns(
   const continuedIds: string[] = [];
   const budget = batchBudget();
   const byRun = new Map(rows.map((row) => [row.id, happeningsOf(row)]));
-  const holderIds = await adoptDeadTurns(
+  const holderIds = await adoptDeadTickets(
     tx,
     rows.map(({ id, state, program_id: programId }) => ({
       ...{ id, state, program: programOf(programs, programId) },
@@ -172,10 +181,10 @@ async function resumeItems(tx: Transaction, runIds: readonly string[]): Promise<
 /** Fails locked runs about which {@link advanceRuns} has thrown. They clean up if they still can. */
 export async function failRuns(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   rows: readonly store.RunRow[],
   error: JobError,
-  happeningsOf: (row: store.RunRow) => readonly Happening[],
+  happeningsOf: (row: store.RunRow) => readonly RunEvent[],
 ): Promise<Effects> {
   try {
     return await tx.savepoint((part) =>
@@ -198,7 +207,7 @@ export async function failRuns(
 /** Ends locked runs without a decision, and cancels their work. */
 export async function breakRuns(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   rows: readonly store.RunRow[],
   error: JobError,
 ): Promise<Effects> {

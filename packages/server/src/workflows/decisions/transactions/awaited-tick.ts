@@ -4,12 +4,12 @@ import { TICK_AWAITED, TICK_AWAITED_POLL_MS } from "../../../engine/jobs/domain/
 import { runEndTickWait } from "../../limits/store/run-limit.ts";
 import { runPause, type RunRow } from "../../runs/store/run.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 
 /** @param row of a locked run that had ended, and lives again @returns the row as it is then */
 export async function readmitTick(
   tx: Transaction,
-  { owners }: RunParts,
+  { owners }: RunDependencies,
   row: RunRow,
 ): Promise<RunRow> {
   const { id, schedule_id: ownerId, state } = row;

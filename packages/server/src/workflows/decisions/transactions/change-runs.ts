@@ -5,24 +5,28 @@ import { runFull } from "../../runs/store/run-read.ts";
 import { AppError } from "../../../base/errors.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { receiptInsert } from "../../../engine/jobs/store/receipt.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import {
+  mergeEffects,
+  NO_EFFECTS,
+  type Effects,
+} from "../../../engine/jobs/transactions/effects.ts";
 import {
   ForbiddenChange,
   RefusedChange,
   UnchangedRun,
-  type Happening,
+  type RunEvent,
 } from "../../runs/domain/decision.ts";
 import * as store from "../../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { approvedStep } from "../../definitions/domain/approval-signal.ts";
 
 /** The run that a caller changes. */
 export interface ChangedRun {
   readonly db: Database;
-  readonly parts: RunParts;
+  readonly parts: RunDependencies;
   readonly namespaceId: number;
   readonly runId: string;
 }
@@ -30,7 +34,7 @@ export interface ChangedRun {
 /** Tells a live run of something. @param requestId of a receipt to commit with it @throws AppError run_not_found, run_finished, change_refused */
 export function changeRun(
   run: ChangedRun,
-  happening: Happening,
+  happening: RunEvent,
   requestId?: RequestId,
 ): Promise<Effects> {
   const { db, parts, namespaceId, runId } = run;
@@ -64,7 +68,7 @@ export function changeRun(
 /** Whether a signal is a repeat. The first one may have ended the run, and its answer been lost. */
 async function hasSeen(
   { db, namespaceId, runId }: ChangedRun,
-  happening: Happening,
+  happening: RunEvent,
 ): Promise<boolean> {
   if (happening.kind !== "signalled" || happening.id === undefined) return false;
   if (approvedStep(happening.signal) !== undefined) return false;

@@ -9,26 +9,30 @@ import type { Transaction } from "../../../db/transaction.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { hasOnlyDoubts } from "../../graphs/domain/compensate.ts";
 import { trackKeys } from "../../graphs/domain/keys.ts";
-import type { Ended, RunEnd, StartedRun } from "../../runs/domain/decision.ts";
+import type { Ended, RunEnd, StartedChild } from "../../runs/domain/decision.ts";
 import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
 import { impliedSchemaOf, type Program } from "../../definitions/domain/program.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { initialState, writeState } from "../../runs/domain/run-state.ts";
 import {
   runAdopt,
-  runChildrenOfPlaces,
+  runChildrenAt,
   runChildrenOfSteps,
   runDescendantCount,
   runRequeue,
   runStartRead,
-  type PlacedChildRow,
+  type AddressedChildRow,
 } from "../../runs/store/run-tree.ts";
 import { runReceivedCopy } from "../../runs/store/run-value.ts";
 import * as store from "../../runs/store/run.ts";
 import { resumeTimer, timerDeleteCancels } from "../../runs/store/timer.ts";
-import { programFind, workflowProgram, type WorkflowProgram } from "../../definitions/store/workflow.ts";
+import {
+  programFind,
+  workflowProgram,
+  type WorkflowProgram,
+} from "../../definitions/store/workflow.ts";
 import { keepProgram } from "../../definitions/transactions/keep-program.ts";
-import type { Children, RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { Children, RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { resubscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 
 interface Problem {
@@ -53,18 +57,18 @@ function lookupsOf(tx: Transaction): Lookups {
 /** Adds to `children`. @returns the ends of those that are over at once, or need not be waited for */
 export async function startChildren(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   row: store.RunRow,
-  runs: readonly StartedRun[],
+  runs: readonly StartedChild[],
   children: Children,
 ): Promise<readonly Ended[]> {
   const ends: Ended[] = [];
-  const fail = ({ step, branch }: StartedRun, error: JobError): void => {
+  const fail = ({ step, branch }: StartedChild, error: JobError): void => {
     ends.push({ kind: "ended", step, branch, state: "dead", error });
   };
-  const found: (readonly [StartedRun, FoundProgram])[] = [];
+  const found: (readonly [StartedChild, FoundProgram])[] = [];
   const placed = await placedChildren(tx, row, runs);
-  const placedAt = ({ keyed }: StartedRun) => placed.get(keyed?.placeId ?? "");
+  const placedAt = ({ keyed }: StartedChild) => placed.get(keyed?.placeId ?? "");
   const wanted = runs.map((run) => repeating(run, placedAt(run)));
   for (const run of await continueChildren(tx, parts, row, wanted, children, ends)) {
     const program = run.earlier?.isRequired === true ? GONE : await admit(tx, parts, row, run);
@@ -100,17 +104,17 @@ export async function startChildren(
 async function placedChildren(
   tx: Transaction,
   row: store.RunRow,
-  runs: readonly StartedRun[],
-): Promise<ReadonlyMap<string, PlacedChildRow>> {
+  runs: readonly StartedChild[],
+): Promise<ReadonlyMap<string, AddressedChildRow>> {
   const places = runs.flatMap(({ mayExist, earlier, keyed, branch = 0 }) =>
     mayExist === true && earlier?.isRequired !== true ? { branch, id: keyed?.placeId ?? "" } : [],
   );
-  const rows = places.length === 0 ? [] : await runChildrenOfPlaces(tx, row.id, places);
+  const rows = places.length === 0 ? [] : await runChildrenAt(tx, row.id, places);
   return new Map(rows.map((child) => [child.place_id, child]));
 }
 
 /** Only the earlier child knows which of its steps it has undone, so a step that has kept its key keeps its child. */
-function repeating(run: StartedRun, child: PlacedChildRow | undefined): StartedRun {
+function repeating(run: StartedChild, child: AddressedChildRow | undefined): StartedChild {
   if (child === undefined || child.key !== run.keyed?.key || "conductor" in run.workflow)
     return run;
   if (child.workflow !== (run.workflow.name ?? "")) return run;
@@ -128,19 +132,19 @@ const GONE: Problem = {
 /** @returns the runs that have no earlier child */
 async function continueChildren(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   row: store.RunRow,
-  runs: readonly StartedRun[],
+  runs: readonly StartedChild[],
   { adopted, timers }: Children,
   ends: Ended[],
-): Promise<readonly StartedRun[]> {
+): Promise<readonly StartedChild[]> {
   if (runs.every(({ earlier }) => earlier === undefined)) return runs;
   const steps = runs.flatMap(({ earlier }) => (earlier && "step" in earlier ? earlier.step : []));
   const branches = runs.map(({ branch = 0 }) => branch);
   const rows =
     steps.length === 0 ? [] : await runChildrenOfSteps(tx, row.id, [...new Set(steps)], branches);
   const ids = new Map(rows.map((one) => [`${one.parent_step} ${one.parent_branch ?? 0}`, one.id]));
-  const isContinued = async (run: StartedRun): Promise<boolean> => {
+  const isContinued = async (run: StartedChild): Promise<boolean> => {
     const { step, branch, earlier } = run;
     const id =
       earlier && ("step" in earlier ? ids.get(`${earlier.step} ${branch ?? 0}`) : earlier.childId);
@@ -183,9 +187,9 @@ async function continueChildren(
 /** The checked input of a child that is repeated. Undefined: it has that input already, or is gone. */
 async function changedInput(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   row: store.RunRow,
-  run: StartedRun,
+  run: StartedChild,
   childId: string,
 ): Promise<string | AppError | undefined> {
   const [child] = await runStartRead(tx, childId);
@@ -224,9 +228,9 @@ export function childEnded(
 /** The program of a child that is within the bounds of its tree. */
 async function admit(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   row: store.RunRow,
-  run: StartedRun,
+  run: StartedChild,
 ): Promise<FoundProgram | Problem> {
   const { descendants } = lookupsOf(tx);
   const rootId = rootOf(row);
@@ -246,9 +250,9 @@ export function rootOf({ id, state }: store.RunRow): string {
 }
 
 async function checkedInputs(
-  parts: RunParts,
+  parts: RunDependencies,
   row: store.RunRow,
-  found: readonly (readonly [StartedRun, Pick<FoundProgram, "name" | "program">])[],
+  found: readonly (readonly [StartedChild, Pick<FoundProgram, "name" | "program">])[],
 ): Promise<readonly (string | AppError)[]> {
   const refusals = found.map(([{ input }, { name, program }]) =>
     opaqueRefusal(program, name, input),
@@ -281,7 +285,7 @@ function addChild(
     own,
     keyed,
     hasReceived,
-  }: Omit<StartedRun, "workflow"> & { readonly hasReceived?: boolean },
+  }: Omit<StartedChild, "workflow"> & { readonly hasReceived?: boolean },
   { program, program_id: programId, name, version }: FoundProgram,
   { started, timers }: Children,
 ): string {
@@ -325,7 +329,7 @@ function addChild(
 /** Adds the run that follows a failed one to `children`, if its program names a workflow for that. */
 export async function startFollower(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   row: store.RunRow,
   { onFailure, onFailureInput, onFailureCompute }: Program,
   { state, error }: RunEnd,
@@ -364,9 +368,9 @@ type FoundProgram = Pick<WorkflowProgram, "program_id" | "name"> & {
 
 async function programFor(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   row: store.RunRow,
-  workflow: StartedRun["workflow"],
+  workflow: StartedChild["workflow"],
 ): Promise<FoundProgram | Problem> {
   if (row.depth >= RUN_DEPTH_MAX) {
     const message = `Child workflows can be nested at most ${RUN_DEPTH_MAX} deep.`;
@@ -389,9 +393,9 @@ async function programFor(
 
 async function findProgram(
   tx: Transaction,
-  { translateChild }: RunParts,
+  { translateChild }: RunDependencies,
   namespaceId: number,
-  workflow: StartedRun["workflow"],
+  workflow: StartedChild["workflow"],
 ): Promise<Omit<FoundProgram, "program"> | Problem> {
   if ("conductor" in workflow) {
     try {

@@ -15,7 +15,7 @@ import { runRead, type RunRow } from "../../runs/store/run.ts";
 import { changeRun, runNotFound } from "./change-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { lockWaitingItem } from "./hand-signals.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { approvalSignal } from "../../definitions/domain/approval-signal.ts";
 
 export type DecidedApproval = Pick<ApprovalView, "namespace" | "runId" | "step"> &
@@ -24,7 +24,7 @@ export type DecidedApproval = Pick<ApprovalView, "namespace" | "runId" | "step">
 /** The link of a step, or of the item that has waited longest at it. @throws AppError run_not_found, step_not_found */
 export async function approvalLink(
   db: Database,
-  { programs, links }: RunParts,
+  { programs, links }: RunDependencies,
   namespaceId: number,
   { runId, step }: Pick<Approval, "runId" | "step">,
 ): Promise<string> {
@@ -41,7 +41,7 @@ export async function approvalLink(
 /** @throws AppError approval_link_invalid */
 export async function findApproval(
   db: Db,
-  { programs, links }: RunParts,
+  { programs, links }: RunDependencies,
   token: string,
 ): Promise<{ readonly view: ApprovalView; readonly link: Approval; readonly row: RunRow }> {
   const link = links.open(token);
@@ -71,7 +71,7 @@ export async function findApproval(
  */
 export async function decideApproval(
   db: Database,
-  parts: RunParts,
+  parts: RunDependencies,
   token: string,
   { by, ...given }: Omit<Decision, "by"> & { readonly by: Caller },
 ): Promise<{ readonly decided: DecidedApproval; readonly effects: Effects }> {

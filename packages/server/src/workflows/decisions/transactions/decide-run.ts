@@ -2,12 +2,16 @@
 import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS } from "../../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../../runs/domain/decision.ts";
+import type { RunEvent } from "../../runs/domain/decision.ts";
 import { writeState } from "../../runs/domain/run-state.ts";
 import { runChildFailure } from "../../runs/store/run-tree.ts";
 import { chooseDecider } from "./deciders/choose-decider.ts";
 import { RUN_BUDGET_MIN, type LockedRun } from "./deciders/decider.ts";
-import type { BatchBudget, DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type {
+  BatchBudget,
+  DecidedRun,
+  RunDependencies,
+} from "../../runs/transactions/run-dependencies.ts";
 import { closeMailbox } from "../../mailboxes/transactions/settle-messages.ts";
 
 /** What the runs of one transaction share. */
@@ -18,9 +22,9 @@ export function batchBudget(): BatchBudget {
 /** @param batch is reduced by what the run spends. @throws RefusedChange, UnchangedRun */
 export async function decideRun(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   run: LockedRun,
-  happenings: readonly Happening[],
+  happenings: readonly RunEvent[],
   batch: BatchBudget,
 ): Promise<DecidedRun> {
   const budget = {

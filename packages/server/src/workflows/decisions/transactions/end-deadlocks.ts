@@ -5,24 +5,28 @@
  * one that is woken sees the whole circle, whichever servers start the others.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import {
+  mergeEffects,
+  NO_EFFECTS,
+  type Effects,
+} from "../../../engine/jobs/transactions/effects.ts";
 import { findDeadlocks } from "../../definitions/domain/run-limit.ts";
 import * as store from "../../limits/store/run-limit.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { timerInsert } from "../../runs/store/timer.ts";
 import { breakRuns } from "./advance-runs.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 
 /** @param waiting locked runs that were woken and found no room */
 export async function endDeadlocks(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   waiting: readonly RunRow[],
 ): Promise<Effects> {
   const children = waiting.filter((row) => row.parent_id !== null && !row.is_parent_told);
   if (children.length === 0) return NO_EFFECTS;
   const holding = new Set(
-    await store.runsHoldingUp(
+    await store.runsBlocking(
       tx,
       children.map(({ id }) => id),
     ),
@@ -40,7 +44,7 @@ export async function endDeadlocks(
 /** Ends the first run of a namespace that waits for ever. That may be enough for the others: they look again. */
 async function endFirst(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   suspects: readonly RunRow[],
 ): Promise<Effects> {
   const [{ namespace_id: namespaceId } = { namespace_id: 0 }] = suspects;

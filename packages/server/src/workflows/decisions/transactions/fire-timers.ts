@@ -3,9 +3,19 @@ import type { Database } from "../../../db/db.ts";
 import { reasonOf } from "../../../base/error-reason.ts";
 import type { Among } from "../../../db/among.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../../runs/domain/decision.ts";
-import { runEndRead, runLock, runLockFree, type RunEndRow, type RunRow } from "../../runs/store/run.ts";
+import {
+  mergeEffects,
+  NO_EFFECTS,
+  type Effects,
+} from "../../../engine/jobs/transactions/effects.ts";
+import type { RunEvent } from "../../runs/domain/decision.ts";
+import {
+  runEndRead,
+  runLock,
+  runLockFree,
+  type RunEndRow,
+  type RunRow,
+} from "../../runs/store/run.ts";
 import {
   CANCELLED_AGAIN,
   FORCED,
@@ -20,12 +30,12 @@ import { childEnded } from "./child-runs.ts";
 import { endDeadlocks } from "./end-deadlocks.ts";
 import { handSignals } from "./hand-signals.ts";
 import { passLimits } from "../../limits/transactions/run-limits.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 
 /** Advances up to `limit` runs whose timers are due. @returns how many there were, and what that caused */
 export async function fireDueTimers(
   database: Database,
-  parts: RunParts,
+  parts: RunDependencies,
   limit: number,
   among: Among,
 ): Promise<{ readonly count: number; readonly effects: Effects }> {
@@ -43,7 +53,7 @@ export async function fireDueTimers(
 /** Fails a run that cannot be woken. */
 export function failWaking(
   database: Database,
-  parts: RunParts,
+  parts: RunDependencies,
   id: string,
   error: unknown,
 ): Promise<Effects> {
@@ -56,12 +66,16 @@ export function failWaking(
 }
 
 /** Tells locked runs what is due. */
-async function fire(tx: Transaction, parts: RunParts, rows: readonly RunRow[]): Promise<Effects> {
+async function fire(
+  tx: Transaction,
+  parts: RunDependencies,
+  rows: readonly RunRow[],
+): Promise<Effects> {
   const happenings = await takeDue(
     tx,
     rows.map((row) => row.id),
   );
-  const happeningsOf = ({ id }: RunRow): readonly Happening[] => happenings.get(id) ?? [];
+  const happeningsOf = ({ id }: RunRow): readonly RunEvent[] => happenings.get(id) ?? [];
   const isWoken = (row: RunRow): boolean =>
     happeningsOf(row).length > 0 && happeningsOf(row).every(({ kind }) => kind !== "cancelled");
   const passed = await passLimits(tx, parts.owners, rows, isWoken);
@@ -80,8 +94,8 @@ async function fire(tx: Transaction, parts: RunParts, rows: readonly RunRow[]): 
 async function takeDue(
   tx: Transaction,
   runIds: readonly string[],
-): Promise<ReadonlyMap<string, readonly Happening[]>> {
-  const happenings = new Map<string, Happening[]>();
+): Promise<ReadonlyMap<string, readonly RunEvent[]>> {
+  const happenings = new Map<string, RunEvent[]>();
   const timers = await timerTake(tx, runIds);
   const childIds = timers.flatMap((timer) => timer.child_id ?? []);
   const ended = childIds.length === 0 ? [] : await runEndRead(tx, childIds);
@@ -96,7 +110,7 @@ async function takeDue(
 }
 
 /** @param ends of child runs, by their ids */
-function toHappening(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): Happening {
+function toHappening(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): RunEvent {
   const { step, what } = timer;
   switch (what) {
     case "start":

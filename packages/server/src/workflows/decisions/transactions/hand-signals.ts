@@ -5,24 +5,24 @@
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../../runs/domain/decision.ts";
+import type { RunEvent } from "../../runs/domain/decision.ts";
 import { runningStep, StepStates } from "../../runs/domain/run-state.ts";
 import { mailboxSet, messagesUnread } from "../../mailboxes/store/run-message.ts";
 import { signalWaitDelete, signalWaitFirst } from "../../runs/store/run-tree.ts";
 import { runLock, type RunRow } from "../../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { takeMessage } from "../../mailboxes/transactions/read-messages.ts";
 
 /** Hands the buffered signals of a locked run to the items that wait for them. */
 export async function handSignals(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   ownerId: string,
 ): Promise<Effects> {
   const owners = await runLock(tx, [ownerId]);
   const effects: Effects[] = [];
-  const handed: Happening[] = [];
+  const handed: RunEvent[] = [];
   for (const [signal, payloads] of Object.entries(owners[0]?.state.signals ?? {})) {
     for (const payload of payloads) {
       const item = await lockWaitingItem(tx, ownerId, signal);
@@ -40,7 +40,7 @@ export async function handSignals(
 /** The same for its messages. @param owner its state is changed */
 async function handMessages(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   owner: RunRow,
 ): Promise<readonly Effects[]> {
   const { id, state } = owner;

@@ -2,27 +2,27 @@
 import type { Caller } from "../../../base/scope.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
-import type { Happening } from "../../runs/domain/decision.ts";
+import type { RunEvent } from "../../runs/domain/decision.ts";
 import type { CheckedRecord, WakeUp } from "../../functions/domain/checked-record.ts";
-import { admitted, isLimited } from "../../functions/domain/checkpoint.ts";
+import { acceptedRecords, isLimited } from "../../functions/domain/checkpoint.ts";
 import { TOO_LARGE } from "../../functions/domain/history.ts";
 import {
   checkpointLock,
   recordList,
   type FenceRow,
-  type HeldCheckpoint,
+  type ScopedCheckpoint,
 } from "../../functions/store/function-record.ts";
 import { runLock } from "../../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { exchangePermits, type LimitedCheckpoint } from "../../limits/transactions/step-limits.ts";
 
 /** May be repeated when its answer was lost. @param checkpoints of different runs @returns the fences that held, as they were before */
 export async function writeCheckpoints(
   tx: Transaction,
-  parts: RunParts,
-  given: readonly HeldCheckpoint[],
-): Promise<{ readonly effects: Effects; readonly found: ReadonlyMap<HeldCheckpoint, FenceRow> }> {
+  parts: RunDependencies,
+  given: readonly ScopedCheckpoint[],
+): Promise<{ readonly effects: Effects; readonly found: ReadonlyMap<ScopedCheckpoint, FenceRow> }> {
   // Jobs are locked in the order of their ids.
   const checkpoints = given.toSorted((a, b) => (a.jobId < b.jobId ? -1 : 1));
   const [rows, fences] = await Promise.all([
@@ -32,8 +32,8 @@ export async function writeCheckpoints(
     ),
     checkpointLock(tx, checkpoints),
   ]);
-  const happenings = new Map<string, readonly Happening[]>();
-  const found = new Map<HeldCheckpoint, FenceRow>();
+  const happenings = new Map<string, readonly RunEvent[]>();
+  const found = new Map<ScopedCheckpoint, FenceRow>();
   const limited: (LimitedCheckpoint & { readonly fence: FenceRow })[] = [];
   await Promise.all(
     fences.map(async (fence) => {
@@ -42,7 +42,7 @@ export async function writeCheckpoints(
       found.set(checkpoint, fence);
       const { runId, revision } = checkpoint;
       const unknown = revision === fence.revision ? [] : await recordList(tx, runId, revision);
-      const records = admitted(checkpoint.records, unknown, fence.is_held);
+      const records = acceptedRecords(checkpoint.records, unknown, fence.is_held);
       if (records.some(isLimited)) {
         const { workflow = "" } = rows.find(({ id }) => id === runId) ?? {};
         limited.push({ ...checkpoint, records, workflow, fence });
@@ -61,7 +61,7 @@ export async function writeCheckpoints(
 /** Does nothing unless the job is the latest of that run, and the caller may run its function. */
 export async function wakeFunction(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   { namespaceId, caller }: { readonly namespaceId: number; readonly caller: Caller },
   wakeUp: WakeUp & { readonly runId: string },
 ): Promise<Effects> {
@@ -74,7 +74,7 @@ export async function wakeFunction(
   return advanceRuns(tx, parts, rows, () => [{ kind: "checkpointed", records: [], wakeUp }]);
 }
 
-function happeningsOf(records: readonly CheckedRecord[], fence: FenceRow): readonly Happening[] {
+function happeningsOf(records: readonly CheckedRecord[], fence: FenceRow): readonly RunEvent[] {
   if (records.length === 0) return [];
   const checkpointed = { kind: "checkpointed", records } as const;
   return fence.is_full ? [checkpointed, { kind: "broken", error: TOO_LARGE }] : [checkpointed];

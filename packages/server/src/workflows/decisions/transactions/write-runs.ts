@@ -4,8 +4,16 @@ import type { Transaction } from "../../../db/transaction.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import { valuesOwn, type Owned } from "../../../engine/jobs/store/value-owner.ts";
 import { cancelJobsIn } from "../../../engine/changes/transactions/change-jobs.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
-import { reactToEnds, type EndedJob, type OwnedJob } from "../../../engine/jobs/transactions/job-owner.ts";
+import {
+  mergeEffects,
+  NO_EFFECTS,
+  type Effects,
+} from "../../../engine/jobs/transactions/effects.ts";
+import {
+  reactToEnds,
+  type EndedJob,
+  type OwnedJob,
+} from "../../../engine/jobs/transactions/job-owner.ts";
 import type { JobDefaults, RunState } from "../../runs/domain/run-state.ts";
 import { recordInsert } from "../../functions/store/function-record.ts";
 import { entryWrite } from "../../interpreters/store/run-entry.ts";
@@ -28,15 +36,15 @@ import {
   type NewTimer,
 } from "../../runs/store/timer.ts";
 import { rootOf } from "./child-runs.ts";
-import { passDeadTurns } from "../../limits/transactions/dead-tickets.ts";
+import { releaseDeadTickets } from "../../limits/transactions/dead-tickets.ts";
 import { lockForEnds, wakeWaiting } from "../../limits/transactions/run-limits.ts";
-import type { DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { DecidedRun, RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { subscribeRuns, unsubscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 
 /** @param options `isNew`: the caller inserts the runs with their states */
 export async function writeRuns(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   runs: readonly DecidedRun[],
   { isNew }: { readonly isNew: boolean },
 ): Promise<Effects> {
@@ -114,7 +122,7 @@ export async function writeRuns(
   await unsubscribeRuns(tx, endedRuns);
   tx.onCommit(() => parts.feed.publish(runs));
   const stopped = await stopWork(tx, parts, runs);
-  const passed = await passDeadTurns(tx, runs);
+  const passed = await releaseDeadTickets(tx, runs);
   const settled = await tellSchedules(tx, parts, endedRuns);
   const hasNext = await wakeWaiting(tx, endedRows);
   // Last: the runs of a tree share its row.
@@ -153,7 +161,7 @@ function payloadsOf(runs: readonly DecidedRun[]): readonly Owned[] {
 /** A tick counts as running until its run ends. Its schedule is locked. */
 async function tellSchedules(
   tx: Transaction,
-  { owners }: RunParts,
+  { owners }: RunDependencies,
   runs: readonly DecidedRun[],
 ): Promise<Effects> {
   const ended = runs.flatMap(({ row, end }): EndedJob[] => {
@@ -190,7 +198,7 @@ function eventsOf(
 /** Stops jobs and child runs. Last: the end of a job that did not run yet is decided about from the state as written. */
 async function stopWork(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   runs: readonly DecidedRun[],
 ): Promise<Effects> {
   const stopped = runs.flatMap(({ row, decided }) =>
@@ -234,7 +242,7 @@ function cancelKindOf({ isForced, isCancelledAgain }: RunState): number {
 }
 
 function jobsOf(
-  { dialectOf }: RunParts,
+  { dialectOf }: RunDependencies,
   { row, program, decided, end }: DecidedRun,
 ): readonly OwnedJob[] {
   const dialect = dialectOf(program);

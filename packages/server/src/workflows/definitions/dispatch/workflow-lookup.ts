@@ -1,7 +1,7 @@
 /** Finds the programs of workflows that are to start. Calls of one turn of the event loop share a statement for each workflow. */
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
-import { TurnReads } from "../../../engine/background/dispatch/tick-reads.ts";
+import { TickReads } from "../../../engine/background/dispatch/tick-reads.ts";
 import { workflowProgram, type WorkflowProgram } from "../store/workflow.ts";
 import type { Programs } from "../transactions/programs.ts";
 import type { Program } from "../domain/program.ts";
@@ -11,7 +11,7 @@ const REMEMBERED_MAX = 10_000;
 export class WorkflowLookup {
   readonly #db: Database;
   readonly #programs: Programs;
-  readonly #reads = new TurnReads<WorkflowProgram | undefined>();
+  readonly #reads = new TickReads<WorkflowProgram | undefined>();
   readonly #latest = new Map<string, WorkflowProgram | undefined>();
 
   constructor(db: Database, programs: Programs) {

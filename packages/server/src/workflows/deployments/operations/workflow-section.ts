@@ -1,20 +1,41 @@
 /** The workflows of manifests. */
 import { isPermitted } from "../../../base/scope.ts";
 import { withRetry } from "../../../db/retry.ts";
-import type { ManifestPart } from "../../../engine/deployments/dispatch/section.ts";
-import { targetOf, type Named, type Manifest } from "../../../engine/deployments/domain/manifest.ts";
-import type { EngineParts } from "../../../engine/context.ts";
+import type { ManifestSection } from "../../../engine/deployments/dispatch/section.ts";
+import {
+  targetOf,
+  type Named,
+  type Manifest,
+} from "../../../engine/deployments/domain/manifest.ts";
+import type { EngineDependencies } from "../../../engine/context.ts";
 import type { EventRule } from "../../definitions/domain/program.ts";
 import { readDefinition as readShape } from "../../definitions/domain/read-definition.ts";
 import { putWorkflow, storedBefore } from "../transactions/put-workflow.ts";
 import { wakeForNewCode } from "../transactions/wake-for-code.ts";
-import type { WorkflowContext, WorkflowParts } from "../../context.ts";
-import { readUsable, ruleNeedsOf, type DeclaredWorkflow } from "../../definitions/operations/workflows.ts";
+import type { WorkflowContext, WorkflowDependencies } from "../../context.ts";
+import {
+  readUsable,
+  ruleNeedsOf,
+  type DeclaredWorkflow,
+} from "../../definitions/operations/workflows.ts";
 import { targetForget } from "../../../engine/deployments/store/override.ts";
 import { workflowFind } from "../../definitions/store/workflow.ts";
-import { lingeringRules, ruleId, rulesOf, withRules } from "../../definitions/domain/event-rules.ts";
-import { publishRules, rulesOfWorkers, spreadRules } from "../../subscriptions/transactions/take-rules.ts";
-import { lastEventNumber, rulesDisplace, type FunctionName } from "../../subscriptions/store/rule-change.ts";
+import {
+  lingeringRules,
+  ruleId,
+  rulesOf,
+  withRules,
+} from "../../definitions/domain/event-rules.ts";
+import {
+  publishRules,
+  rulesOfWorkers,
+  spreadRules,
+} from "../../subscriptions/transactions/take-rules.ts";
+import {
+  lastEventNumber,
+  rulesDisplace,
+  type FunctionName,
+} from "../../subscriptions/store/rule-change.ts";
 import {
   storedTemplates,
   type Templates,
@@ -25,7 +46,9 @@ import { declaredIn } from "../../../engine/deployments/store/declared.ts";
 /** Of runs that take new rules while the worker waits for its welcome. A loop does the others. */
 const INLINE_BATCHES_MAX = 3;
 
-export function workflowPart(parts: EngineParts & WorkflowParts): ManifestPart<DeclaredWorkflow> {
+export function workflowSection(
+  parts: EngineDependencies & WorkflowDependencies,
+): ManifestSection<DeclaredWorkflow> {
   const { db, announce } = parts;
   return {
     operation: "workflowPut",

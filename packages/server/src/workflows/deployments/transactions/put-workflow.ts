@@ -7,11 +7,20 @@ import type { WorkflowDefinition } from "../../definitions/domain/definition.ts"
 import { readDefinition } from "../../definitions/domain/read-definition.ts";
 import { rulesBeyond, rulesOf, withRules } from "../../definitions/domain/event-rules.ts";
 import { rulePut } from "../../subscriptions/store/run-subscription.ts";
-import { workflowFind, workflowHad, workflowInsert, type WorkflowRow } from "../../definitions/store/workflow.ts";
+import {
+  workflowFind,
+  workflowHad,
+  workflowInsert,
+  type WorkflowRow,
+} from "../../definitions/store/workflow.ts";
 import { changeVersions } from "./change-versions.ts";
-import { isOutlineOf, keepNewProgram, mustWait } from "../../definitions/transactions/keep-program.ts";
+import {
+  isOutlineOf,
+  keepNewProgram,
+  mustWait,
+} from "../../definitions/transactions/keep-program.ts";
 
-export interface PutOptions extends Precondition {
+export interface PutWorkflowOptions extends Precondition {
   readonly isNewOnly?: boolean | undefined;
   /** Keeps the `cancelOn` and `signalOn` that the definition lacks. @default isNewOnly */
   readonly keepsRules?: boolean | undefined;
@@ -29,7 +38,12 @@ export function putWorkflow(
   database: Database,
   scope: Scope,
   definition: WorkflowDefinition,
-  { isNewOnly = false, keepsRules = isNewOnly, version: given, ...precondition }: PutOptions = {},
+  {
+    isNewOnly = false,
+    keepsRules = isNewOnly,
+    version: given,
+    ...precondition
+  }: PutWorkflowOptions = {},
 ): Promise<{ readonly workflow: WorkflowRow; readonly isNew: boolean }> {
   const { name } = definition;
   const { namespaceId } = scope;
@@ -57,7 +71,11 @@ async function putVersion(
   tx: Db,
   namespaceId: number,
   definition: WorkflowDefinition,
-  { latest, isNewOnly, version: given }: PutOptions & { readonly latest: WorkflowRow | undefined },
+  {
+    latest,
+    isNewOnly,
+    version: given,
+  }: PutWorkflowOptions & { readonly latest: WorkflowRow | undefined },
 ): ReturnType<typeof putWorkflow> {
   const { name } = definition;
   if (latest !== undefined && isOutlineOf(latest.definition, definition))

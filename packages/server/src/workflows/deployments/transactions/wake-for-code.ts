@@ -6,7 +6,11 @@ import type { Among } from "../../../db/among.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import { runsMismatched, runsWaitingIn } from "../../functions/store/function-record.ts";
-import { rolloutPut, rolloutTakeEnded, type Rollout } from "../../functions/store/function-rollout.ts";
+import {
+  rolloutPut,
+  rolloutTakeEnded,
+  type Rollout,
+} from "../../functions/store/function-rollout.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 
 /** Called when a worker registers a function. */

@@ -63,7 +63,7 @@ export function isLimited({ limits, release }: CheckedRecord): boolean {
 }
 
 /** The records of a checkpoint that count. @param unknown those that its worker has not read @param isHeld no step may start */
-export function admitted(
+export function acceptedRecords(
   records: readonly CheckedRecord[],
   unknown: readonly StepRecord[],
   isHeld: boolean,

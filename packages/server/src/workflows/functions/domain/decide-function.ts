@@ -7,7 +7,7 @@
 import { readJson } from "../../../base/json/exact-json.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
 import { begin } from "../../graphs/domain/begin.ts";
-import { RefusedChange, type Happening } from "../../runs/domain/decision.ts";
+import { RefusedChange, type RunEvent } from "../../runs/domain/decision.ts";
 import { activationEnded, broken, wokenByWorker } from "./activation-end.ts";
 import { beginAgain, cancel, close, endAgain, restart, stop } from "./endings.ts";
 import type { FunctionDraft } from "./function-draft.ts";
@@ -19,7 +19,7 @@ import { currentMapping } from "../../../engine/deployments/domain/templates.ts"
 /** Of the JSON around the output in the result of an activation. */
 const ENVELOPE_BYTES = 128;
 
-const REPAIRS: ReadonlySet<Happening["kind"]> = new Set([
+const REPAIRS: ReadonlySet<RunEvent["kind"]> = new Set([
   "retried",
   "continued",
   "repeated",
@@ -28,11 +28,11 @@ const REPAIRS: ReadonlySet<Happening["kind"]> = new Set([
   "skipped",
 ]);
 
-export function isRepair({ kind }: Happening): boolean {
+export function isRepair({ kind }: RunEvent): boolean {
   return REPAIRS.has(kind);
 }
 
-export function needsHistory(own: FunctionState | undefined, happening: Happening): boolean {
+export function needsHistory(own: FunctionState | undefined, happening: RunEvent): boolean {
   if (isRepair(happening) || happening.kind === "resolved" || own?.undoing !== undefined)
     return true;
   return (
@@ -41,7 +41,7 @@ export function needsHistory(own: FunctionState | undefined, happening: Happenin
 }
 
 /** @throws RefusedChange, UnchangedRun */
-export function takeHappening(run: FunctionDraft, happening: Happening): void {
+export function takeEvent(run: FunctionDraft, happening: RunEvent): void {
   const { state } = run;
   if (state.isStarted !== true && !begin(run, happening)) return;
   switch (happening.kind) {

@@ -1,6 +1,6 @@
 /** How the run of a durable function stops, ends and begins again. */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { Happening, RunEnd } from "../../runs/domain/decision.ts";
+import type { RunEvent, RunEnd } from "../../runs/domain/decision.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import { startsAtMs, type Ending } from "../../runs/domain/run-state.ts";
 import { setUnresolved } from "../../runs/domain/unresolved.ts";
@@ -10,7 +10,7 @@ import { OUTPUT, SECOND_STOP, STOP } from "./history.ts";
 
 export function cancel(
   run: FunctionDraft,
-  { reason, isForced }: Extract<Happening, { readonly kind: "cancelled" }>,
+  { reason, isForced }: Extract<RunEvent, { readonly kind: "cancelled" }>,
 ): void {
   const { state } = run;
   const error = { code: "run_cancelled", message: reason ?? "The run was cancelled." };
@@ -40,11 +40,11 @@ export function stop(run: FunctionDraft, ending: Ending): void {
   if (state.ending !== undefined) return;
   if (state.isForced === true || own.jobId === undefined) return abort(run, ending);
   state.ending = ending;
-  tellStop(run, ending);
+  recordStop(run, ending);
   stopWork(run, (step) => !isCleanUp(step));
 }
 
-export function tellStop(run: FunctionDraft, ending: Ending): void {
+export function recordStop(run: FunctionDraft, ending: Ending): void {
   run.own.stop = ending;
   run.tell({ name: STOP, kind: "stop", state: "succeeded", error: ending.error });
 }

@@ -3,7 +3,13 @@ import { formatKey, isShortKey, SHORT_KEYS } from "@baton/sdk/internal";
 
 import type { NextStep } from "../../../engine/jobs/domain/time-fit.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import type { RunEnd, RunFacts, StartedJob, StartedRun, StartedTimer } from "../../runs/domain/decision.ts";
+import type {
+  RunEnd,
+  RunFacts,
+  StartedJob,
+  StartedChild,
+  StartedTimer,
+} from "../../runs/domain/decision.ts";
 import { EXECUTIONS_MAX, packStep, type Program } from "../../definitions/domain/program.ts";
 import type { Pause } from "../../repair-rules/domain/retry-hint.ts";
 import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
@@ -63,7 +69,7 @@ export class FunctionDraft {
 
   readonly records: NewRecord[] = [];
   readonly jobs: StartedJob[] = [];
-  readonly runs: StartedRun[] = [];
+  readonly runs: StartedChild[] = [];
   readonly timers: StartedTimer[] = [];
   /** Places whose jobs and child runs must stop. */
   readonly stopped: number[] = [];

@@ -7,7 +7,12 @@ import { unresolvedSteps } from "@baton/sdk/internal";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { COMPENSATION_FAILED } from "../../graphs/domain/compensate.ts";
 import type { RunEnd } from "../../runs/domain/decision.ts";
-import { setUnresolved, unresolvedText, warn, type UnresolvedStep } from "../../runs/domain/unresolved.ts";
+import {
+  setUnresolved,
+  unresolvedText,
+  warn,
+  type UnresolvedStep,
+} from "../../runs/domain/unresolved.ts";
 import { adviceFor, adviceForUndeclared } from "./advice.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {

@@ -5,7 +5,12 @@
 import { baseOf, type Danger } from "@baton/sdk/internal";
 
 import { RefusedChange } from "../../runs/domain/decision.ts";
-import { dangerOf, needsNewKey, requireReversible, reversalText } from "../../repair-rules/domain/dangers.ts";
+import {
+  dangerOf,
+  needsNewKey,
+  requireReversible,
+  reversalText,
+} from "../../repair-rules/domain/dangers.ts";
 import type { DecisionFor } from "../../repair-rules/domain/decisions.ts";
 import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
 import {

@@ -10,7 +10,7 @@ import {
 } from "../../repair-rules/domain/decisions.ts";
 import type { Retry } from "../../runs/domain/retry-plan.ts";
 import { setUnresolved, warn } from "../../runs/domain/unresolved.ts";
-import { abort, endAgain, revive, stop, tellStop } from "./endings.ts";
+import { abort, endAgain, revive, stop, recordStop } from "./endings.ts";
 import type { FunctionDraft, FunctionFacts } from "./function-draft.ts";
 import { waitsOf } from "./function-state.ts";
 import {
@@ -32,7 +32,7 @@ import {
 } from "./history.ts";
 import { RepairPlan, type RepairRequest } from "./repair-plan.ts";
 import { accept, questionsOf, recordResult, reset, resetSteps } from "./reset-steps.ts";
-import { holdsForwarded } from "./signals.ts";
+import { hasForwardedMessage } from "./signals.ts";
 import { FUNCTION_NAME } from "../../definitions/domain/program.ts";
 
 /** Only a deployment cures these, and then a retry has nothing to repeat. */
@@ -157,7 +157,7 @@ export function resolve(
   if (action === "undo") {
     // A worker that does not know `undo` must not go on with the function.
     if (state.ending !== undefined && !facts.steps.has(STOP) && !facts.steps.has(FAILURE))
-      tellStop(run, state.ending);
+      recordStop(run, state.ending);
     delete state.isClosed;
     delete state.isForced;
     delete own.lastUndo;
@@ -194,7 +194,7 @@ function undoneByHand({ state, facts }: FunctionDraft, name = ""): string | unde
 
 /** @throws RefusedChange */
 function planAndReset(run: FunctionDraft, request: RepairRequest, isDryRun = false): void {
-  const hasLostSignal = (step: RecordedStep): boolean => holdsForwarded(run, step);
+  const hasLostSignal = (step: RecordedStep): boolean => hasForwardedMessage(run, step);
   const plan = new RepairPlan(run.facts, { ...request, hasLostSignal, isAll: run.own.isOutdated });
   plan.requireConsistent();
   const questions = questionsOf(plan, (name, round) => run.keyOf(name, round));

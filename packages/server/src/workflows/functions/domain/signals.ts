@@ -87,7 +87,7 @@ export function restoreSignals(
 }
 
 /** Whether a wait was left behind with a message that has since gone to a later run. After a repair the function could read it. */
-export function holdsForwarded(
+export function hasForwardedMessage(
   { state, facts }: FunctionDraft,
   { arrival = 0, number }: RecordedStep,
 ): boolean {

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 
 import { readDecision, requireApprover } from "../../approvals/domain/approvers.ts";
 import { isDuplicate, rejectionOf, remember } from "../../graphs/domain/wait.ts";
-import { RefusedChange, type Ended, type Happening } from "../../runs/domain/decision.ts";
+import { RefusedChange, type Ended, type RunEvent } from "../../runs/domain/decision.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import { warn } from "../../runs/domain/unresolved.ts";
 import type { CheckedRecord, Request } from "./checked-record.ts";
@@ -20,7 +20,7 @@ import { arrivalsOf, giveBack, handSignal, keepSignal, nextArrival } from "./sig
 import { posted } from "./publish.ts";
 import { approvedStep } from "../../definitions/domain/approval-signal.ts";
 
-type Signalled = Extract<Happening, { readonly kind: "signalled" }>;
+type Signalled = Extract<RunEvent, { readonly kind: "signalled" }>;
 
 /** Applies the records of a checkpoint. */
 export function checkpointed(run: FunctionDraft, records: readonly CheckedRecord[]): void {
@@ -134,7 +134,7 @@ export function timerDue(run: FunctionDraft, step: number): void {
 }
 
 /** Lets these steps ask for their permits again. */
-export function turnsCame(run: FunctionDraft, names: readonly string[]): void {
+export function wakeLimitedSteps(run: FunctionDraft, names: readonly string[]): void {
   for (const [step, { name, kind, waitsFor }] of waitsOf(run.own))
     if (kind === "step" && waitsFor !== undefined && names.includes(name))
       run.settle(step, { state: "due" });

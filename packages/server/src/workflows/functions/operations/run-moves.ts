@@ -7,7 +7,11 @@ import { checkLimit, refuse, type PageOptions } from "../../../base/pages.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { checkCodeVersion } from "../../../engine/jobs/domain/code-versions.ts";
 import { CHECK_MS_MAX } from "../domain/pins.ts";
-import { checkNoneEmpty, type RunChangesView, type RunFilter } from "../../runs/domain/run-filter.ts";
+import {
+  checkNoneEmpty,
+  type RunChangesView,
+  type RunFilter,
+} from "../../runs/domain/run-filter.ts";
 import { runMoves } from "../store/run-pin.ts";
 import { beginMove, type MoveRequest } from "../../deployments/transactions/move-runs.ts";
 import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";

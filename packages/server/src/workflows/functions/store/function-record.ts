@@ -25,7 +25,7 @@ export interface NewRecords {
   readonly records: readonly NewRecord[];
 }
 
-export interface HeldCheckpoint extends Checkpoint {
+export interface ScopedCheckpoint extends Checkpoint {
   readonly namespaceId: number;
 }
 
@@ -121,7 +121,7 @@ export async function recordInsert(
  * lateral subqueries force one index lookup each: as plain joins, the generic plan took quadratic time.
  */
 function fenced(
-  checkpoints: readonly HeldCheckpoint[],
+  checkpoints: readonly ScopedCheckpoint[],
   locks = { run: sql`offset 0`, job: sql`offset 0` },
 ): Statement {
   const column = new BatchColumns(checkpoints);
@@ -156,7 +156,7 @@ const mayAwaitPin = sql`(strpos(run.state::text, '"awaitsPin":true') > 0)`;
  */
 export function checkpointAppend(
   db: Db,
-  checkpoints: readonly HeldCheckpoint[],
+  checkpoints: readonly ScopedCheckpoint[],
 ): Promise<readonly { readonly id: string; readonly count: number; readonly at_ms: number }[]> {
   const histories = checkpoints.map(({ runId, revision, records }) => ({
     runId,
@@ -202,7 +202,7 @@ function fenceFacts(rows: Statement): Statement {
 /** Those checkpoints whose fences hold. */
 export function checkpointFences(
   db: Db,
-  checkpoints: readonly HeldCheckpoint[],
+  checkpoints: readonly ScopedCheckpoint[],
 ): Promise<readonly FenceRow[]> {
   return db.query(fenceFacts(fenced(checkpoints)), nameFor("checkpoint_fences", checkpoints));
 }
@@ -210,7 +210,7 @@ export function checkpointFences(
 /** The same, and locks their jobs in this order. Their runs are locked. */
 export function checkpointLock(
   tx: Db,
-  checkpoints: readonly HeldCheckpoint[],
+  checkpoints: readonly ScopedCheckpoint[],
 ): Promise<readonly FenceRow[]> {
   return tx.query(
     fenceFacts(fenced(checkpoints, { run: sql`offset 0`, job: sql`for no key update` })),

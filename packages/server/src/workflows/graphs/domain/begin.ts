@@ -1,4 +1,9 @@
-import { RefusedChange, type Happening, type RunFacts, type StartedTimer } from "../../runs/domain/decision.ts";
+import {
+  RefusedChange,
+  type RunEvent,
+  type RunFacts,
+  type StartedTimer,
+} from "../../runs/domain/decision.ts";
 import { startsAtMs, type RunState } from "../../runs/domain/run-state.ts";
 
 export interface UnstartedRun {
@@ -10,7 +15,7 @@ export interface UnstartedRun {
 /** Starts a run if it is due. @param onStart unless it ends at once @returns whether the happening applies @throws RefusedChange */
 export function begin(
   { state, facts, timers }: UnstartedRun,
-  { kind }: Happening,
+  { kind }: RunEvent,
   onStart?: () => void,
 ): boolean {
   const dueMs = startsAtMs(state, facts.startedMs) ?? 0;

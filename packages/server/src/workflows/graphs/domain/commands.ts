@@ -1,5 +1,5 @@
 /** What operators do to a run: the section "Commands" of docs/workflow-reference.md. */
-import { RefusedChange, UnchangedRun, type Happening } from "../../runs/domain/decision.ts";
+import { RefusedChange, UnchangedRun, type RunEvent } from "../../runs/domain/decision.ts";
 import { FINALLY, stepsFrom } from "../../runs/domain/program-graph.ts";
 import { approvalOf } from "../../definitions/domain/program.ts";
 import {
@@ -11,7 +11,7 @@ import {
   type StepState,
 } from "../../runs/domain/run-state.ts";
 import { forgetUndone, hasLeftovers, retryCompensations, skipCompensation } from "./compensate.ts";
-import { placeOf, renew, trackKeys } from "./keys.ts";
+import { stepAddressOf, renew, trackKeys } from "./keys.ts";
 import { isOver } from "./readiness.ts";
 import {
   isCompensation,
@@ -31,7 +31,7 @@ const DEFERRED_MAX = 100;
 
 export function cancel(
   run: RunDraft,
-  { reason, isForced }: Extract<Happening, { readonly kind: "cancelled" }>,
+  { reason, isForced }: Extract<RunEvent, { readonly kind: "cancelled" }>,
 ): void {
   const { state } = run;
   if (state.resolving !== undefined) {
@@ -168,12 +168,12 @@ function apply(run: RunDraft, command: Repair): void {
     const seeds = [command.step, ...askAgain(run, command.step)];
     resetSteps(run, { reset: seeds, isRerun: true });
     for (const one of stepsFrom(run.program, seeds)) {
-      if (run.steps.get(one) === "pending") renew(run, "rerun", placeOf(run, one));
+      if (run.steps.get(one) === "pending") renew(run, "rerun", stepAddressOf(run, one));
     }
   }
   const reset = command.kind === "skipped" ? [...undone, command.step] : undone;
   const kept = command.kind === "redriven" ? { ...command, step: step ?? 0 } : undefined;
-  if (kept !== undefined) freeKey(run, placeOf(run, kept.step, kept.branch));
+  if (kept !== undefined) freeKey(run, stepAddressOf(run, kept.step, kept.branch));
   resetSteps(run, { reset, continued, kept });
   if (command.kind === "skipped") skipStep(run, command.step);
   if (command.kind !== "rerun") return;

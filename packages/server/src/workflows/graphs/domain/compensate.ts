@@ -12,7 +12,7 @@ import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import type { RunNotices } from "../../runs/domain/unresolved.ts";
 import { errorOf } from "./attempts.ts";
 import { doubtChild } from "./doubts.ts";
-import { compensationKey, keyOf, placeOf, renew } from "./keys.ts";
+import { compensationKey, keyOf, stepAddressOf, renew } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { withNames } from "./run-values.ts";
 import { fillWork, keepJobId, sendWork } from "./start-work.ts";
@@ -21,7 +21,7 @@ import {
   ITEM_UNDO_CHARACTERS_MAX,
   logOf,
   saveEntry,
-  type Entry,
+  type UndoEntry,
   type Undoing,
 } from "./undo-log.ts";
 
@@ -58,7 +58,7 @@ export function remember(
     context,
     branch === undefined ? Infinity : ITEM_UNDO_CHARACTERS_MAX,
   );
-  const place = placeOf(run, undone, branch);
+  const place = stepAddressOf(run, undone, branch);
   saveEntry(run, logOf(run).count++, { step, place, key: keyOf(run, place), ...undoing });
 }
 
@@ -101,7 +101,7 @@ export function rememberChild(
   if (step === undefined || childId === undefined || hasUndoneItself) return;
   const earlier = { childId, order: "undone", isRequired: true } as const;
   const work = { workflow: { programHash: "" }, input: "null", earlier };
-  saveEntry(run, logOf(run).count++, { step, place: placeOf(run, undone, branch), work });
+  saveEntry(run, logOf(run).count++, { step, place: stepAddressOf(run, undone, branch), work });
 }
 
 /** Starts the next compensation of a run that does not succeed. @returns whether there was one */
@@ -165,7 +165,7 @@ export function compensationEnded(run: RunDraft, step: number, ended: Ended): vo
 function redoEnded(
   run: RunDraft,
   number: number,
-  { step, place, key = "", names }: Extract<Entry, { readonly redo: unknown }>,
+  { step, place, key = "", names }: Extract<UndoEntry, { readonly redo: unknown }>,
   ended: Ended,
 ): void {
   const action = ownAction(run, step);
@@ -186,7 +186,7 @@ function redoEnded(
 /** An entry has left the log. The next repair resets its step, under a new key if its effect was undone. */
 export function closeEntry(
   run: RunDraft,
-  { step, place, key }: Entry,
+  { step, place, key }: UndoEntry,
   { isUndone }: { readonly isUndone: boolean },
 ): void {
   const log = logOf(run);

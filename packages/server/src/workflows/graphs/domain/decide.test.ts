@@ -7,7 +7,7 @@ import { decide } from "./decide.ts";
 import {
   valueKey,
   type Decided,
-  type Happening,
+  type RunEvent,
   type StartedJob,
   type TimerKind,
 } from "../../runs/domain/decision.ts";
@@ -47,7 +47,7 @@ class Rehearsal {
     this.#state = initialState(compiled.program);
   }
 
-  tell(happening: Happening, input: unknown = null): this {
+  tell(happening: RunEvent, input: unknown = null): this {
     const facts = {
       id: "run",
       input: JSON.stringify(input),
@@ -188,7 +188,7 @@ describe("a run", () => {
     assert(compiled.kind === "program");
     const { program } = compiled;
     const facts = { id: "run", input: "null", startedMs: 0, nowMs: 0, approvalUrl: () => "" };
-    const decideAll = (state: RunState, happenings: readonly Happening[]): Decided => {
+    const decideAll = (state: RunState, happenings: readonly RunEvent[]): Decided => {
       const decided = decide(
         program,
         {

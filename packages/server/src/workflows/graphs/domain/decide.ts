@@ -24,7 +24,7 @@ import { workEnded } from "./work-ended.ts";
 import {
   RefusedChange,
   type Decided,
-  type Happening,
+  type RunEvent,
   type KnownValues,
   type Needs,
   type TimerKind,
@@ -35,7 +35,7 @@ import { breakOff, copyState, type RunState } from "../../runs/domain/run-state.
 import { setUnresolved } from "../../runs/domain/unresolved.ts";
 
 /** Happenings that are not commands. */
-const EVENTS: ReadonlySet<Happening["kind"]> = new Set([
+const EVENTS: ReadonlySet<RunEvent["kind"]> = new Set([
   "started",
   "woken",
   "resumed",
@@ -54,7 +54,7 @@ export function decide(
   program: Program,
   facts: DialectFacts,
   state: RunState,
-  happenings: readonly Happening[],
+  happenings: readonly RunEvent[],
   known: KnownValues = () => undefined,
 ): Decided | Needs {
   // Only of runs with values in rows may the decision have to begin once more.
@@ -123,7 +123,7 @@ export function decideBroken(
   return run.result();
 }
 
-function take(run: RunDraft, happening: Happening): void {
+function take(run: RunDraft, happening: RunEvent): void {
   const onStart = (): void => {
     run.limitTime();
     run.touchAll();

@@ -17,7 +17,7 @@ import type { Repair } from "../../runs/domain/run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";
 import { hasLeftovers } from "./compensate.ts";
 import { effectsOf, type GraphEffect } from "./graph-effects.ts";
-import { keyOf, placeOf, renew } from "./keys.ts";
+import { keyOf, stepAddressOf, renew } from "./keys.ts";
 import { planRetry } from "./plan-retry.ts";
 import { refusalOf } from "./refusals.ts";
 import { resetSteps } from "./reset-steps.ts";
@@ -153,7 +153,7 @@ function carryOut(run: RunDraft, questions: readonly Question[]): void {
   if (reset.length > 0) resetSteps(run, { reset });
   for (const { step } of confirmed) skipStep(run, step);
   for (const question of questions.filter(runsAgain)) {
-    const place = placeOf(run, question.step);
+    const place = stepAddressOf(run, question.step);
     if (isRenewed(question)) renew(run, "rerun", place);
     else freeKey(run, place);
   }
@@ -198,7 +198,7 @@ function requireConsistent(run: GraphRun, questions: readonly Question[]): void 
 function plannedQuestion(run: GraphRun, question: Question): PlannedStep {
   const { step, name, danger, hasSucceeded } = question;
   const isJob = run.stepAt(step).action.kind === "job";
-  const idempotencyKey = isJob ? keyOf(run, placeOf(run, step)) : undefined;
+  const idempotencyKey = isJob ? keyOf(run, stepAddressOf(run, step)) : undefined;
   return { step: name, action: "decide", isNewKey: false, danger, hasSucceeded, idempotencyKey };
 }
 

@@ -4,10 +4,10 @@ import { referenceProblems, type Reference } from "../../../base/expression/temp
 import { templatesOf } from "../../definitions/domain/compile-workflow.ts";
 import type { Ended } from "../../runs/domain/decision.ts";
 import { partInput } from "../../definitions/domain/part-input.ts";
-import type { Doubt, Place } from "../../runs/domain/run-state.ts";
+import type { Doubt, StepAddress } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { errorOf } from "./attempts.ts";
-import { keyOf, placeOf } from "./keys.ts";
+import { keyOf, stepAddressOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asRecord, withNames } from "./run-values.ts";
 import { isKeySpent } from "./spent-keys.ts";
@@ -26,7 +26,7 @@ export function doubtEnded(run: RunDraft, step: number, ended: Ended): void {
     ended.hasOnlyDoubts === true ||
     (state.doubts ?? state.jobIds) !== undefined;
   if (!isConcerned || facts.dialect.isRepairPlain) return;
-  const place = placeOf(run, step, ended.branch);
+  const place = stepAddressOf(run, step, ended.branch);
   if (ended.childId !== undefined) return doubtChild(run, place, ended);
   const key = keyOf(run, place);
   keepJobId(run, key, ended);
@@ -40,14 +40,18 @@ export function doubtEnded(run: RunDraft, step: number, ended: Ended): void {
   }));
 }
 
-export function doubtChild(run: RunDraft, place: Place, { hasOnlyDoubts, childId }: Ended): void {
+export function doubtChild(
+  run: RunDraft,
+  place: StepAddress,
+  { hasOnlyDoubts, childId }: Ended,
+): void {
   if (hasOnlyDoubts !== true) return endDoubt(run, place);
   addDoubt(run, place, () => ({
     message: `Run ${childId} has unresolved steps. Resolve them there, then dismiss this one.`,
   }));
 }
 
-export function endDoubt(run: RunDraft, place: Place): void {
+export function endDoubt(run: RunDraft, place: StepAddress): void {
   delete run.state.doubts?.[keyOf(run, place)];
 }
 
@@ -66,7 +70,7 @@ export function prepareDoubt(
     !["job", "run", "each"].includes(run.stepAt(step).action.kind)
   )
     return undefined;
-  const place = placeOf(run, step);
+  const place = stepAddressOf(run, step);
   const earlier = run.state.doubts?.[keyOf(run, place)];
   if (earlier !== undefined) return () => void delete earlier.awaited;
   const fork = run.state.forks[step];
@@ -91,7 +95,11 @@ export function lateEnded(
   }
 }
 
-function addDoubt(run: RunDraft, place: Place, describe: () => Omit<Doubt, keyof Place>): void {
+function addDoubt(
+  run: RunDraft,
+  place: StepAddress,
+  describe: () => Omit<Doubt, keyof StepAddress>,
+): void {
   const doubts = (run.state.doubts ??= {});
   const key = keyOf(run, place);
   if (key in doubts || Object.keys(doubts).length < DOUBTS_MAX) {
@@ -106,7 +114,7 @@ function addDoubt(run: RunDraft, place: Place, describe: () => Omit<Doubt, keyof
 }
 
 /** Saves what it takes to run a job again and to undo it, when the run has moved on. @returns the number of the entry */
-function saveRedo(run: RunDraft, place: Place, branch?: number): number | undefined {
+function saveRedo(run: RunDraft, place: StepAddress, branch?: number): number | undefined {
   const { values, state } = run;
   const { name, action: own } = run.stepAt(place.step);
   const action = own.kind === "each" ? own.action : own;

@@ -10,7 +10,7 @@ import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { errorOf } from "./attempts.ts";
 import { remember, rememberChild, stopForLeftovers } from "./compensate.ts";
 import { endDoubt } from "./doubts.ts";
-import { placeOf } from "./keys.ts";
+import { stepAddressOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { requireReadable, withNames } from "./run-values.ts";
 import { startWork } from "./start-work.ts";
@@ -65,7 +65,7 @@ export function advanceFork(run: RunDraft, step: number, action: EachAction): vo
   if (fork.running > 0 || (!isComplete && fork.isStopping !== true)) return;
   if (isComplete && fork.failed.length <= (action.failuresMax ?? 0)) {
     if (run.values.isRead(step)) run.state.values[step] = { branchCount: fork.count };
-    if (fork.failed.length === 0) endDoubt(run, placeOf(run, step));
+    if (fork.failed.length === 0) endDoubt(run, stepAddressOf(run, step));
     run.settle(step, "succeeded");
     return run.values.moveReadBy(step);
   }

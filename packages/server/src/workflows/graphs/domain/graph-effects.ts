@@ -4,7 +4,7 @@ import type { Program } from "../../definitions/domain/program.ts";
 import type { Effect } from "../../repair-rules/domain/dangers.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
-import { keyOf, placeOf } from "./keys.ts";
+import { keyOf, stepAddressOf } from "./keys.ts";
 import { isEnding } from "./refusals.ts";
 import type { GraphRun } from "./graph-run.ts";
 import { isKeySpent } from "./spent-keys.ts";
@@ -43,7 +43,7 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     const isReaction = isCleanUp || reactions.has(step);
     const progress = progressOf(run, step, isReaction);
     if (progress === undefined) return [];
-    const isOnce = action.kind === "job" && isKeySpent(run, placeOf(run, step));
+    const isOnce = action.kind === "job" && isKeySpent(run, stepAddressOf(run, step));
     const job = action.kind === "each" ? action.action : action;
     return [
       {
@@ -93,7 +93,7 @@ function progressOf(
   if (state === "running" || willRun) return isReaction ? "in_doubt" : undefined;
   if (state !== "failed" && state !== "cancelled" && state !== "ignored") return undefined;
   if (run.stepAt(step).action.kind === "job") {
-    const place = placeOf(run, step);
+    const place = stepAddressOf(run, step);
     return keyOf(run, place) in jobIds || isKeySpent(run, place) ? "in_doubt" : undefined;
   }
   const hasBegun =

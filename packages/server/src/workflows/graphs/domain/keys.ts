@@ -4,24 +4,24 @@
  */
 import { hash } from "node:crypto";
 
-import type { Keys, Place, Renewals, RunState } from "../../runs/domain/run-state.ts";
+import type { Keys, StepAddress, Renewals, RunState } from "../../runs/domain/run-state.ts";
 import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 
 /** Where a step is now. In a loop that has not begun, that is the first iteration. */
-export function placeOf(run: GraphRun, step: number, branch?: number): Place {
+export function stepAddressOf(run: GraphRun, step: number, branch?: number): StepAddress {
   const path = loopsAround(run, step).map((loop) => (run.state.loops[loop]?.iteration ?? 1) - 1);
   return { step, path: branch === undefined ? path : [...path, branch] };
 }
 
 /** Such as `charge[2]`. */
-export function nameOf(run: GraphRun, { step, path }: Place): string {
+export function nameOf(run: GraphRun, { step, path }: StepAddress): string {
   return run.stepAt(step).name + path.map((index) => `[${index}]`).join("");
 }
 
-export function keyOf(run: GraphRun, place: Place): string {
+export function keyOf(run: GraphRun, place: StepAddress): string {
   const { key = run.facts.id, keys } = run.state;
-  return uuidOf(`${key} ${placeId(run, place)} ${countAt(run, keys?.undone, place)}`);
+  return uuidOf(`${key} ${stepAddressId(run, place)} ${countAt(run, keys?.undone, place)}`);
 }
 
 export function compensationKey(stepKey: string): string {
@@ -29,7 +29,7 @@ export function compensationKey(stepKey: string): string {
 }
 
 /** Identifies a place within its run until a rerun or restart. Unlike its key, it survives compensation. */
-export function placeId(run: GraphRun, place: Place): string {
+export function stepAddressId(run: GraphRun, place: StepAddress): string {
   const { keys, executionsBefore = 0 } = run.state;
   return `${nameOf(run, place)} ${keys?.epoch ?? executionsBefore} ${countAt(run, keys?.rerun, place)}`;
 }
@@ -40,23 +40,23 @@ export function trackKeys(state: RunState): Keys {
 }
 
 /** Gives a place and all places in it new keys. With an empty path, that is every execution of the step. */
-export function renew(run: RunDraft, cause: "rerun" | "undone", place: Place): void {
+export function renew(run: RunDraft, cause: "rerun" | "undone", place: StepAddress): void {
   addToRanges(trackKeys(run.state)[cause], addressOf(place));
 }
 
-export interface Address {
+export interface KeySlot {
   readonly line: string;
   readonly index: number;
 }
 
 /** Stands for the key of a place until a restart. Neighbouring items and iterations share a line. */
-export function keyAddress(run: GraphRun, place: Place): Address {
+export function keyAddress(run: GraphRun, place: StepAddress): KeySlot {
   const { rerun, undone } = run.state.keys ?? {};
   const { line, index } = addressOf(place);
   return { line: `${line}/${countAt(run, rerun, place)}/${countAt(run, undone, place)}`, index };
 }
 
-export function addToRanges(renewals: Renewals, { line, index }: Address): void {
+export function addToRanges(renewals: Renewals, { line, index }: KeySlot): void {
   const ranges = renewals[line] ?? [];
   const before = ranges.find(([, last]) => last === index - 1);
   const after = ranges.find(([first]) => first === index + 1);
@@ -64,7 +64,11 @@ export function addToRanges(renewals: Renewals, { line, index }: Address): void 
   renewals[line] = [...others, [before?.[0] ?? index, after?.[1] ?? index]];
 }
 
-function countAt(run: GraphRun, renewals: Renewals | undefined, { step, path }: Place): number {
+function countAt(
+  run: GraphRun,
+  renewals: Renewals | undefined,
+  { step, path }: StepAddress,
+): number {
   if (renewals === undefined) return 0;
   let count = 0;
   for (const around of [step, ...run.blocksAround(step)]) {
@@ -77,7 +81,7 @@ function countAt(run: GraphRun, renewals: Renewals | undefined, { step, path }: 
   return count;
 }
 
-function addressOf({ step, path }: Place): Address {
+function addressOf({ step, path }: StepAddress): KeySlot {
   return { line: [step, ...path].slice(0, -1).join(" "), index: path.at(-1) ?? step };
 }
 

@@ -2,7 +2,7 @@
 import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
 import { StepStates } from "../../runs/domain/run-state.ts";
 import { hasLeftovers } from "./compensate.ts";
-import { compensationKey, keyOf, nameOf, placeOf } from "./keys.ts";
+import { compensationKey, keyOf, nameOf, stepAddressOf } from "./keys.ts";
 import { openEntries } from "./resolve.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { entryAt, undoneName } from "./undo-log.ts";
@@ -33,7 +33,7 @@ export function planRetry(
       const isReceived = was === "succeeded" && action.signal !== undefined;
       return [
         {
-          step: nameOf(run, placeOf(run, step)),
+          step: nameOf(run, stepAddressOf(run, step)),
           action: isReceived ? "redeliver" : "run",
           isNewKey: false,
         },
@@ -44,7 +44,7 @@ export function planRetry(
     const isNewKey = [step, ...run.blocksAround(step)].some((one) => renewedSteps.has(one));
     const items = run.state.forks[step]?.again ?? [];
     return (items.length === 0 || items.length > ITEMS_MAX ? [undefined] : items).map((branch) => {
-      const place = placeOf(run, step, branch);
+      const place = stepAddressOf(run, step, branch);
       const hasKey =
         kind === "job" &&
         (action.kind === "job" || branch !== undefined) &&

@@ -1,7 +1,7 @@
 /** Keeps the signal or approval that each wait has received, so that the wait gets it again when a retry resets it. */
 import type { Decision, SavedValue } from "../../runs/domain/decision.ts";
-import type { ApprovalRequest, Place } from "../../runs/domain/run-state.ts";
-import { placeId, placeOf } from "./keys.ts";
+import type { ApprovalRequest, StepAddress } from "../../runs/domain/run-state.ts";
+import { stepAddressId, stepAddressOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asRecord } from "./run-values.ts";
 
@@ -14,18 +14,18 @@ export interface Received {
 
 export function keepReceived(run: RunDraft, step: number, received: Received): void {
   if (run.facts.dialect.isRepairPlain) return;
-  const place = placeOf(run, step);
+  const place = stepAddressOf(run, step);
   run.values.save({
     ...rowOf(place),
-    value: JSON.stringify({ ...received, placeId: placeId(run, place) }),
+    value: JSON.stringify({ ...received, placeId: stepAddressId(run, place) }),
   });
 }
 
 export function receivedBefore(run: RunDraft, step: number): Received | undefined {
   if (run.state.keys === undefined) return undefined;
-  const place = placeOf(run, step);
+  const place = stepAddressOf(run, step);
   const isOfPlace = (row: unknown): row is Received =>
-    asRecord(row)["placeId"] === placeId(run, place);
+    asRecord(row)["placeId"] === stepAddressId(run, place);
   const row = run.values.read(rowOf(place));
   return isOfPlace(row) ? row : undefined;
 }
@@ -34,7 +34,7 @@ export function receivedBefore(run: RunDraft, step: number): Received | undefine
  * A row has one 31-bit number. Interleaving the bits of the iterations keeps two nested loops apart up to 32,768 iterations each,
  * and three up to 1,024. Beyond that they wrap around, and a wait whose row was replaced waits again.
  */
-function rowOf({ step, path }: Place): Omit<SavedValue, "value"> {
+function rowOf({ step, path }: StepAddress): Omit<SavedValue, "value"> {
   let branch = 0;
   for (const [depth, index] of path.entries()) {
     for (let bit = 0; index >> bit > 0; bit += 1)

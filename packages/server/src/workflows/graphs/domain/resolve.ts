@@ -1,5 +1,5 @@
 /** Lists the unresolved steps of a run, and lets operators undo or dismiss them. */
-import { RefusedChange, UnchangedRun, type Happening } from "../../runs/domain/decision.ts";
+import { RefusedChange, UnchangedRun, type RunEvent } from "../../runs/domain/decision.ts";
 import { setUnresolved, type UnresolvedStep } from "../../runs/domain/unresolved.ts";
 import { closeEntry, startEntry, withdrawEntry } from "./compensate.ts";
 import { nameOf } from "./keys.ts";
@@ -116,7 +116,7 @@ function list(
 /** @throws RefusedChange, UnchangedRun */
 export function resolve(
   run: RunDraft,
-  { name, action }: Extract<Happening, { readonly kind: "resolved" }>,
+  { name, action }: Extract<RunEvent, { readonly kind: "resolved" }>,
 ): void {
   const { state } = run;
   const found = list(run, state.isClosed === true).listed.find(({ shown }) => shown.step === name);

@@ -10,13 +10,25 @@ import type {
   KnownValues,
   RunEnd,
   StartedJob,
-  StartedRun,
+  StartedChild,
   StartedTimer,
   StepChange,
 } from "../../runs/domain/decision.ts";
 import type { DialectFacts } from "../../definitions/domain/dialect.ts";
-import { approvalOf, EXECUTIONS_MAX, isBlock, packStep, type Program } from "../../definitions/domain/program.ts";
-import { hasEnded, runningStep, type Ending, type RunState, type StepState } from "../../runs/domain/run-state.ts";
+import {
+  approvalOf,
+  EXECUTIONS_MAX,
+  isBlock,
+  packStep,
+  type Program,
+} from "../../definitions/domain/program.ts";
+import {
+  hasEnded,
+  runningStep,
+  type Ending,
+  type RunState,
+  type StepState,
+} from "../../runs/domain/run-state.ts";
 import { GraphRun } from "./graph-run.ts";
 import { RunValues } from "./run-values.ts";
 
@@ -44,7 +56,7 @@ const OF_EXECUTIONS = [
 export class RunDraft extends GraphRun<DialectFacts> {
   readonly values: RunValues;
   jobs: StartedJob[] = [];
-  runs: StartedRun[] = [];
+  runs: StartedChild[] = [];
   readonly timers: StartedTimer[] = [];
   readonly awaited: AwaitedSignal[] = [];
   end: RunEnd | undefined;

@@ -8,10 +8,20 @@ import { templateInput } from "../../../base/expression/template-input.ts";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { containsOpaque, isOpaque, OPAQUE_WORDS } from "../../../base/json/opaque-json.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
-import { valueKey, type KnownValues, type SavedValue, type ValueRef } from "../../runs/domain/decision.ts";
+import {
+  valueKey,
+  type KnownValues,
+  type SavedValue,
+  type ValueRef,
+} from "../../runs/domain/decision.ts";
 import type { DialectFacts } from "../../definitions/domain/dialect.ts";
 import { shownState, type ProgramGraph } from "../../runs/domain/program-graph.ts";
-import { approvalOf, isOutputKept, RULES_OF_0075, type Program } from "../../definitions/domain/program.ts";
+import {
+  approvalOf,
+  isOutputKept,
+  RULES_OF_0075,
+  type Program,
+} from "../../definitions/domain/program.ts";
 import { TOP, type RunState, type StepStates } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 

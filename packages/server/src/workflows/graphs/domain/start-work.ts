@@ -3,10 +3,10 @@ import type { ExpressionContext } from "../../../base/expression/evaluate-expres
 import { readJson, rounded } from "../../../base/json/exact-json.ts";
 import { checkWorkName, type SpecProblem } from "../../../base/names.ts";
 import { checkTags } from "../../../engine/jobs/domain/check-spec.ts";
-import type { EarlierChild, Ended, StartedJob, StartedRun } from "../../runs/domain/decision.ts";
+import type { EarlierChild, Ended, StartedJob, StartedChild } from "../../runs/domain/decision.ts";
 import type { JobAction, RunAction } from "../../definitions/domain/program.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
-import { keyOf, placeId, placeOf } from "./keys.ts";
+import { keyOf, stepAddressId, stepAddressOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asText } from "./run-values.ts";
 import { spendKey } from "./spent-keys.ts";
@@ -14,7 +14,7 @@ import { spendKey } from "./spent-keys.ts";
 /** An action with its templates filled in. */
 export type Work =
   | Pick<StartedJob, "job" | "delayMs" | "onWithdrawn">
-  | Omit<StartedRun, "step" | "branch">;
+  | Omit<StartedChild, "step" | "branch">;
 
 /** @throws StepProblem */
 export function startWork(
@@ -25,7 +25,7 @@ export function startWork(
   { branch, earlier }: { readonly branch?: number; readonly earlier: EarlierChild | undefined },
 ): void {
   const work = fillWork(run, action, context, run.state.inputs[step]);
-  const place = placeOf(run, step, branch);
+  const place = stepAddressOf(run, step, branch);
   const key = run.facts.dialect.isRepairPlain ? undefined : keyOf(run, place);
   if ("job" in work) {
     const onWithdrawn = spendKey(run, place, work.job);
@@ -33,7 +33,7 @@ export function startWork(
   }
   const found = key !== undefined &&
     work.isDetached !== true && {
-      keyed: { key, placeId: placeId(run, place) },
+      keyed: { key, placeId: stepAddressId(run, place) },
       mayExist: run.state.keys !== undefined,
     };
   sendWork(run, step, branch, { ...work, ...found, ...(earlier && { earlier }) }, undefined);
@@ -102,7 +102,7 @@ export function fillWork(
 
 type Fill = (template: unknown) => unknown;
 
-function workflowFrom(given: RunAction["workflow"], fill: Fill): StartedRun["workflow"] {
+function workflowFrom(given: RunAction["workflow"], fill: Fill): StartedChild["workflow"] {
   if ("programHash" in given) return given;
   if ("conductor" in given) return { conductor: fill(given.conductor) };
   return {

@@ -2,7 +2,7 @@
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { ValueRef } from "../../runs/domain/decision.ts";
-import type { Place, UndoLog } from "../../runs/domain/run-state.ts";
+import type { StepAddress, UndoLog } from "../../runs/domain/run-state.ts";
 import { nameOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asRecord } from "./run-values.ts";
@@ -18,11 +18,11 @@ export type Undoing =
   /** A step in doubt runs first. `names` has what its compensation references besides its result. */
   | { readonly redo: Work; readonly names: ExpressionContext };
 
-export type Entry = Undoing & {
+export type UndoEntry = Undoing & {
   /** The compensation. */
   readonly step: number;
   /** What it undoes. Earlier releases stored neither. An item that undoes its own steps has no key. */
-  readonly place?: Place | undefined;
+  readonly place?: StepAddress | undefined;
   readonly key?: string | undefined;
 };
 
@@ -30,7 +30,7 @@ export function logOf({ state }: RunDraft): UndoLog {
   return (state.undo ??= { count: 0, failed: {}, again: [] });
 }
 
-export function saveEntry({ values }: RunDraft, number: number, entry: Entry): void {
+export function saveEntry({ values }: RunDraft, number: number, entry: UndoEntry): void {
   values.save({ step: 0, what: "undo", branch: number, value: JSON.stringify(entry) });
 }
 
@@ -39,19 +39,19 @@ export function entryAt(
   { values }: RunDraft,
   number: number,
   others: readonly number[] = [],
-): Entry {
+): UndoEntry {
   const refOf = (branch: number): ValueRef => ({ step: 0, what: "undo", branch });
   const entry = values.read(refOf(number), () => others.map(refOf));
   if (!isEntry(entry)) throw new Error(`the undo log has no entry ${number}`);
   return entry;
 }
 
-function isEntry(value: unknown): value is Entry {
+function isEntry(value: unknown): value is UndoEntry {
   return typeof asRecord(value)["step"] === "number";
 }
 
 /** The name of what an entry undoes. */
-export function undoneName(run: RunDraft, { step, place }: Entry): string {
+export function undoneName(run: RunDraft, { step, place }: UndoEntry): string {
   return nameOf(run, place ?? { step: run.stepAt(step).compensates ?? 0, path: [] });
 }
 

@@ -1,7 +1,13 @@
 /** The steps of a run as people see them: from its program, its state and its history. */
 import type { Decision, StepChange } from "../../runs/domain/decision.ts";
 import { graphOf, shownState } from "../../runs/domain/program-graph.ts";
-import { approvalOf, isOutputKept, unpackStep, type Program, type Step } from "../../definitions/domain/program.ts";
+import {
+  approvalOf,
+  isOutputKept,
+  unpackStep,
+  type Program,
+  type Step,
+} from "../../definitions/domain/program.ts";
 import {
   requestOf,
   StepStates,

@@ -4,9 +4,14 @@ import type { ExpressionContext } from "../../../base/expression/evaluate-expres
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { readDecision, requireApprover } from "../../approvals/domain/approvers.ts";
-import { RefusedChange, type Happening } from "../../runs/domain/decision.ts";
+import { RefusedChange, type RunEvent } from "../../runs/domain/decision.ts";
 import { approvalOf, type WaitAction } from "../../definitions/domain/program.ts";
-import { isLinkVoid, requestOf, type ApprovalRequest, type RunState } from "../../runs/domain/run-state.ts";
+import {
+  isLinkVoid,
+  requestOf,
+  type ApprovalRequest,
+  type RunState,
+} from "../../runs/domain/run-state.ts";
 import { readUntil } from "../../definitions/domain/read-until.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { failAttempt } from "./attempts.ts";
@@ -120,7 +125,7 @@ export function signalled(
     by,
     execution,
     executions = Infinity,
-  }: Extract<Happening, { readonly kind: "signalled" }>,
+  }: Extract<RunEvent, { readonly kind: "signalled" }>,
 ): void {
   const approved = approvedStep(signal);
   if (isDuplicate(run, signal, id)) return;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { StepPlaces } from "./polled-steps.ts";
+import { PolledSteps } from "./polled-steps.ts";
 
 it("a run that cannot be read fails no other call of the same moment", async () => {
-  const places = new StepPlaces(async (ids) =>
+  const places = new PolledSteps(async (ids) =>
     ids.includes("bad") ? Promise.reject(new Error("damaged")) : [],
   );
 

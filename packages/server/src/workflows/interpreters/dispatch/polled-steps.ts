@@ -4,20 +4,20 @@
  */
 import { isolate } from "../../../db/isolate.ts";
 import { unpackStep, type Program } from "../../definitions/domain/program.ts";
-import type { StepPlace } from "../../runs/domain/run-view.ts";
-import type { RunPlaceRow } from "../../runs/store/run-read.ts";
+import type { StepContext } from "../../runs/domain/run-view.ts";
+import type { RunContextRow } from "../../runs/store/run-read.ts";
 
-export interface PlacedRun {
-  readonly row: RunPlaceRow;
+export interface PolledRun {
+  readonly row: RunContextRow;
   readonly program: Program;
 }
 
-interface RememberedRun extends PlacedRun {
+interface RememberedRun extends PolledRun {
   readonly readAtMs: number;
 }
 
 interface ReadRuns {
-  readonly runs: ReadonlyMap<string, PlacedRun>;
+  readonly runs: ReadonlyMap<string, PolledRun>;
   /** Of the runs that could not be read. */
   readonly errors: ReadonlyMap<string, unknown>;
 }
@@ -32,19 +32,19 @@ const REMEMBERED_MAX = 10_000;
 /** A run that begins anew can have another program. */
 const AGE_MS_MAX = 10_000;
 
-export class StepPlaces {
-  readonly #load: (runIds: readonly string[]) => Promise<readonly PlacedRun[]>;
+export class PolledSteps {
+  readonly #load: (runIds: readonly string[]) => Promise<readonly PolledRun[]>;
   readonly #remembered = new Map<string, RememberedRun>();
   #next: Reading | undefined;
 
-  constructor(load: (runIds: readonly string[]) => Promise<readonly PlacedRun[]>) {
+  constructor(load: (runIds: readonly string[]) => Promise<readonly PolledRun[]>) {
     this.#load = load;
   }
 
   /** In the order of the jobs; undefined for a run that is over. */
   async find(
     jobs: readonly { readonly runId: string; readonly step: number }[],
-  ): Promise<readonly (StepPlace | undefined)[]> {
+  ): Promise<readonly (StepContext | undefined)[]> {
     const found = jobs.map(({ runId }) => this.#recall(runId));
     const missing = jobs.filter((_, index) => found[index] === undefined);
     const read = missing.length === 0 ? undefined : await this.#read(missing);
@@ -55,7 +55,7 @@ export class StepPlaces {
     });
   }
 
-  #recall(runId: string): PlacedRun | undefined {
+  #recall(runId: string): PolledRun | undefined {
     const run = this.#remembered.get(runId);
     if (run === undefined || performance.now() - run.readAtMs < AGE_MS_MAX) return run;
     this.#remembered.delete(runId);
@@ -86,7 +86,7 @@ export class StepPlaces {
     return { runIds, runs };
   }
 
-  #remember(run: PlacedRun): void {
+  #remember(run: PolledRun): void {
     // Where a loop is changes with each of its iterations.
     if (run.program.steps.some(({ action }) => action.kind === "loop")) return;
     this.#remembered.set(run.row.id, { ...run, readAtMs: performance.now() });
@@ -97,20 +97,20 @@ export class StepPlaces {
   }
 }
 
-function placeOf({ row, program }: PlacedRun, packed: number): StepPlace {
+function placeOf({ row, program }: PolledRun, packed: number): StepContext {
   const { step } = unpackStep(packed);
   return {
-    ...placeOfRun(row, program),
+    ...runContextOf(row, program),
     step: program.steps[step]?.name ?? "",
     iteration: iterationOf(program, row.loops ?? {}, step),
   };
 }
 
 /** What a polling worker learns of the run of its job. */
-export function placeOfRun(
-  row: Omit<RunPlaceRow, "program_id" | "loops">,
+export function runContextOf(
+  row: Omit<RunContextRow, "program_id" | "loops">,
   { origin }: Program,
-): Omit<StepPlace, "step" | "iteration"> {
+): Omit<StepContext, "step" | "iteration"> {
   return {
     runId: row.id,
     workflow: row.workflow,
@@ -123,7 +123,7 @@ export function placeOfRun(
 /** Of the loop that the step is in. */
 function iterationOf(
   { steps }: Program,
-  loops: NonNullable<RunPlaceRow["loops"]>,
+  loops: NonNullable<RunContextRow["loops"]>,
   step: number,
 ): number | undefined {
   for (let block = steps[step]?.block; block !== undefined; block = steps[block]?.block) {

@@ -5,7 +5,7 @@
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { JobError, JobState } from "../../../engine/jobs/domain/job.ts";
 import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
-import type { Ended, Happening, RunEnd, StartedRun } from "../../runs/domain/decision.ts";
+import type { Ended, RunEvent, RunEnd, StartedChild } from "../../runs/domain/decision.ts";
 import type { Journal, ReadPayloads } from "./journal.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import type { RunState, StepState } from "../../runs/domain/run-state.ts";
@@ -15,11 +15,11 @@ export interface Interpreter {
   readonly payloadBytesMax?: number | undefined;
   canRun(program: Program): boolean;
   /** @returns the end of the run, if it has one @throws RefusedChange, UnchangedRun */
-  decide(host: RunHost, happenings: readonly Happening[]): Promise<RunEnd | undefined>;
+  decide(host: RunHost, happenings: readonly RunEvent[]): Promise<RunEnd | undefined>;
 }
 
 /** What jobs and child runs belong to. */
-export interface WorkPlace {
+export interface WorkAddress {
   /** The number of the entry. */
   readonly entry: number;
   /** The name of the outline's step. */
@@ -47,7 +47,7 @@ export interface JobProgress {
   readonly snoozed?: JobError | undefined;
 }
 
-export type ChildStart = Omit<StartedRun, "step" | "branch" | "earlier">;
+export type ChildStart = Omit<StartedChild, "step" | "branch" | "earlier">;
 
 /** One locked run, during one decision. */
 export interface RunHost {
@@ -86,17 +86,17 @@ export interface RunHost {
     start: Readonly<Record<"input" | "correlationId", string | undefined>>,
   ): Promise<void>;
   /** @param place undefined: the run does not hear of its end @returns its id */
-  startJob(place: WorkPlace | undefined, job: JobTarget, delayMs?: number): string;
+  startJob(place: WorkAddress | undefined, job: JobTarget, delayMs?: number): string;
   cancelJob(id: string): void;
   startRun(
-    place: WorkPlace,
+    place: WorkAddress,
     run: ChildStart,
   ): Promise<{ readonly id: string; readonly version: number | undefined } | JobError>;
   /** Waits for an earlier child again, and retries it if it has failed. @returns its end if it has succeeded or is gone */
-  continueRun(place: WorkPlace, id: string): Promise<Ended | undefined>;
+  continueRun(place: WorkAddress, id: string): Promise<Ended | undefined>;
   cancelRun(id: string): void;
   /** Decides again at this time, or earlier. */
   wakeAt(dueMs: number): void;
   /** Shows the state of a step of the outline. */
-  mark(place: WorkPlace, state: StepState, error?: JobError): void;
+  mark(place: WorkAddress, state: StepState, error?: JobError): void;
 }

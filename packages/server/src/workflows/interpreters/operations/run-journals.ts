@@ -4,10 +4,10 @@ import { IN_NAMESPACE, itself, operation } from "../../../base/operation.ts";
 import { omitted, type Payloads } from "../../../base/payloads.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { OF_WORKER, withoutOutput } from "../../../engine/jobs/operations/job-policy.ts";
-import { placeOfRun } from "../dispatch/polled-steps.ts";
+import { runContextOf } from "../dispatch/polled-steps.ts";
 import type { JobProgress } from "../domain/interpreter.ts";
 import type { Entry, EntryHead } from "../domain/journal.ts";
-import type { RunSummary, StepPlace } from "../../runs/domain/run-view.ts";
+import type { RunSummary, StepContext } from "../../runs/domain/run-view.ts";
 import { entryFind, entryListWhole, entryNote, jobProgress } from "../store/run-entry.ts";
 import { runFull, toSummary } from "../../runs/store/run-read.ts";
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
@@ -29,7 +29,7 @@ export interface EntryRef {
   readonly number: number;
 }
 
-export interface EntryPlace extends Omit<StepPlace, "step" | "iteration"> {
+export interface EntryAddress extends Omit<StepContext, "step" | "iteration"> {
   readonly head: EntryHead;
   readonly job?: JobProgress | undefined;
 }
@@ -69,11 +69,11 @@ export const RUN_JOURNALS = {
       context: WorkflowContext,
       { runId, number }: EntryRef,
       jobId?: string,
-    ): Promise<EntryPlace | undefined> => {
+    ): Promise<EntryAddress | undefined> => {
       const { db, namespaceId, runs } = context;
       const known = jobId === undefined ? undefined : runs.journals.ofJob(runId, number, jobId);
       if (known?.row.namespace_id === namespaceId)
-        return { ...placeOfRun(known.row, known.program), head: known.head };
+        return { ...runContextOf(known.row, known.program), head: known.head };
       const entry = await withRetry(db, () => entryFind(db, namespaceId, runId, number));
       const row = entry && (await withRetry(db, () => runFull(db, namespaceId, runId)));
       if (entry === undefined || row === undefined) return undefined;
@@ -82,7 +82,7 @@ export const RUN_JOURNALS = {
       const jobs = await withRetry(db, () =>
         jobProgress(db, head.jobId === undefined ? [] : [head.jobId]),
       );
-      return { ...placeOfRun(row, program), head, job: jobs.get(head.jobId ?? "") };
+      return { ...runContextOf(row, program), head, job: jobs.get(head.jobId ?? "") };
     },
   }),
   /** The notes of an entry, and its job. */

@@ -1,20 +1,20 @@
 /** Moves the lines of limited steps after what no checkpoint tells of: a lost worker, a pause, a resume, a run that has ended. */
-import type { LoopParts } from "../../../engine/background/dispatch/due-batches.ts";
-import { claimLines, claimLock, type Line } from "../store/step-claim.ts";
-import { moveLines } from "../transactions/step-limits.ts";
+import type { LoopDependencies } from "../../../engine/background/dispatch/due-batches.ts";
+import { claimQueues, claimLock, type ClaimQueue } from "../store/step-claim.ts";
+import { advanceQueues } from "../transactions/step-limits.ts";
 
 const LINES_MAX = 50;
 /** Until the next pass: within a round over all lines, between two rounds, and while no step waits. */
 const REST_MS = { page: 100, round: 500, idle: 5_000 };
-const START: Line = { namespace_id: 0, line: "" };
+const START: ClaimQueue = { namespace_id: 0, line: "" };
 
-export class StepLines {
-  readonly #parts: LoopParts;
+export class StepQueues {
+  readonly #parts: LoopDependencies;
   #after = START;
   #nextAtMs = 0;
   #pass: Promise<void> | undefined;
 
-  constructor(parts: LoopParts) {
+  constructor(parts: LoopDependencies) {
     this.#parts = parts;
   }
 
@@ -35,7 +35,7 @@ export class StepLines {
 
   async #movePage(): Promise<void> {
     const { db, announce, onError } = this.#parts;
-    const lines = await claimLines(db, this.#after, LINES_MAX);
+    const lines = await claimQueues(db, this.#after, LINES_MAX);
     if (lines.length === 0 && this.#after === START) return;
     this.#after = lines[LINES_MAX - 1] ?? START;
     for (const [namespaceId, own] of Map.groupBy(lines, (row) => row.namespace_id)) {
@@ -43,7 +43,7 @@ export class StepLines {
       await db
         .transaction(async (tx) => {
           await claimLock(tx, [namespaceId]);
-          return moveLines(tx, namespaceId, keys);
+          return advanceQueues(tx, namespaceId, keys);
         })
         .then(({ effects }) => announce(effects), onError);
     }

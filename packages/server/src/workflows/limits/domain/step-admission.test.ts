@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { decideTurns, type Claim } from "./step-admission.ts";
+import { admitSteps, type Claim } from "./step-admission.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -17,7 +17,7 @@ it("starts the count of a window each day, and wakes the next step at midnight",
       planned,
       ([key, ms]) => [key, { inUse: 0, nextInMs: ms - nowMs }] as const,
     );
-    const { started, waiting, nextMs } = decideTurns(claims, new Map(keys), nowMs);
+    const { started, waiting, nextMs } = admitSteps(claims, new Map(keys), nowMs);
     seen.push([started.length, waiting[0]?.inMs]);
     claims = claims.slice(started.length);
     planned = new Map([...planned, ...nextMs]);

@@ -28,7 +28,7 @@ interface Turns<One> {
 }
 
 /** @param stored the times of keys; their permits in use follow from the claims */
-export function decideTurns<One extends Claim>(
+export function admitSteps<One extends Claim>(
   claims: readonly One[],
   stored: ReadonlyMap<string, PermitKey>,
   clockMs: number,

@@ -101,7 +101,7 @@ export async function runDeadlockLock(tx: Db, namespaceId: number): Promise<void
 }
 
 /** Those of these runs whose parents, or the parents of these, have limit keys that runs of steps wait for. */
-export async function runsHoldingUp(tx: Db, ids: readonly string[]): Promise<readonly string[]> {
+export async function runsBlocking(tx: Db, ids: readonly string[]): Promise<readonly string[]> {
   const rows = await tx.query<{ readonly id: string }>(
     sql`
     with recursive above as (

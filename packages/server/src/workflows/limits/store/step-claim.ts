@@ -29,7 +29,7 @@ export interface NewClaim extends AttemptOfStep, Pick<ClaimRow, "limits"> {
   readonly job_attempt: number;
 }
 
-export interface Line {
+export interface ClaimQueue {
   readonly namespace_id: number;
   readonly line: string;
 }
@@ -207,7 +207,11 @@ export async function claimWithdraw(
 }
 
 /** The keys that steps wait for, in order. */
-export function claimLines(db: Db, after: Line, limit: number): Promise<readonly Line[]> {
+export function claimQueues(
+  db: Db,
+  after: ClaimQueue,
+  limit: number,
+): Promise<readonly ClaimQueue[]> {
   return db.query(
     sql`
     select distinct namespace_id, line from baton.step_claim

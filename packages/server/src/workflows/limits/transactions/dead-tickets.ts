@@ -7,14 +7,14 @@
  */
 import type { Db } from "../../../db/db.ts";
 import {
-  deadTurnAdopt,
-  deadTurnPass,
+  deadTicketAdopt,
+  deadTicketRelease,
   DECLARED_STEPS,
   type Handled,
 } from "../../../engine/ordering/store/dead-ticket.ts";
 import { NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import { wakeFirst } from "../../../engine/ordering/transactions/tickets.ts";
-import type { Happening } from "../../runs/domain/decision.ts";
+import type { RunEvent } from "../../runs/domain/decision.ts";
 import { isRepair } from "../../functions/domain/decide-function.ts";
 import { waitsOf } from "../../functions/domain/function-state.ts";
 import { unpackStep, type KeyOnFailure, type Program } from "../../definitions/domain/program.ts";
@@ -25,11 +25,11 @@ interface UndecidedRun {
   readonly id: string;
   readonly state: Partial<RunState>;
   readonly program: Program;
-  readonly happenings: readonly Happening[];
+  readonly happenings: readonly RunEvent[];
 }
 
 /** @param runs locked @returns the ids of those that get turns */
-export async function adoptDeadTurns(
+export async function adoptDeadTickets(
   tx: Db,
   runs: readonly UndecidedRun[],
 ): Promise<ReadonlySet<string> | undefined> {
@@ -50,7 +50,7 @@ export async function adoptDeadTurns(
     }),
   );
   const ids = failed.map(({ id }) => id);
-  return deadTurnAdopt(tx, ids, children, declared);
+  return deadTicketAdopt(tx, ids, children, declared);
 }
 
 function declaredAt({ state, program }: UndecidedRun, place: number): KeyOnFailure | undefined {
@@ -62,7 +62,7 @@ function declaredAt({ state, program }: UndecidedRun, place: number): KeyOnFailu
 }
 
 /** A repair takes turns back from the parent, and finds those of jobs that an older server has ended. */
-function mayBringTurns(happening: Happening): boolean {
+function mayBringTurns(happening: RunEvent): boolean {
   if (happening.kind !== "ended") return isRepair(happening) || happening.kind === "restarted";
   return happening.childId === undefined
     ? happening.state === "dead"
@@ -70,11 +70,11 @@ function mayBringTurns(happening: Happening): boolean {
 }
 
 /** @param runs written, and the work cancelled that they have stopped */
-export async function passDeadTurns(tx: Db, runs: readonly DecidedRun[]): Promise<Effects> {
+export async function releaseDeadTickets(tx: Db, runs: readonly DecidedRun[]): Promise<Effects> {
   const holders = runs.filter((run) => run.state.hasDeadTurns === true && hasReacted(run));
   if (holders.length === 0) return NO_EFFECTS;
   const ids = holders.map(({ row }) => row.id);
-  return wakeFirst(tx, await deadTurnPass(tx, ids, holders.flatMap(handledBy)));
+  return wakeFirst(tx, await deadTicketRelease(tx, ids, holders.flatMap(handledBy)));
 }
 
 /** A function reacts in a worker. Until then, the later calls of its `Promise.all` are not withdrawn, and would overtake the failed one. */

@@ -2,11 +2,15 @@
 import type { Db } from "../../../db/db.ts";
 import type { Debounce } from "../../../engine/jobs/domain/job-spec.ts";
 import {
-  debounceHold,
+  debounceAssign,
   debounceLock,
   idempotencyRedirect,
 } from "../../../engine/submit/store/debounce.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import {
+  mergeEffects,
+  NO_EFFECTS,
+  type Effects,
+} from "../../../engine/jobs/transactions/effects.ts";
 import { startsAtMs, type RunDelay } from "../../runs/domain/run-state.ts";
 import { runLock, runOutcome, runReplace, type RunRow } from "../../runs/store/run.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
@@ -68,7 +72,7 @@ export async function replaceDebouncedRuns(
     await timerInsert(tx, [resumeTimer(row.id, "woken", untilMs)]);
     effects.push({ timerInMs: Math.max(0, untilMs - row.now_ms) });
   }
-  const earlier = await debounceHold(
+  const earlier = await debounceAssign(
     tx,
     namespaceId,
     claims.filter(({ id }) => !holderIds.has(id)),

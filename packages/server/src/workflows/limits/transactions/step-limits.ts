@@ -14,8 +14,8 @@ import type { CheckedRecord } from "../../functions/domain/checked-record.ts";
 import type { FunctionDraft } from "../../functions/domain/function-draft.ts";
 import { isFinal } from "../../functions/domain/history.ts";
 import { answerTo, keyOf } from "../../functions/domain/step-limit.ts";
-import { decideTurns, type Claim } from "../domain/step-admission.ts";
-import type { HeldCheckpoint } from "../../functions/store/function-record.ts";
+import { admitSteps, type Claim } from "../domain/step-admission.ts";
+import type { ScopedCheckpoint } from "../../functions/store/function-record.ts";
 import * as store from "../store/step-claim.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 
@@ -26,7 +26,7 @@ const TURN_MS = 10_000;
 /** A run that has not reacted is woken again: a server of an older release may have taken its timer. */
 const WAKE_AGAIN_MS = 1_000;
 
-export interface LimitedCheckpoint extends HeldCheckpoint {
+export interface LimitedCheckpoint extends ScopedCheckpoint {
   readonly workflow: string;
 }
 
@@ -53,7 +53,7 @@ export async function exchangePermits(
         ? [[], []]
         : await Promise.all([store.claimKeys(tx, claims), store.claimPut(tx, namespaceId, claims)]);
     const keys = [...freed, ...left.map(({ key }) => key), ...keysOf(asking)];
-    const moved = await moveLines(tx, namespaceId, [...new Set(keys)], asking);
+    const moved = await advanceQueues(tx, namespaceId, [...new Set(keys)], asking);
     const started = new Set(moved.started.map(nameOf));
     for (const { sent, claim } of asked)
       answers.set(sent, answerTo({ ...sent, limits: claim.limits }, started.has(nameOf(claim))));
@@ -63,7 +63,7 @@ export async function exchangePermits(
 }
 
 /** Starts the asking steps that may, and wakes those whose turn comes. The claims of the namespace are locked. */
-export async function moveLines(
+export async function advanceQueues(
   tx: Db,
   namespaceId: number,
   keys: readonly string[],
@@ -94,7 +94,7 @@ export async function moveLines(
     const nextInMs = next === null ? undefined : next - nowMs;
     stored.set(key, { inUse: 0, nextInMs, closedForMs: Math.max(0, (opens ?? 0) - nowMs) });
   }
-  const { started, waiting, nextMs } = decideTurns([...claims.values()], stored, nowMs);
+  const { started, waiting, nextMs } = admitSteps([...claims.values()], stored, nowMs);
   // After a deployment steps ask again before their turn, but not a whole backlog at once.
   const hasRoom = active.filter((row) => (row.line ?? row.job_id) === null).length < LINE_MAX;
   const outdated = inLine.filter((row) => hasRoom && row.is_outdated).slice(0, LINE_MAX);
@@ -121,7 +121,7 @@ export async function moveLines(
 }
 
 /** Takes the steps that a decision has ended or discarded out of their lines. */
-export async function leaveLines(
+export async function leaveQueues(
   tx: Db,
   { facts, records, anew, end }: FunctionDraft,
 ): Promise<void> {
@@ -134,7 +134,7 @@ export async function leaveLines(
 async function release(
   tx: Db,
   namespaceId: number,
-  checkpoints: readonly HeldCheckpoint[],
+  checkpoints: readonly ScopedCheckpoint[],
 ): Promise<readonly string[]> {
   const ended = checkpoints.flatMap(({ runId, records }) =>
     records.flatMap(({ record: { name, attempts = 0 }, release: given }) =>

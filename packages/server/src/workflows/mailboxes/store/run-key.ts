@@ -1,7 +1,10 @@
 /** Statements about the unique keys of runs. A transaction that has locked a key waits for no run. */
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
-import { hasServerWithoutMessages, upgradeUnfinished } from "../../../engine/jobs/store/old-server.ts";
+import {
+  hasServerWithoutMessages,
+  upgradeUnfinished,
+} from "../../../engine/jobs/store/old-server.ts";
 import { keyHashOf, type Address } from "../../runs/domain/message.ts";
 
 /** @throws AppError unavailable */

@@ -2,7 +2,7 @@
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Db } from "../../../db/sql.ts";
 import { incidentNote } from "../../../engine/risks/store/risk.ts";
-import type { Happening } from "../../runs/domain/decision.ts";
+import type { RunEvent } from "../../runs/domain/decision.ts";
 import type { CheckedRecord, ReceivedSignal } from "../../functions/domain/checked-record.ts";
 import type { FunctionDraft } from "../../functions/domain/function-draft.ts";
 import { arrivalsOf, dropSignals, giveBack } from "../../functions/domain/signals.ts";
@@ -40,7 +40,7 @@ export async function messageForGraph(
   row: RunRow,
   program: Program,
   state: RunState,
-): Promise<readonly Happening[]> {
+): Promise<readonly RunEvent[]> {
   const states = new StepStates(state.steps);
   for (const step of Object.keys(state.open).map(Number)) {
     const { action } = program.steps[step] ?? {};

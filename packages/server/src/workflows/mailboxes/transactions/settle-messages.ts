@@ -14,7 +14,7 @@ import { keyPass } from "../store/run-key.ts";
 import * as store from "../store/run-message.ts";
 import { outgoingWake } from "../store/run-outgoing.ts";
 import type { RunRow } from "../../runs/store/run.ts";
-import type { DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { DecidedRun, RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { restoreMessages } from "./read-messages.ts";
 import { prepareStart } from "./unique-keys.ts";
 
@@ -28,7 +28,7 @@ const UNREAD = {
 /** For a function with a mailbox. Replies commit with all that was published before them. */
 export async function settleMessages(
   tx: Transaction,
-  { awaitedReplies }: RunParts,
+  { awaitedReplies }: RunDependencies,
   row: RunRow,
   run: FunctionDraft,
 ): Promise<Effects> {
@@ -66,7 +66,7 @@ export async function settleMessages(
 /** For a run with a mailbox that ends. One that has not succeeded keeps its messages for a retry. @param run is changed */
 export async function closeMailbox(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   run: EndedRun,
 ): Promise<Effects> {
   const { row, state, end } = run;
@@ -95,7 +95,7 @@ export async function closeMailbox(
 /** Passes the key and its messages on in the transaction of the end, so that no later message overtakes them. */
 async function startSuccessor(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   { row, state, children }: EndedRun,
 ): Promise<void> {
   const given = await store.messageNextStart(tx, row.id);

@@ -11,7 +11,7 @@ import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { keyClaim, requireNewServers } from "../store/run-key.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { workflowProgram } from "../../definitions/store/workflow.ts";
-import type { RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
 
 /** Of runs with one key, the first claims it. @returns by the id of each run that must not start, the run that holds its key */
 export async function claimUniqueKeys(
@@ -44,7 +44,7 @@ export async function reclaimUniqueKey(tx: Db, row: RunRow): Promise<void> {
 /** The run that a message starts. @throws AppError workflow_not_found, and those of `checkInputs` */
 export async function prepareStart(
   tx: Db,
-  parts: RunParts,
+  parts: RunDependencies,
   { namespaceId, workflow, key }: KeyAddress & { readonly namespaceId: number },
   given: KeyedStart,
 ): Promise<{ readonly start: RunStart; readonly whenFull: WhenFull }> {

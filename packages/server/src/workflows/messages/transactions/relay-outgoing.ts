@@ -9,7 +9,11 @@ import type { Among } from "../../../db/among.ts";
 import type { Database } from "../../../db/db.ts";
 import { withConflictRetry } from "../../../db/retry.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import {
+  mergeEffects,
+  NO_EFFECTS,
+  type Effects,
+} from "../../../engine/jobs/transactions/effects.ts";
 import type { Ended } from "../../runs/domain/decision.ts";
 import { waitsOf } from "../../functions/domain/function-state.ts";
 import { warn } from "../../runs/domain/unresolved.ts";
@@ -20,7 +24,7 @@ import { mailboxSet, messageFind, messagePayload } from "../../mailboxes/store/r
 import * as store from "../../mailboxes/store/run-outgoing.ts";
 import { runEndRead, runLock, runOutcome } from "../../runs/store/run.ts";
 import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { AddressChanged, atAddress, missingReply, sendMessage } from "./send-message.ts";
 
 /** After a retryable refusal, such as by a full buffer. */
@@ -40,7 +44,7 @@ export async function relayDue(
     announce,
   }: {
     readonly db: Database;
-    readonly runs: RunParts;
+    readonly runs: RunDependencies;
     readonly announce: (effects: Effects) => void;
   },
   limit: number,
@@ -52,7 +56,7 @@ export async function relayDue(
   return { count: due.length, effects: NO_EFFECTS };
 }
 
-async function relay(tx: Transaction, parts: RunParts, id: string): Promise<Effects> {
+async function relay(tx: Transaction, parts: RunDependencies, id: string): Promise<Effects> {
   const row = await store.outgoingGetDue(tx, id);
   if (row === undefined) return NO_EFFECTS;
   const { run_id: runId, namespace_id: namespaceId, request } = row;
@@ -103,7 +107,7 @@ function refused(error: unknown): Progress {
 
 async function carryOut(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   row: store.OutgoingRow,
   targetId: string | undefined,
 ): Promise<Progress> {

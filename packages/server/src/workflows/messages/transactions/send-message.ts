@@ -11,7 +11,11 @@ import { show } from "../../../base/names.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import {
+  mergeEffects,
+  NO_EFFECTS,
+  type Effects,
+} from "../../../engine/jobs/transactions/effects.ts";
 import { waitsOf } from "../../functions/domain/function-state.ts";
 import { arrivalAt } from "../../functions/domain/signals.ts";
 import {
@@ -34,7 +38,7 @@ import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
 import { runFinished } from "../../decisions/transactions/change-runs.ts";
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
 import { handSignals } from "../../decisions/transactions/hand-signals.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns } from "../../starts/transactions/start-limited-runs.ts";
 import { claimUniqueKeys, prepareStart } from "../../mailboxes/transactions/unique-keys.ts";
 
@@ -73,7 +77,7 @@ export async function atAddress<Result>(
 /** Safe to repeat. @throws AddressChanged; AppError run_not_found, run_finished, resource_exhausted, change_refused, idempotency_conflict */
 export async function sendMessage(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   delivery: Delivery,
 ): Promise<Delivered> {
   const { namespaceId, to, id, name, payload, isIdDerived } = delivery;
@@ -119,7 +123,7 @@ export async function sendMessage(
 
 async function deliver(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   row: RunRow,
   delivery: Delivery & { readonly isStart: boolean },
 ): Promise<Delivered> {

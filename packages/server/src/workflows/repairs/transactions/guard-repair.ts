@@ -2,7 +2,13 @@
 import type { Db } from "../../../db/db.ts";
 import { requireApprover, type Approver } from "../../approvals/domain/approvers.ts";
 import { graphOf, stepsFrom } from "../../runs/domain/program-graph.ts";
-import { approvalOf, childOf, unpackStep, type Program, type Step } from "../../definitions/domain/program.ts";
+import {
+  approvalOf,
+  childOf,
+  unpackStep,
+  type Program,
+  type Step,
+} from "../../definitions/domain/program.ts";
 import { storedStepStates, type Repair, type StepState } from "../../runs/domain/run-state.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import { runProgramsBelow } from "../../runs/store/run-tree.ts";

@@ -9,10 +9,14 @@ import type { PlannedStep, Retry, RetryDecision } from "../../runs/domain/retry-
 import { readState, type Repair } from "../../runs/domain/run-state.ts";
 import { runIsSuperseded } from "../../runs/store/run-command.ts";
 import { runFull } from "../../runs/store/run-read.ts";
-import { runFinishedStateSet, runsFailedBelow, type FailedBelow } from "../../runs/store/run-tree.ts";
+import {
+  runFinishedStateSet,
+  runsFailedBelow,
+  type FailedBelow,
+} from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { isGraph } from "../../decisions/transactions/deciders/choose-decider.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 
 /** Each takes a read of its state. */
 const CHILDREN_MAX = 1_000;
@@ -28,7 +32,7 @@ export interface ChildGraphs {
 /** Gives each graph its decisions, and the retried run their warnings. @throws RefusedChange */
 export async function planChildGraphs(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   top: RunRow,
   {
     retry,
@@ -75,7 +79,7 @@ export async function planChildGraphs(
 /** Plans a repair without a lock, and changes nothing. @returns undefined if the run is no graph @throws RefusedChange */
 export async function planOfGraph(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   { id, program_id: programId, state }: GraphRow,
   repair: Repair,
   childId?: string,

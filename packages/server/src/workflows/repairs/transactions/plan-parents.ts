@@ -7,7 +7,7 @@ import type { Repair } from "../../runs/domain/run-state.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { isItem } from "../../decisions/transactions/advance-runs.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { planOfGraph } from "./plan-child-graphs.ts";
 import { summaryOf } from "./function-summary.ts";
 
@@ -19,7 +19,7 @@ import { summaryOf } from "./function-summary.ts";
  */
 export async function guardGraphAbove(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   top: RunRow,
   repair: Repair,
 ): Promise<void> {

@@ -17,7 +17,7 @@ import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { areEffectsGuarded } from "../../functions/store/function-record.ts";
 import type { FailedBelow } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { planChildGraphs, type ChildGraphs } from "./plan-child-graphs.ts";
 import { historyOf, summaryOf, type Row, type Summary } from "./function-summary.ts";
 import { functionsBelow, planChildFunctions } from "./plan-child-functions.ts";
@@ -30,7 +30,7 @@ import { guardGraphAbove, hasReactionAbove } from "./plan-parents.ts";
  */
 export async function planRelatives(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   top: RunRow,
   given: Repair,
 ): Promise<{ readonly questions: readonly PlannedStep[]; readonly repair: Repair }> {
@@ -102,7 +102,7 @@ async function continuesWork(
 
 function graphsBelow(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   top: RunRow,
   repair: Repair,
 ): Promise<ChildGraphs> {

@@ -13,7 +13,11 @@ import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { incidentNote } from "../../../engine/risks/store/risk.ts";
-import { mergeEffects, NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import {
+  mergeEffects,
+  NO_EFFECTS,
+  type Effects,
+} from "../../../engine/jobs/transactions/effects.ts";
 import type { Approver } from "../../approvals/domain/approvers.ts";
 import {
   CHILD_COMPENSATION_FAILED,
@@ -24,7 +28,7 @@ import {
   RefusedChange,
   UnchangedRun,
   type Command,
-  type Happening,
+  type RunEvent,
 } from "../../runs/domain/decision.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { StepStates, type Repair } from "../../runs/domain/run-state.ts";
@@ -42,11 +46,15 @@ import { readmitTick } from "../../decisions/transactions/awaited-tick.ts";
 import { guardRepair, guardRestart } from "./guard-repair.ts";
 import { planRelatives } from "./plan-relatives.ts";
 import { requireRoom } from "../../limits/transactions/run-limits.ts";
-import type { DecidedRun, RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { DecidedRun, RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { resumeEventsOrRefuse } from "../../subscriptions/transactions/missed-events.ts";
 import { reclaimUniqueKey } from "../../mailboxes/transactions/unique-keys.ts";
 import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
-import { lockRun, unlessRefused, type ChangedRun } from "../../decisions/transactions/change-runs.ts";
+import {
+  lockRun,
+  unlessRefused,
+  type ChangedRun,
+} from "../../decisions/transactions/change-runs.ts";
 
 /**
  * A run that has ended goes on.
@@ -188,7 +196,7 @@ export async function planRepair(
  */
 export function resolveStep(
   run: ChangedRun,
-  resolved: Extract<Happening, { readonly kind: "resolved" }>,
+  resolved: Extract<RunEvent, { readonly kind: "resolved" }>,
   by: string,
   listed?: ListedStep,
 ): Promise<Effects> {
@@ -324,7 +332,7 @@ export async function lockRevived(
 /** @throws AppError run_limit_reached when a run has no room beside those with its key */
 export async function requireOwnRoom(
   tx: Transaction,
-  { owners }: RunParts,
+  { owners }: RunDependencies,
   row: store.RunRow,
 ): Promise<void> {
   if (row.limit_key !== null) await requireRoom(tx, owners, row, row.limit_key);

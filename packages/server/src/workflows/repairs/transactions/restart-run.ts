@@ -17,7 +17,7 @@ import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
 import { guardRestart } from "./guard-repair.ts";
 import { programOf } from "../../definitions/transactions/programs.ts";
 import { lockForEnds, wakeWaiting } from "../../limits/transactions/run-limits.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { resumeEventsOrRefuse } from "../../subscriptions/transactions/missed-events.ts";
 import { reclaimUniqueKey } from "../../mailboxes/transactions/unique-keys.ts";
 import { resubscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
@@ -102,7 +102,7 @@ type RowWithInput = store.RunRow & { readonly input: string };
 /** The restarted run with the limit that follows from its input and its program. @returns undefined when it keeps its limit */
 async function withNewLimit(
   tx: Db,
-  parts: RunParts,
+  parts: RunDependencies,
   before: RowWithInput,
   after: RowWithInput,
 ): Promise<store.RunRow | undefined> {
@@ -121,7 +121,7 @@ async function withNewLimit(
 /** Moves a run to its new limit, and leaves its room in the old one to the next run. */
 async function restartWithLimit(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   before: store.RunRow,
   after: store.RunRow,
   isLatest: boolean,

@@ -9,7 +9,7 @@ import type { ApprovalRequest, Repair, RunState, StepState } from "./run-state.t
 import type { CheckedRecord, WakeUp } from "../../functions/domain/checked-record.ts";
 
 /** Something that happened to a run. What belongs to an earlier execution of a step changes nothing. */
-export type Happening =
+export type RunEvent =
   | { readonly kind: "started" }
   /** Work that was left for later is due. */
   | { readonly kind: "woken" }
@@ -88,7 +88,7 @@ export type Happening =
   | Command
   | Repair;
 
-export type Ended = Extract<Happening, { readonly kind: "ended" }>;
+export type Ended = Extract<RunEvent, { readonly kind: "ended" }>;
 
 /** A change that only the run's interpreter understands. */
 export interface Command {
@@ -198,7 +198,7 @@ export interface StartedJob {
   readonly delayMs: number | undefined;
 }
 
-export interface StartedRun {
+export interface StartedChild {
   readonly step: number;
   readonly branch: number | undefined;
   readonly workflow:
@@ -279,7 +279,7 @@ export interface Decided {
   readonly kind: "decided";
   readonly state: RunState;
   readonly jobs: readonly StartedJob[];
-  readonly runs: readonly StartedRun[];
+  readonly runs: readonly StartedChild[];
   readonly timers: readonly StartedTimer[];
   readonly values: readonly SavedValue[];
   /** Steps whose jobs and child runs must stop. */

@@ -3,7 +3,7 @@ import { hasOpaque } from "@baton/sdk/internal";
 import { AppError } from "../../../base/errors.ts";
 import { containsOpaque, OPAQUE_WORDS } from "../../../base/json/opaque-json.ts";
 import { OPAQUE_KEY } from "../../../engine/limits/domain/job-limit.ts";
-import type { Happening } from "./decision.ts";
+import type { RunEvent } from "./decision.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 
@@ -26,7 +26,7 @@ export function opaqueRefusal(
 }
 
 /** For an interpreter, whose paths would find nothing in an opaque value: the work that brings one has failed. */
-export function withoutOpaque(happening: Happening): Happening {
+export function withoutOpaque(happening: RunEvent): RunEvent {
   const error = {
     code: "opaque_value",
     message: `Conductor's interpreter cannot read a value that is ${OPAQUE_WORDS}.`,

@@ -168,7 +168,7 @@ export interface UndoLog {
 }
 
 /** A step in certain iterations of the loops around it, or one of its items. */
-export interface Place {
+export interface StepAddress {
   readonly step: number;
   /** Zero-based: the iterations from the outermost loop, then the item. */
   readonly path: readonly number[];
@@ -186,7 +186,7 @@ export interface Keys {
 }
 
 /** Work with a compensation that may have had its effect, and has no result. */
-export interface Doubt extends Place {
+export interface Doubt extends StepAddress {
   readonly message: string;
   /** The row of the undo log that runs it again, if an operator asks for that. Absent: it can only be dismissed. */
   readonly entry?: number | undefined;
@@ -301,7 +301,7 @@ export interface RunState extends Inherited, RunNotices {
   undo?: UndoLog;
   /** Of a child of a graph: the key of its step, from which its own keys are derived. */
   readonly key?: string | undefined;
-  /** Of a child of a graph: see `placeId`. */
+  /** Of a child of a graph: see `stepAddressId`. */
   readonly placeId?: string | undefined;
   /** Absent: no step was reset or undone, so each runs for the first time. */
   keys?: Keys;

@@ -53,7 +53,7 @@ export interface StepWorkView {
 }
 
 /** Where the job of a step belongs. */
-export interface StepPlace {
+export interface StepContext {
   readonly runId: string;
   readonly workflow: string;
   readonly workflowVersion: number | undefined;

@@ -31,7 +31,13 @@ import { lookUpByIndex, runCount, runList, type RunCountRow } from "../store/run
 import { runFull, toSummary } from "../store/run-read.ts";
 import { changeRun } from "../../decisions/transactions/change-runs.ts";
 import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
-import { apply, planOf, retryOf, retryRun, RUN_CHANGES } from "../../repairs/operations/run-changes.ts";
+import {
+  apply,
+  planOf,
+  retryOf,
+  retryRun,
+  RUN_CHANGES,
+} from "../../repairs/operations/run-changes.ts";
 import { SUMMARY_PAYLOADS } from "./run-reads.ts";
 
 /** Of live runs, and of finished ones. */

@@ -1,6 +1,10 @@
 /** Operations that show runs. */
 import { isUuid } from "../../../base/job-id.ts";
-import { LOG_LIST_LIMIT_DEFAULT, LOG_LIST_LIMIT_MAX, RUN_HISTORY_MAX } from "../../../base/limits.ts";
+import {
+  LOG_LIST_LIMIT_DEFAULT,
+  LOG_LIST_LIMIT_MAX,
+  RUN_HISTORY_MAX,
+} from "../../../base/limits.ts";
 import { IN_NAMESPACE, itself, operation, stream } from "../../../base/operation.ts";
 import type { Page } from "../../../base/page.ts";
 import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../../base/pages.ts";
@@ -14,7 +18,7 @@ import {
 import { OF_WORKER, withoutOutput } from "../../../engine/jobs/operations/job-policy.ts";
 import { codeVersionQueues } from "../../../engine/workers/store/code-version.ts";
 import { SMALL_HISTORY_RECORDS_MAX } from "../dispatch/large-histories.ts";
-import { StepPlaces, type PlacedRun } from "../../interpreters/dispatch/polled-steps.ts";
+import { PolledSteps, type PolledRun } from "../../interpreters/dispatch/polled-steps.ts";
 import { keylessWarning } from "../../definitions/domain/event-rules.ts";
 import { readState, startsAtMs } from "../domain/run-state.ts";
 import type {
@@ -145,7 +149,7 @@ export const RUN_READS = {
     ) => {
       const { stepPlaces, namespaceId } = context;
       const places =
-        stepPlaces.get(namespaceId) ?? new StepPlaces((ids) => placedRuns(context, ids));
+        stepPlaces.get(namespaceId) ?? new PolledSteps((ids) => placedRuns(context, ids));
       stepPlaces.set(namespaceId, places);
       return places.find(jobs);
     },
@@ -263,9 +267,9 @@ async function pinWarnings(
 async function placedRuns(
   context: WorkflowContext,
   ids: readonly string[],
-): Promise<readonly PlacedRun[]> {
+): Promise<readonly PolledRun[]> {
   const { db, namespaceId } = context;
-  const rows = await withRetry(db, () => runs.runPlaces(db, namespaceId, ids));
+  const rows = await withRetry(db, () => runs.runContexts(db, namespaceId, ids));
   const programIds = [...new Set(rows.map((row) => row.program_id))];
   const programs = await withRetry(db, () => context.runs.programs.read(db, programIds));
   return rows.flatMap((row) => {

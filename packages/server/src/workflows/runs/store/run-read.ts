@@ -194,7 +194,7 @@ export function runStepWork(db: Db, id: string, limit: number): Promise<readonly
      limit ${limit}`);
 }
 
-export interface RunPlaceRow {
+export interface RunContextRow {
   readonly id: string;
   readonly program_id: number;
   readonly workflow: string;
@@ -205,12 +205,12 @@ export interface RunPlaceRow {
 }
 
 /** What jobs of live runs are part of. */
-export function runPlaces(
+export function runContexts(
   db: Db,
   namespaceId: number,
   ids: readonly string[],
-): Promise<readonly RunPlaceRow[]> {
-  return db.query<RunPlaceRow>(
+): Promise<readonly RunContextRow[]> {
+  return db.query<RunContextRow>(
     sql`
     select id, program_id, workflow, workflow_version, correlation_id, ${readableJson(sql`state`)} -> 'loops' as loops
       from baton.run

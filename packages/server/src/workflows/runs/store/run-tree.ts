@@ -95,7 +95,7 @@ export function runChildrenOfSteps(
      order by id`);
 }
 
-export interface PlacedChildRow {
+export interface AddressedChildRow {
   readonly id: string;
   readonly program_id: number;
   readonly workflow: string;
@@ -104,11 +104,11 @@ export interface PlacedChildRow {
 }
 
 /** The children, live or finished, that were started at these places of a run, the oldest first. */
-export function runChildrenOfPlaces(
+export function runChildrenAt(
   db: Db,
   parentId: string,
   places: readonly { readonly branch: number; readonly id: string }[],
-): Promise<readonly PlacedChildRow[]> {
+): Promise<readonly AddressedChildRow[]> {
   const state = readableJson(sql`state`);
   const columns = sql`id, program_id, workflow, ${state} ->> 'key' as key, ${state} ->> 'placeId' as place_id`;
   const where = sql`parent_id = ${parentId} and coalesce(parent_branch = any(${integerArray(places.map(({ branch }) => branch))}::integer[]), true)`;

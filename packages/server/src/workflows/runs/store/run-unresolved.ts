@@ -2,7 +2,12 @@
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import { sql, type Db } from "../../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../../../engine/risks/domain/risk-list.ts";
-import { isAsked, isAskedWork, namespaceName, type RiskRow } from "../../../engine/risks/store/risk.ts";
+import {
+  isAsked,
+  isAskedWork,
+  namespaceName,
+  type RiskRow,
+} from "../../../engine/risks/store/risk.ts";
 import type { RunNotices } from "../domain/unresolved.ts";
 
 /** Writes the counts of locked live runs, and an event for each count that rises. */

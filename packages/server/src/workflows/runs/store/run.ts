@@ -63,7 +63,7 @@ const columns = sql`id, namespace_id, program_id, revision, generation, state, $
          ${isRunPaused} as is_paused, is_waiting, is_parent_told, limit_key, limit_count, schedule_id, correlation_id, ${ms(sql`created_at`)} as started_ms, ${ms(sql`baton.clock()`)} as now_ms`;
 
 /** Locks live runs in the order of their ids, without reading them. */
-export async function runHold(tx: Db, ids: readonly string[]): Promise<void> {
+export async function runLockUnread(tx: Db, ids: readonly string[]): Promise<void> {
   await tx.query(
     sql`
     select from baton.run

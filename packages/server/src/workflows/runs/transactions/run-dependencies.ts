@@ -30,7 +30,7 @@ export type ReadEnvironment = (
 ) => Promise<readonly { readonly name: string; readonly value: unknown }[]>;
 
 /** What runs need from the rest of the engine. */
-export interface RunParts extends Translations {
+export interface RunDependencies extends Translations {
   /** That of `choose-decider.ts`, for code that the deciders themselves import. */
   readonly deciderOf: (
     state: Partial<RunState>,

@@ -11,7 +11,7 @@ import { impliedSchemaOf, type Program } from "../../definitions/domain/program.
 import { runFingerprints } from "../../runs/domain/run-fingerprints.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import type { RunRequest } from "../../runs/domain/run-request.ts";
-import type { RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
 import type { KeyedRun } from "../transactions/start-keyed-runs.ts";
 import type { WorkflowLookup } from "../../definitions/dispatch/workflow-lookup.ts";
 import { runMapping, type Mapping } from "../../../engine/deployments/domain/templates.ts";
@@ -68,16 +68,16 @@ export function keyedRun(
   return { start, keys: { idempotency, whenFull, debounce: scoped } };
 }
 
-export interface SubscribedRunParts {
+export interface SubscribedRunDependencies {
   readonly db: Database;
-  readonly runs: RunParts;
+  readonly runs: RunDependencies;
   readonly workflowLookup: WorkflowLookup;
   readonly idempotencyMs: () => number;
 }
 
 /** The run that an app event starts. @throws AppError workflow_not_found, invalid_argument, and those of `checkInputs` */
 export async function subscribedRun(
-  { db, runs, workflowLookup, idempotencyMs }: SubscribedRunParts,
+  { db, runs, workflowLookup, idempotencyMs }: SubscribedRunDependencies,
   namespaceId: number,
   request: RunRequest & { readonly workflow: string },
   subscribed: { readonly mapping: Mapping | undefined; readonly version: number | undefined },

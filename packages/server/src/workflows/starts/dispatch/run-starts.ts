@@ -12,12 +12,12 @@ import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { StartedRun } from "../../runs/domain/run-view.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { startSingleRuns, type SingleStart } from "../transactions/start-keyed-runs.ts";
 
 export interface RunBatchOptions {
   readonly db: Database;
-  readonly runs: RunParts;
+  readonly runs: RunDependencies;
   readonly announce: (effects: Effects) => void;
   readonly onError: (error: unknown) => void;
 }

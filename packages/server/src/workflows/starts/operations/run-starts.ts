@@ -12,7 +12,11 @@ import { withRetry } from "../../../db/retry.ts";
 import { untidyRunOptions } from "../../../engine/jobs/domain/check-options.ts";
 import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
 import { numberedSpecs, repeatedKey } from "../../../engine/jobs/domain/new-job.ts";
-import { entryIdOf, settleRequest, withRequestId } from "../../../engine/submit/transactions/request-ids.ts";
+import {
+  entryIdOf,
+  settleRequest,
+  withRequestId,
+} from "../../../engine/submit/transactions/request-ids.ts";
 import { requireValues } from "../../../engine/jobs/dispatch/require-values.ts";
 import { keyedRun, refuseWorkflow, type RunProgram } from "../dispatch/keyed-run.ts";
 import { checkWorkflow } from "../../definitions/domain/check-workflow.ts";

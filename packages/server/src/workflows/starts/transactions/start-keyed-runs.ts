@@ -10,10 +10,10 @@ import type { Debounce } from "../../../engine/jobs/domain/job-spec.ts";
 import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import {
   idempotencyClaim,
-  idempotencyHeld,
+  idempotencyTaken,
   idempotencyRelease,
-  isHeldFor,
-  type HeldKey,
+  isTakenFor,
+  type TakenKey,
   type IdempotencyClaim,
 } from "../../../engine/submit/store/job-enqueue.ts";
 import { receiptInsert, type ReceiptItem } from "../../../engine/jobs/store/receipt.ts";
@@ -24,7 +24,7 @@ import { runOutcome, runsPresent, runStartFacts } from "../../runs/store/run.ts"
 import { programOfRun } from "../../definitions/store/workflow.ts";
 import { startRuns } from "../../decisions/transactions/advance-runs.ts";
 import { replaceDebouncedRuns } from "../../limits/transactions/debounce-runs.ts";
-import type { RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
 import { claimUniqueKeys } from "../../mailboxes/transactions/unique-keys.ts";
 import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
@@ -78,7 +78,7 @@ export function isBatchable({ start, keys }: KeyedRun): boolean {
  */
 export async function startKeyedRuns(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   runs: readonly KeyedRun[],
   {
     isRepeat,
@@ -124,7 +124,7 @@ export async function startKeyedRuns(
  */
 export function startSingleRuns(
   database: Database,
-  parts: RunParts,
+  parts: RunDependencies,
   calls: readonly SingleStart[],
   isRepeat: boolean,
 ): Promise<{
@@ -255,7 +255,7 @@ async function claimKeys(
         continue;
       }
       const duplicate = { runId: holder.job_id, isDuplicate: true };
-      const isSame = isHeldFor(holder, claim) || (await isHeldByEarlierRelease(tx, holder, claim));
+      const isSame = isTakenFor(holder, claim) || (await isHeldByEarlierRelease(tx, holder, claim));
       taken.set(jobId, isSame ? duplicate : conflictOf(given, holder.job_id));
     }
   }
@@ -265,12 +265,12 @@ async function claimKeys(
 /** Earlier releases have the run's program in both fingerprints, so the rest of the request must tell. */
 async function isHeldByEarlierRelease(
   tx: Transaction,
-  holder: HeldKey,
+  holder: TakenKey,
   { earlierFingerprints }: NonNullable<RunKeys["idempotency"]>,
 ): Promise<boolean> {
   const used = await programOfRun(tx, holder.job_id);
   const earlier = used && earlierFingerprints(used);
-  return earlier !== undefined && isHeldFor(holder, earlier);
+  return earlier !== undefined && isTakenFor(holder, earlier);
 }
 
 /** Who has each key after its first claim. A claim that loses locks the key's row too, which serializes concurrent callers. @returns undefined if all claims have won */
@@ -278,12 +278,12 @@ async function holdersOf(
   tx: Transaction,
   namespaceId: number,
   claims: readonly (IdempotencyClaim & { readonly keepMs: number })[],
-): Promise<ReadonlyMap<string, HeldKey> | undefined> {
+): Promise<ReadonlyMap<string, TakenKey> | undefined> {
   const firsts = [...new Map(claims.toReversed().map((claim) => [claim.key, claim])).values()];
   firsts.sort((a, b) => (a.key < b.key ? -1 : 1));
   const lost = await idempotencyClaim(tx, namespaceId, firsts, firsts[0]?.keepMs ?? 0);
   if (lost.length === 0 && firsts.length === claims.length) return undefined;
-  const held = await idempotencyHeld(
+  const held = await idempotencyTaken(
     tx,
     namespaceId,
     firsts.map(({ key }) => key),

@@ -11,7 +11,7 @@ import { timerInsert } from "../../runs/store/timer.ts";
 import { ROOT, startRuns } from "../../decisions/transactions/advance-runs.ts";
 import { programOf } from "../../definitions/transactions/programs.ts";
 import { limitReached, lockLimits, nameOf } from "../../limits/transactions/run-limits.ts";
-import type { RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
 import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 
 export interface LimitedStart {
@@ -29,7 +29,7 @@ export interface LimitedStart {
  */
 export async function startLimitedRuns(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   runs: readonly LimitedStart[],
 ): Promise<Effects> {
   const keys = new Map<string, LimitKey>();
@@ -74,7 +74,7 @@ export async function startLimitedRuns(
 /** Those of runs that may end at once: schedules are locked before limits. */
 async function lockSchedules(
   tx: Transaction,
-  { owners }: RunParts,
+  { owners }: RunDependencies,
   starts: readonly RunStart[],
 ): Promise<void> {
   const ids = starts.flatMap(({ scheduleId }) => scheduleId ?? []);
@@ -87,7 +87,7 @@ async function lockSchedules(
 
 async function insertWaiting(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   starts: readonly RunStart[],
 ): Promise<void> {
   if (starts.length === 0) return;

@@ -9,7 +9,7 @@ import { impliedSchemaOf } from "../../definitions/domain/program.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 import { workflowFind } from "../../definitions/store/workflow.ts";
-import type { RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
 import { runMapping } from "../../../engine/deployments/domain/templates.ts";
 
@@ -17,7 +17,7 @@ import { runMapping } from "../../../engine/deployments/domain/templates.ts";
  * Inserts the jobs of ticks, and starts runs in place of those whose task is a workflow. When a run is refused it throws the
  * AppError, which the ledger then tells as the reason why the tick was skipped.
  */
-export function withScheduledRuns(parts: RunParts): OwnedWork {
+export function withScheduledRuns(parts: RunDependencies): OwnedWork {
   const { insertJobs } = parts;
   return {
     insertJobs: async (tx, jobs) => {
@@ -50,7 +50,7 @@ export function withScheduledRuns(parts: RunParts): OwnedWork {
 /** By id, the runs of the jobs whose task is a workflow: checked, or refused. */
 async function runsOf(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   jobs: readonly OwnedJob[],
 ): Promise<ReadonlyMap<string, LimitedStart | AppError>> {
   const runs = new Map<string, LimitedStart | AppError>();

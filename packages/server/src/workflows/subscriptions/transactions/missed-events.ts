@@ -10,14 +10,14 @@ import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
 import { missedCancelFind, missedSignalsQueue, nameLock } from "../store/missed-event.ts";
 import { runSubscriptionSetEnded } from "../store/run-subscription.ts";
 import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { takeRules } from "./take-rules.ts";
 import type { EventRule } from "../../definitions/domain/program.ts";
 
 /** Lets events reach a run that goes on, beginning with the signals that it has missed. @returns why it must not go on */
 export async function resumeEvents(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   { row, program }: LockedRun,
 ): Promise<string | undefined> {
   // First under the rules that it had: the events before a deployment have left their keys only for those.
@@ -37,7 +37,7 @@ export async function resumeEvents(
 
 async function resumeUnder(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   row: LockedRun["row"],
   eventRules: readonly EventRule[],
 ): Promise<string | undefined> {
@@ -64,7 +64,7 @@ async function resumeUnder(
 /** The same for a caller. @throws AppError change_refused */
 export async function resumeEventsOrRefuse(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   run: LockedRun,
 ): Promise<void> {
   const reason = await resumeEvents(tx, parts, run);

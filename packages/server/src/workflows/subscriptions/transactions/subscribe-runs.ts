@@ -4,13 +4,17 @@ import { ruleId, keysOfRun, rulesOfRun } from "../../definitions/domain/event-ru
 import { nameLock, passedEventsQueue } from "../store/missed-event.ts";
 import * as store from "../store/run-subscription.ts";
 import { programOf } from "../../definitions/transactions/programs.ts";
-import type { DecidedRun, RunParts, RunStart } from "../../runs/transactions/run-dependencies.ts";
+import type {
+  DecidedRun,
+  RunDependencies,
+  RunStart,
+} from "../../runs/transactions/run-dependencies.ts";
 import type { RunState } from "../../runs/domain/run-state.ts";
 
 /** Sends no statement for runs without rules. @param runs that this transaction has written */
 export async function subscribeRuns(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   runs: readonly ((Pick<RunStart, "id" | "programId"> & Pick<RunState, "taken">) | RunStart)[],
 ): Promise<void> {
   const programs = await parts.programs.read(
@@ -41,7 +45,7 @@ export async function subscribeRuns(
 /** Replaces the keys of locked runs, whatever their programs are and were. */
 export async function resubscribeRuns(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   ids: readonly string[],
 ): Promise<void> {
   const runs = await store.runInputList(tx, ids);

@@ -23,7 +23,7 @@ import * as store from "../store/rule-change.ts";
 import { runSubscriptionReplace } from "../store/run-subscription.ts";
 import { runInput, runLock, type RunRow } from "../../runs/store/run.ts";
 import type { WorkflowRow } from "../../definitions/store/workflow.ts";
-import type { RunParts } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import {
   currentMapping,
   fitOf,
@@ -86,7 +86,7 @@ export async function rulesOfWorkers(
 /** One batch. @returns false if nothing was left */
 export function spreadRules(
   db: Database,
-  parts: RunParts,
+  parts: RunDependencies,
   name: store.FunctionName,
 ): Promise<boolean> {
   return db.transaction(async (tx) => {
@@ -109,7 +109,7 @@ interface Taken {
 
 export async function takeRules(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   name: store.FunctionName,
   changes: readonly store.RuleChange[],
 ): Promise<Taken> {
@@ -149,7 +149,7 @@ export async function takeRules(
 }
 
 /** @returns undefined if the run keeps what it has */
-async function rulesFor(tx: Db, parts: RunParts, row: RunRow, code: store.CodeRules) {
+async function rulesFor(tx: Db, parts: RunDependencies, row: RunRow, code: store.CodeRules) {
   const name = { namespaceId: row.namespace_id, workflow: row.workflow };
   const program = await parts.programs.get(tx, row.program_id);
   // A later version is an operator's.

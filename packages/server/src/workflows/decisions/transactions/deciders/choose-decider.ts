@@ -3,7 +3,7 @@ import type { Transaction } from "../../../../db/transaction.ts";
 import { hasServerOf010 } from "../../../../engine/jobs/store/old-server.ts";
 import { type Program, isOutline } from "../../../definitions/domain/program.ts";
 import type { RunState } from "../../../runs/domain/run-state.ts";
-import type { RunParts } from "../../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../../runs/transactions/run-dependencies.ts";
 import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_DECIDER } from "./function-decider.ts";
 import { GRAPH_DECIDER } from "./graph-decider.ts";
@@ -27,7 +27,7 @@ export function deciderOf(state: Partial<RunState>, program?: Program): Decider 
  */
 export async function chooseDecider(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   { row, program }: LockedRun,
 ): Promise<Decider> {
   const decider = deciderOf(row.state, program);

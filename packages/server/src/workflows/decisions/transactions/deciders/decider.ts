@@ -10,7 +10,7 @@ import type { Transaction } from "../../../../db/transaction.ts";
 import type { JobError } from "../../../../engine/jobs/domain/job.ts";
 import type { Approval } from "../../../approvals/domain/approval-link.ts";
 import type { ApprovalListView } from "../../../approvals/domain/approval-view.ts";
-import type { Happening } from "../../../runs/domain/decision.ts";
+import type { RunEvent } from "../../../runs/domain/decision.ts";
 import type { Program } from "../../../definitions/domain/program.ts";
 import type {
   RunHistoryEntryView,
@@ -21,7 +21,11 @@ import type { RunState } from "../../../runs/domain/run-state.ts";
 import type { ApprovalView, StepView } from "../../../runs/domain/run-view.ts";
 import type { RunFullRow } from "../../../runs/store/run-read.ts";
 import type { ApprovalRow } from "../../../approvals/store/waiting-approval.ts";
-import type { BatchBudget, DecidedRun, RunParts } from "../../../runs/transactions/run-dependencies.ts";
+import type {
+  BatchBudget,
+  DecidedRun,
+  RunDependencies,
+} from "../../../runs/transactions/run-dependencies.ts";
 
 export interface Decider extends StepReader {
   /**
@@ -32,20 +36,20 @@ export interface Decider extends StepReader {
    */
   decide(
     tx: Transaction,
-    parts: RunParts,
+    parts: RunDependencies,
     run: LockedRun,
-    happenings: readonly Happening[],
+    happenings: readonly RunEvent[],
     budget: BatchBudget,
   ): Promise<Omit<DecidedRun, "stateText">>;
   /** For a run that ends without a decision. @returns undefined if it has no effects to account for */
   breakOff(
     tx: Transaction,
-    parts: RunParts,
+    parts: RunDependencies,
     run: LockedRun,
     error: JobError,
   ): Promise<Pick<DecidedRun, "state" | "end"> | undefined>;
   /** Whether a run that is retried by hand continues its parent, and may repeat superseded work. */
-  reopensParent(parts: RunParts, program: Program): boolean;
+  reopensParent(parts: RunDependencies, program: Program): boolean;
   /** The steps that may have live work, as by `packStep`. Absent: only the jobs and child runs tell. */
   openSteps?(state: RunState): readonly number[];
   /** A reset of the parent's step applies to all steps of the run, whatever its input. */

@@ -15,7 +15,7 @@ import {
   isDue,
   isRepair,
   needsHistory,
-  takeHappening,
+  takeEvent,
 } from "../../../functions/domain/decide-function.ts";
 import { close } from "../../../functions/domain/endings.ts";
 import { FunctionDraft, type FunctionFacts } from "../../../functions/domain/function-draft.ts";
@@ -23,7 +23,7 @@ import { WAITS_MAX } from "../../../functions/domain/function-state.ts";
 import { resetsOf, stepsOf } from "../../../functions/domain/history.ts";
 import { account } from "../../../functions/domain/ledger.ts";
 import { routeJob, startCheck, updatePin } from "../../../functions/domain/pins.ts";
-import { turnsCame } from "../../../functions/domain/waits.ts";
+import { wakeLimitedSteps } from "../../../functions/domain/waits.ts";
 import { pauseReason } from "../../../repair-rules/domain/retry-hint.ts";
 import { breakOff, copyState, readState } from "../../../runs/domain/run-state.ts";
 import {
@@ -49,8 +49,8 @@ import { timerDeleteTimeouts, timerDeleteWaits } from "../../../runs/store/timer
 import { startChildren, startFollower } from "../child-runs.ts";
 import { offerMessages, restoreMessages } from "../../../mailboxes/transactions/read-messages.ts";
 import { settleMessages } from "../../../mailboxes/transactions/settle-messages.ts";
-import type { Children, RunParts } from "../../../runs/transactions/run-dependencies.ts";
-import { leaveLines } from "../../../limits/transactions/step-limits.ts";
+import type { Children, RunDependencies } from "../../../runs/transactions/run-dependencies.ts";
+import { leaveQueues } from "../../../limits/transactions/step-limits.ts";
 import type { Decider, LockedRun } from "./decider.ts";
 import { FUNCTION_STEPS } from "./function-steps.ts";
 import { pinToWorker, writePin } from "./pin-runs.ts";
@@ -88,11 +88,11 @@ export const FUNCTION_DECIDER: Decider = {
         await offerMessages(tx, row, run, happening.records);
       if (run.own.awaitsPin && happening.kind === "checkpointed" && happening.records.length > 0)
         await pinToWorker(tx, parts, row, run);
-      takeHappening(run, happening);
+      takeEvent(run, happening);
     }
     if (run.runs.length > 0) await callWorkflows(tx, parts, row, run, children);
     if (run.own.hasLimits === true && happenings.some(({ kind }) => kind === "woken"))
-      turnsCame(run, await claimTakeDue(tx, row.id, row.now_ms));
+      wakeLimitedSteps(run, await claimTakeDue(tx, row.id, row.now_ms));
     // Any worker may deliver news. A signal that wins a race would otherwise wait for ever behind a step that never fits.
     if (run.own.job?.hasNextStep === true && run.records.length > 0)
       await nextStepForget(tx, run.own.job.id);
@@ -124,7 +124,7 @@ export const FUNCTION_DECIDER: Decider = {
           effects ?? {},
           (await skipDeadJob(tx, row.namespace_id, workId)) ?? {},
         ]);
-    if (run.own.hasLimits === true) await leaveLines(tx, run);
+    if (run.own.hasLimits === true) await leaveQueues(tx, run);
     const { state, end, jobs, timers, stopped, withdrawn, records, plan } = run;
     if (timers.length > 0) state.hasTimers = true;
     if (end !== undefined && !run.isEndedAgain)
@@ -162,7 +162,7 @@ export const FUNCTION_DECIDER: Decider = {
 };
 
 function draftOf(
-  { payloadBytesMax }: RunParts,
+  { payloadBytesMax }: RunDependencies,
   { row, program }: LockedRun,
   read: Pick<FunctionFacts, "steps" | "resets" | "leftoverChildId" | "isMismatched" | "isSameCode">,
 ): FunctionDraft {
@@ -203,7 +203,7 @@ async function leftoverChild(tx: Transaction, id: string): Promise<string | unde
 
 async function callWorkflows(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   row: RunRow,
   run: FunctionDraft,
   children: Children,
@@ -214,7 +214,7 @@ async function callWorkflows(
     const wait = run.own.waits[step];
     if (wait !== undefined) wait.workId = id;
   }
-  for (const end of ends) takeHappening(run, end);
+  for (const end of ends) takeEvent(run, end);
 }
 
 /** What precedes the writes that all runs share. */

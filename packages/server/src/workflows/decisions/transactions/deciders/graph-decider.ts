@@ -11,7 +11,12 @@ import { runValueSave } from "../../../runs/store/run-value.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
 import { messageForGraph } from "../../../mailboxes/transactions/read-messages.ts";
 import { ValueReader } from "../../../runs/transactions/read-values.ts";
-import type { Children, DecidedRun, RunParts, Writes } from "../../../runs/transactions/run-dependencies.ts";
+import type {
+  Children,
+  DecidedRun,
+  RunDependencies,
+  Writes,
+} from "../../../runs/transactions/run-dependencies.ts";
 import { RUN_BUDGET_MIN, type Decider } from "./decider.ts";
 import { GRAPH_STEPS } from "./graph-steps.ts";
 
@@ -95,7 +100,7 @@ export const GRAPH_DECIDER: Decider = {
 };
 
 function factsOf(
-  parts: RunParts,
+  parts: RunDependencies,
   row: DecidedRun["row"],
   { dialect, budget, isOutOfTime }: Pick<DialectFacts, "dialect" | "budget" | "isOutOfTime">,
 ): DialectFacts {

@@ -4,7 +4,7 @@ import {
   splitCodeVersions,
   withCodeVersions,
 } from "../../../../engine/jobs/domain/code-versions.ts";
-import { wantsText } from "../../../../engine/jobs/domain/worker-selector.ts";
+import { selectorText } from "../../../../engine/jobs/domain/worker-selector.ts";
 import { jobLaneSet } from "../../../../engine/queues/store/job-move.ts";
 import type { FunctionDraft } from "../../../functions/domain/function-draft.ts";
 import { FUNCTION_STEP } from "../../../functions/domain/function-state.ts";
@@ -12,12 +12,12 @@ import { warn } from "../../../runs/domain/unresolved.ts";
 import { runCommandInsert } from "../../../runs/store/run-command.ts";
 import { jobLeased, runPinSet } from "../../../functions/store/run-pin.ts";
 import type { RunRow } from "../../../runs/store/run.ts";
-import type { RunParts } from "../../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../../runs/transactions/run-dependencies.ts";
 
 /** For a checkpoint with records, whose job is locked. That job changes its lane too: its next attempt must have the same version. */
 export async function pinToWorker(
   tx: Transaction,
-  parts: RunParts,
+  parts: RunDependencies,
   row: RunRow,
   { own, state, program }: FunctionDraft,
 ): Promise<void> {
@@ -34,7 +34,7 @@ export async function pinToWorker(
     );
   own.pin = { version, queue };
   const requires = withCodeVersions(action.job.requires, { [row.workflow]: version });
-  const wants = wantsText({ ...action.job, requires }, parts.knownTask(row.namespace_id, task));
+  const wants = selectorText({ ...action.job, requires }, parts.knownTask(row.namespace_id, task));
   const lane = await parts.ensureLane(row.namespace_id, queue, task, isLimited, wants);
   await jobLaneSet(tx.unawaited(), { jobId, attempt }, lane.id);
 }

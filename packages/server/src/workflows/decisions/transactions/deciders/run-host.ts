@@ -13,19 +13,24 @@ import type {
   InterpretedRun,
   JobProgress,
   RunHost,
-  WorkPlace,
+  WorkAddress,
 } from "../../../interpreters/domain/interpreter.ts";
 import type { Journal, ReadPayloads } from "../../../interpreters/domain/journal.ts";
 import { packStep, type Program } from "../../../definitions/domain/program.ts";
 import { StepStates, type RunState, type StepState } from "../../../runs/domain/run-state.ts";
 import { StepProblem } from "../../../definitions/domain/step-problem.ts";
-import { entryPayloads, isTaskServed, jobEndRead, jobProgress } from "../../../interpreters/store/run-entry.ts";
+import {
+  entryPayloads,
+  isTaskServed,
+  jobEndRead,
+  jobProgress,
+} from "../../../interpreters/store/run-entry.ts";
 import { runFull } from "../../../runs/store/run-read.ts";
 import { runInput, runStartSet, type RunRow } from "../../../runs/store/run.ts";
 import { resumeTimer, timerDeleteCancels } from "../../../runs/store/timer.ts";
 import { workflowProgram } from "../../../definitions/store/workflow.ts";
 import { startChildren } from "../child-runs.ts";
-import type { Children, RunParts } from "../../../runs/transactions/run-dependencies.ts";
+import type { Children, RunDependencies } from "../../../runs/transactions/run-dependencies.ts";
 import { hasTranslatedParent } from "./translated-parent.ts";
 
 /** Of the large payloads that one decision reads. */
@@ -62,7 +67,7 @@ export class LockedRunHost implements RunHost {
   wakeMs = Number.POSITIVE_INFINITY;
 
   readonly #tx: Transaction;
-  readonly #parts: RunParts;
+  readonly #parts: RunDependencies;
   #row: RunRow;
   #readBytes = 0;
   #input: Promise<string> | undefined;
@@ -70,7 +75,7 @@ export class LockedRunHost implements RunHost {
 
   constructor(
     tx: Transaction,
-    parts: RunParts,
+    parts: RunDependencies,
     { row, program, state, journal, spend }: HostedRun,
   ) {
     this.#tx = tx;
@@ -183,7 +188,7 @@ export class LockedRunHost implements RunHost {
     this.run = { ...this.run, correlationId };
   }
 
-  startJob(place: WorkPlace | undefined, job: JobTarget, delayMs?: number): string {
+  startJob(place: WorkAddress | undefined, job: JobTarget, delayMs?: number): string {
     const id = newJobId(this.nowMs);
     this.jobsToInsert.set(id, {
       id,
@@ -198,7 +203,7 @@ export class LockedRunHost implements RunHost {
     if (!this.jobsToInsert.delete(id)) this.jobsToCancel.push(id);
   }
 
-  async startRun(place: WorkPlace, run: ChildStart): ReturnType<RunHost["startRun"]> {
+  async startRun(place: WorkAddress, run: ChildStart): ReturnType<RunHost["startRun"]> {
     const { started } = this.children;
     const count = started.length;
     const [end] = await this.#startChild({ ...run, ...this.#packed(place) });
@@ -207,7 +212,7 @@ export class LockedRunHost implements RunHost {
     return end?.error ?? { code: "internal", message: "The workflow did not start." };
   }
 
-  async continueRun(place: WorkPlace, childId: string): Promise<Ended | undefined> {
+  async continueRun(place: WorkAddress, childId: string): Promise<Ended | undefined> {
     const earlier = { childId, order: "continued", isRequired: true } as const;
     const run = { ...this.#packed(place), workflow: { programHash: "" }, input: "{}", earlier };
     const [end] = await this.#startChild(run);
@@ -224,7 +229,7 @@ export class LockedRunHost implements RunHost {
     this.wakeMs = Math.min(this.wakeMs, dueMs);
   }
 
-  mark({ entry, step: name }: WorkPlace, state: StepState, error?: JobError): void {
+  mark({ entry, step: name }: WorkAddress, state: StepState, error?: JobError): void {
     const step = this.#stepNumber(name);
     if (step === undefined) return;
     if (error === undefined) delete this.state.errors[step];
@@ -247,7 +252,7 @@ export class LockedRunHost implements RunHost {
     return startChildren(this.#tx, this.#parts, this.#row, [run], this.children);
   }
 
-  #packed({ entry, step, branch }: WorkPlace): { step: number; branch: number | undefined } {
+  #packed({ entry, step, branch }: WorkAddress): { step: number; branch: number | undefined } {
     return { step: packStep({ step: this.#stepNumber(step) ?? 0, execution: entry }), branch };
   }
 

@@ -2,12 +2,12 @@
 import type { Transaction } from "../../../../db/transaction.ts";
 import { runFull } from "../../../runs/store/run-read.ts";
 import type { RunRow } from "../../../runs/store/run.ts";
-import type { RunParts } from "../../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../../runs/transactions/run-dependencies.ts";
 
 /** Whether the decider runs the parent of a run, from a translation. */
 export async function hasTranslatedParent(
   tx: Transaction,
-  { programs }: RunParts,
+  { programs }: RunDependencies,
   { namespace_id: namespaceId, parent_id: parentId, state }: RunRow,
 ): Promise<boolean> {
   // Only an interpreter gives its children more than their input.
