@@ -94,10 +94,10 @@ export async function startModules(options: ModuleOptions): Promise<App> {
     ...options,
     elsewhere,
     recallProgram: (namespaceId, name) =>
-      workflows.parts.workflowLookup.recallProgram(namespaceId, name),
+      workflows.dependencies.workflowLookup.recallProgram(namespaceId, name),
     enterAs: (caller, namespace) => app.entrance.enterAs(caller, namespace),
   });
-  const streams = streamModule(engine, workflows.parts.runs.programs);
+  const streams = streamModule(engine, workflows.dependencies.runs.programs);
   const schedules = scheduleModule(engine, workflows.work, options);
   const notifications = notificationModule(engine, options);
   const settings = settingModule(options.settings);

@@ -45,7 +45,7 @@ export interface Access extends Module {
 }
 
 export async function accessModule(
-  { core, parts }: Engine,
+  { core, dependencies }: Engine,
   { access, audit: target }: AccessOptions,
   elsewhere: AccessContext["elsewhere"],
 ): Promise<Access> {
@@ -62,7 +62,7 @@ export async function accessModule(
     credentialEnd: (id) => identities.endOf(id),
     permissionsNow: (roles) => identities.permissionsNow(roles),
     audit,
-    operations: provide(ACCESS_OPERATIONS, { ...parts, identities, elsewhere }),
+    operations: provide(ACCESS_OPERATIONS, { ...dependencies, identities, elsewhere }),
     loops: {
       refresh_identities: {
         ...every(ACCESS_REFRESH_MS, () => identities.refreshOnce()),

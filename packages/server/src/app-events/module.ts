@@ -27,18 +27,18 @@ export const APP_EVENT_OPERATIONS = { ...APP_EVENTS, ...APP_SUBSCRIPTIONS, ...MI
 const KEPT_DAYS_MIN = 7;
 
 export function appEventModule(
-  { core, dispatch: { check, placement, announce }, parts: engine }: Engine,
-  { deliveryHint, parts: { runs, workflowLookup } }: Workflows,
+  { core, dispatch: { check, placement, announce }, dependencies: engine }: Engine,
+  { deliveryHint, dependencies: { runs, workflowLookup } }: Workflows,
 ): Module {
   const { db, payloadBytesMax, idempotencyMs, onError } = core;
   let restMs = SLOW_POLL_MS;
   const create: EmitParts["create"] = (tx, starts) =>
     createStarts(tx, { runs, announce, placement }, starts);
-  const parts = {
+  const dependencies = {
     ...engine,
     ...{ check, payloadBytesMax, idempotencyMs, runs, workflowLookup, create, onError },
   };
-  const emits = new Emits(parts);
+  const emits = new Emits(dependencies);
   const pending = new DueBatches(
     { ...core, announce },
     {
@@ -49,7 +49,7 @@ export function appEventModule(
       take: async (most, among) => {
         const runIds = (await deliveryNextRuns(db, most, among)).map(({ id }) => id);
         return {
-          count: await db.transaction((tx) => deliverPending(tx, parts, runIds)),
+          count: await db.transaction((tx) => deliverPending(tx, dependencies, runIds)),
           effects: NO_EFFECTS,
         };
       },
@@ -71,11 +71,11 @@ export function appEventModule(
       },
     },
   );
-  const replays = new DueBatches({ ...core, announce }, missedEventReplay(db, parts));
+  const replays = new DueBatches({ ...core, announce }, missedEventReplay(db, dependencies));
   const passOnce = async (): Promise<number> =>
     Math.min(await ruleChanges.passOnce(), await pending.passOnce(), await replays.passOnce());
   return {
-    operations: provide(APP_EVENT_OPERATIONS, { ...parts, emits }),
+    operations: provide(APP_EVENT_OPERATIONS, { ...dependencies, emits }),
     declares: { subscription: subscriptionPart(engine, payloadBytesMax, runs.wakeDeliveries) },
     stop: () => emits.idle(),
     // Not among the passes that every write of a delayed job wakes.

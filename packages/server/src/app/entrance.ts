@@ -65,7 +65,7 @@ export function createEntrance({
   const replicated = (): Promise<void> => withRetry(db, () => requireReplicated(db));
   const bind = (scope: Scope, namespace: Place["namespace"]): Operations => {
     const places: { context: Scope; namespace: Place["namespace"] }[] = [];
-    const pipelines = provided.flatMap(({ declarations, parts }) => {
+    const pipelines = provided.flatMap(({ declarations, dependencies }) => {
       const create = async (): Promise<Scope> => {
         await homes?.claim(scope.namespace);
         const namespaceId = await withRetry(db, () => makeNamespace(db, scope.namespace));
@@ -76,7 +76,13 @@ export function createEntrance({
         }
         return place.context;
       };
-      const place = { context: { ...parts, ...scope }, namespace, create, replicated, audit };
+      const place = {
+        context: { ...dependencies, ...scope },
+        namespace,
+        create,
+        replicated,
+        audit,
+      };
       places.push(place);
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- `operation` and `provide` have checked the types
       const named = Object.entries(declarations as Record<string, AnyDeclaration>);

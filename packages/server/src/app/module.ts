@@ -34,14 +34,14 @@ export function appModule(engine: Engine, workflows: Workflows, schedules: Sched
   const indexer = new SearchIndexer(reads);
   return {
     operations: provide(APP_OPERATIONS, {
-      ...engine.parts,
-      ...workflows.parts,
-      ...schedules.parts,
+      ...engine.dependencies,
+      ...workflows.dependencies,
+      ...schedules.dependencies,
       payloadBytesMax: engine.core.payloadBytesMax,
     }),
     loops: {
       return_pulled_jobs: every(RETURN_PULLED_MS, () =>
-        returnPulledOnce(engine.parts, engine.dispatch.workers),
+        returnPulledOnce(engine.dependencies, engine.dispatch.workers),
       ),
       index_search: unlessIdle(
         INDEX_INTERVAL_MS,

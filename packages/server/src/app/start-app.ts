@@ -29,7 +29,7 @@ import { activityRead } from "./store/activity.ts";
 type Counting = Pick<Dispatch, "submissions" | "outcomes" | "leaser" | "workers"> &
   Pick<Core, "lease" | "counts" | "loops" | "idleness"> &
   Pick<Announcer, "tally"> &
-  Pick<Engine["parts"], "risks">;
+  Pick<Engine["dependencies"], "risks">;
 
 export interface App extends Pick<Engine, "retire" | "drain">, Pick<HomeModule, "homes"> {
   /** The way to the operations, for all APIs. */
@@ -79,7 +79,7 @@ export function startApp(
   dispatch.manifests.audit = ({ caller, namespace }, call) =>
     access.audit?.add(caller, { namespace, ...call });
   for (const { owners, declares, risks = [], due = {} } of modules) {
-    engine.parts.risks.sources.push(...risks);
+    engine.dependencies.risks.sources.push(...risks);
     Object.assign(dispatch.manifests.handlers, declares);
     Object.assign(core.owners, owners);
     for (const [name, pass] of Object.entries(due)) {
@@ -129,7 +129,12 @@ export function startApp(
     workerDoor: dispatch.workerDoor,
     serverName: core.name,
     serverId: () => String(lease.id),
-    counting: { ...core, ...dispatch, tally: dispatch.announcer.tally, risks: engine.parts.risks },
+    counting: {
+      ...core,
+      ...dispatch,
+      tally: dispatch.announcer.tally,
+      risks: engine.dependencies.risks,
+    },
     onSystemQueue: (listener) =>
       watchLanes(engine, ({ queue }) => queue === SYSTEM_QUEUE, listener),
     onEvents: (listener) => {

@@ -220,7 +220,7 @@ export function wireDispatch(core: Core) {
     idleness: core.idleness,
   });
   const manifests = new Manifests({ ...core, serverId });
-  const parts = {
+  const dependencies = {
     lanes,
     manifests,
     announcer,
@@ -236,13 +236,13 @@ export function wireDispatch(core: Core) {
   };
   const workerDoor = new WorkerEndpoint({
     ...core,
-    ...parts,
+    ...dependencies,
     serverId,
     epoch: lease.epoch,
   });
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
   return {
-    ...parts,
+    ...dependencies,
     ...{ watchers, holds, dueService, notifier, workerDoor, placement, insertJobs },
     leaseRenewals: new LeaseRenewals(core),
     departure: new WorkerDeparture({ workerDoor, hasOthers, stopDelayMs: core.stopDelayMs ?? 0 }),

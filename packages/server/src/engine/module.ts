@@ -62,7 +62,7 @@ export const ENGINE_OPERATIONS = {
 export interface Engine extends Module {
   readonly core: Core;
   readonly dispatch: Dispatch;
-  readonly parts: EngineDependencies;
+  readonly dependencies: EngineDependencies;
   /** Turns not ready and hands over leadership. Calls go on. Resolves after the stop delay, when the workers have been moved. */
   readonly retire: () => Promise<void>;
   /** Turns not ready, sends away any workers that are left, and gives what still waits for the database a limited time. */
@@ -86,7 +86,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     core.idleness.wake();
     void drainServer(db, lease.id, true).catch(core.onError);
   };
-  const parts: EngineDependencies = {
+  const dependencies: EngineDependencies = {
     ...{ db, reads, owners, secretKeys, spans, quotas },
     ...{ lanes, submissions, watchers, holds, workerDoor, announce },
     replica: core.replica,
@@ -107,18 +107,18 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
   return {
     core,
     dispatch,
-    parts,
-    operations: provide(ENGINE_OPERATIONS, parts),
-    declares: { task: taskSection(parts) },
+    dependencies,
+    operations: provide(ENGINE_OPERATIONS, dependencies),
+    declares: { task: taskSection(dependencies) },
     loops: {
       ...engineLoops(core, dispatch),
       listen: { ...every(0, () => listen(core, dispatch)), isEndless: true },
-      report_loops: every(LOOP_REPORT_MS, () => parts.loopReports.reportOnce()),
-      apply_manifests: unlessIdle(MANIFEST_POLL_MS, () => parts.manifests.settleOnce()),
+      report_loops: every(LOOP_REPORT_MS, () => dependencies.loopReports.reportOnce()),
+      apply_manifests: unlessIdle(MANIFEST_POLL_MS, () => dependencies.manifests.settleOnce()),
       refresh_quotas: unlessIdle(QUOTA_REFRESH_MS, () => quotas.refreshOnce()),
     },
     due: enginePasses(core, dispatch),
-    risks: engineRisks(lanes, workers, parts.loopReports),
+    risks: engineRisks(lanes, workers, dependencies.loopReports),
     prune: pruneJobs,
     retire: () => {
       turnUnready();

@@ -71,13 +71,13 @@ export function unlessIdle(...loop: Parameters<typeof every>): Loop {
 /** Declarations, and the parts that their handlers need. */
 export interface Provided {
   readonly declarations: Declarations<never>;
-  readonly parts: object;
+  readonly dependencies: object;
 }
 
 /** Does not compile when a handler needs a part that is missing. */
-export function provide<Parts extends object>(
-  declarations: Declarations<NoInfer<Parts> & Scope>,
-  parts: Parts,
+export function provide<Dependencies extends object>(
+  declarations: Declarations<NoInfer<Dependencies> & Scope>,
+  dependencies: Dependencies,
 ): Provided {
-  return { declarations, parts };
+  return { declarations, dependencies };
 }

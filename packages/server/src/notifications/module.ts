@@ -25,7 +25,7 @@ export interface NotificationOptions {
 }
 
 export function notificationModule(
-  { core, parts }: Engine,
+  { core, dependencies }: Engine,
   {
     send = sendNothing,
     channelKinds,
@@ -54,11 +54,11 @@ export function notificationModule(
   service.onFree(() => loop.wake(0));
   loop.start();
   return {
-    operations: provide(CHANNELS, { ...parts, send, channelKinds }),
+    operations: provide(CHANNELS, { ...dependencies, send, channelKinds }),
     loops: {
       tell_risks: unlessIdle(
         RISK_POLL_MS,
-        async () => core.lease.isLeader && tellRisksOnce(core.db, parts.risks),
+        async () => core.lease.isLeader && tellRisksOnce(core.db, dependencies.risks),
       ),
     },
     risks: [incidentSource({ channel_deleted: () => ({}) })],

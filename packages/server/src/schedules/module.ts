@@ -20,7 +20,7 @@ import { scheduleInactivePrune } from "./store/inactive-schedule.ts";
 export const SCHEDULE_OPERATIONS = { ...SCHEDULE_READS, ...SCHEDULE_CHANGES };
 
 export interface Schedules extends Module {
-  readonly parts: { readonly schedules: ScheduleParts; readonly tickGate: TickGate };
+  readonly dependencies: { readonly schedules: ScheduleParts; readonly tickGate: TickGate };
 }
 
 /** What plugins add. */
@@ -31,7 +31,7 @@ export interface ScheduleOptions {
 
 /** @param work starts what ticks ask for */
 export function scheduleModule(
-  { core, parts: engine }: Engine,
+  { core, dependencies: engine }: Engine,
   work: OwnedWork,
   { ruleKinds: kinds = NO_KINDS, tickHook }: ScheduleOptions,
 ): Schedules {
@@ -65,7 +65,7 @@ export function scheduleModule(
   gateLoop.start();
   loadTimeZones();
   return {
-    parts: { schedules, tickGate },
+    dependencies: { schedules, tickGate },
     operations: provide(SCHEDULE_OPERATIONS, { ...engine, schedules, tickGate }),
     declares: { schedule: schedulePart({ ...engine, schedules, tickGate }) },
     due: {

@@ -11,20 +11,23 @@ import { STREAMS } from "./operations/streams.ts";
 import { streamOwners, streamPrune } from "./store/stream-read.ts";
 import type { AppendParts } from "./transactions/append-alone.ts";
 
-export function streamModule({ core, parts }: Engine, programs: AppendParts["programs"]): Module {
+export function streamModule(
+  { core, dependencies }: Engine,
+  programs: AppendParts["programs"],
+): Module {
   const { db, lease, onError } = core;
   const readers = new Readers(db, () => lease.hasOthers);
   const appends = new Appends({
     ...{ db, onError, programs },
     onReset: (ownerId, name) => readers.publish(ownerId, name),
     onAppended: ({ stream, chunks, progress }, { owner_id: ownerId, source, position: last }) => {
-      if (progress !== undefined) parts.announce({ changedJobIds: [ownerId] });
+      if (progress !== undefined) dependencies.announce({ changedJobIds: [ownerId] });
       if (last === null || chunks.length === 0) return;
       readers.publish(ownerId, stream, { position: last - chunks.length + 1, source, chunks });
     },
   });
   return {
-    operations: provide(STREAMS, { ...parts, appends, readers }),
+    operations: provide(STREAMS, { ...dependencies, appends, readers }),
     prune: (pruned) => ({ stream: () => pruneStreams(pruned) }),
     stop: () => appends.idle(),
   };

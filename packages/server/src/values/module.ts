@@ -18,7 +18,7 @@ export interface ValueOptions {
 }
 
 export async function valueModule(
-  { core, parts: { quotas } }: Engine,
+  { core, dependencies: { quotas } }: Engine,
   { valueBytesMax = 0, valueBucket }: ValueOptions,
 ): Promise<Module> {
   const { db, payloadBytesMax, logger, stopping } = core;

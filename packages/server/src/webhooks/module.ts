@@ -15,14 +15,14 @@ export interface WebhookOptions extends Pick<ReceiverParts, "enterAs"> {
 }
 
 export async function webhookModule(
-  { core, parts }: Engine,
+  { core, dependencies }: Engine,
   { enterAs, publicUrl }: WebhookOptions,
 ): Promise<Module> {
   const { db, secretKeys, payloadBytesMax, lease } = core;
   const idKey = await atStart(core, () => linkKey(db));
   return {
     operations: provide(WEBHOOKS, {
-      ...parts,
+      ...dependencies,
       receiver: new Receiver({ db, secretKeys, payloadBytesMax, enterAs, idKey }),
       baseUrl: () => publicUrl ?? `${lease.httpAddress ?? ""}/`,
     }),

@@ -92,7 +92,7 @@ export interface WorkflowOptions {
 }
 
 export interface Workflows extends Module {
-  readonly parts: WorkflowDependencies;
+  readonly dependencies: WorkflowDependencies;
   /** Starts runs in place of the jobs whose task names a workflow. */
   readonly work: OwnedWork;
   /** Woken when app events have pending deliveries. */
@@ -100,7 +100,7 @@ export interface Workflows extends Module {
 }
 
 export async function workflowModule(
-  { core, dispatch: { announce, insertJobs }, parts: engine }: Engine,
+  { core, dispatch: { announce, insertJobs }, dependencies: engine }: Engine,
   { credentialEnd, permissionsNow }: Pick<WorkflowDependencies, "credentialEnd" | "permissionsNow">,
   { publicUrl, translations = NO_TRANSLATIONS, readEnvironment = async () => [] }: WorkflowOptions,
 ): Promise<Workflows> {
@@ -130,7 +130,7 @@ export async function workflowModule(
     checkInputs: runInputs.checkRuns.bind(runInputs),
     links: new ApprovalLinks(key, () => publicUrl ?? `${lease.httpAddress ?? ""}/`),
   };
-  const parts: WorkflowDependencies = {
+  const dependencies: WorkflowDependencies = {
     ...{ runs, runInputs, idempotencyMs, signingKey: key, credentialEnd, permissionsNow },
     runStarts: new RunStarts({ ...core, runs, announce }),
     checkpoints: new Checkpoints({ ...core, runs, announce }),
@@ -172,11 +172,11 @@ export async function workflowModule(
     },
   );
   return {
-    parts,
+    dependencies,
     deliveryHint,
     work: withScheduledRuns(runs),
-    operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...parts }),
-    declares: { workflow: workflowSection({ ...engine, ...parts }) },
+    operations: provide(WORKFLOW_OPERATIONS, { ...engine, ...dependencies }),
+    declares: { workflow: workflowSection({ ...engine, ...dependencies }) },
     loops: {
       end_rollouts: unlessIdle(ROLLOUT_POLL_MS, async () => lease.isLeader && rollouts.passOnce()),
       end_key_deadlocks: unlessIdle(DEADLOCK_POLL_MS, async () => {
@@ -192,8 +192,8 @@ export async function workflowModule(
     risks: runRisks(runs),
     prune: pruneRuns,
     stop: async () => {
-      await parts.runStarts.idle();
-      await parts.checkpoints.idle();
+      await dependencies.runStarts.idle();
+      await dependencies.checkpoints.idle();
       await stepLines.idle();
     },
   };

@@ -12,7 +12,7 @@ import { advanceRuns, failRuns } from "./decisions/transactions/advance-runs.ts"
 import { redriveStep } from "./repairs/transactions/redrive-step.ts";
 import type { RunDependencies } from "./runs/transactions/run-dependencies.ts";
 
-export function runOwner(parts: RunDependencies): JobOwner {
+export function runOwner(dependencies: RunDependencies): JobOwner {
   const advance = async (
     tx: Transaction,
     rows: readonly RunRow[],
@@ -21,12 +21,12 @@ export function runOwner(parts: RunDependencies): JobOwner {
     const doubts = await doubtsOf(tx, ended);
     const byRun = Map.groupBy(ended, ({ owner }) => owner.id);
     const concerned = rows.filter(({ id }) => byRun.has(id));
-    return advanceRuns(tx, parts, concerned, ({ id }) =>
+    return advanceRuns(tx, dependencies, concerned, ({ id }) =>
       (byRun.get(id) ?? []).flatMap((job) => toHappening(job, doubts)),
     );
   };
   return {
-    links: parts.links,
+    links: dependencies.links,
     lock: runLockUnread,
     lockToReact: async (tx, runIds) => {
       const rows = await runLock(tx, runIds);
@@ -39,13 +39,13 @@ export function runOwner(parts: RunDependencies): JobOwner {
     fail: async (tx, ended, failure) => {
       const rows = await runLock(tx, [...new Set(ended.map(({ owner }) => owner.id))]);
       const doubts = await doubtsOf(tx, ended);
-      return failRuns(tx, parts, rows, failure, () =>
+      return failRuns(tx, dependencies, rows, failure, () =>
         ended.flatMap((job) => toHappening(job, doubts)),
       );
     },
     redrive: (db, namespaceId, owner, by) => {
       assert(owner.kind === "run");
-      return redriveStep({ db, parts, namespaceId, runId: owner.id }, owner, by);
+      return redriveStep({ db, dependencies, namespaceId, runId: owner.id }, owner, by);
     },
   };
 }

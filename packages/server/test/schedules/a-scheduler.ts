@@ -23,7 +23,7 @@ import { Manifests } from "../../src/engine/deployments/dispatch/manifests.ts";
 export interface Scheduler {
   readonly operations: Bound<typeof SCHEDULE_OPERATIONS>;
   readonly dispatch: Dispatch;
-  readonly parts: ScheduleParts;
+  readonly dependencies: ScheduleParts;
   /** Moves the clock to an instant, and lets the ticker make one pass there. */
   readonly at: (instant: string) => Promise<void>;
   /** The ledger, oldest first, one text for each entry: `09:00 fired`, `10:00 skipped: overlap`. */
@@ -56,7 +56,7 @@ export async function aScheduler(
   const { lanes, placement, announcer } = dispatch;
   const { announce } = announcer;
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
-  const parts: ScheduleParts = {
+  const dependencies: ScheduleParts = {
     untidy: new Untidy(false, () => undefined),
     kinds: new Map(),
     gate: undefined,
@@ -65,12 +65,12 @@ export async function aScheduler(
     payloadBytesMax: 1_000,
     insertJobs,
   };
-  owners.schedule = scheduleOwner(parts);
+  owners.schedule = scheduleOwner(dependencies);
   const manifests = new Manifests({ db, serverId: () => 0, onError: () => undefined });
-  const needed = { db, reads: db, lanes, schedules: parts, announce, manifests };
+  const needed = { db, reads: db, lanes, schedules: dependencies, announce, manifests };
   const operations = await createEntrance({
     db,
-    provided: [{ declarations: SCHEDULE_OPERATIONS, parts: needed }],
+    provided: [{ declarations: SCHEDULE_OPERATIONS, dependencies: needed }],
     identify: () => LOCAL_ADMINISTRATOR,
     audit: undefined,
   }).enter({ namespace: undefined });
@@ -78,12 +78,12 @@ export async function aScheduler(
     clock.advance(Date.parse(instant) - clock.nowMs);
   const ended = new Set<string>();
   const loop = { db, announce, loops: new LoopTally(), onError: () => undefined };
-  const [fire, backfill] = [tickPass(loop, parts), backfillPass(loop, parts)];
+  const [fire, backfill] = [tickPass(loop, dependencies), backfillPass(loop, dependencies)];
   await moveTo(start);
   return {
     operations,
     dispatch,
-    parts,
+    dependencies,
     at: async (instant) => {
       await moveTo(instant);
       await fire();

@@ -26,7 +26,7 @@ async function aBiller(t: TestContext) {
   const db = await aDatabase(t);
   const scheduler = await aScheduler(db, t, new Date(START_MS).toISOString());
   const worker = await scheduler.join();
-  const scope = { ...scheduler.parts, db, namespaceId: 1 };
+  const scope = { ...scheduler.dependencies, db, namespaceId: 1 };
   let [nowMs, endedCount] = [START_MS, 0];
   const finishAll = async () => {
     for (; endedCount < worker.jobs.length; endedCount += 1) await scheduler.end(worker);

@@ -79,7 +79,12 @@ describe("runs", () => {
         database.transaction((tx) => work(aroundQueries(tx, restartAfterFirst))),
     };
 
-    const run = { db: raced, parts: NO_PARTS, namespaceId: DEFAULT_NAMESPACE.namespaceId, runId };
+    const run = {
+      db: raced,
+      dependencies: NO_PARTS,
+      namespaceId: DEFAULT_NAMESPACE.namespaceId,
+      runId,
+    };
     await pauseRun(run, {
       by: "ada",
       reason: undefined,

@@ -22,7 +22,7 @@ const anAppFor = (permissions: readonly Permission[]) => {
   const entrance = createEntrance({
     // No handler runs.
     db: {} as Database,
-    provided: [{ declarations: DECLARATIONS, parts: {} }],
+    provided: [{ declarations: DECLARATIONS, dependencies: {} }],
     identify: () => ({ name: "ann", permissions: new Set(permissions) }),
     audit: undefined,
   });

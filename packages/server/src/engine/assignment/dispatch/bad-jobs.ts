@@ -12,11 +12,11 @@ export class BadJobs {
   /** Of the latest lease that failed. */
   #laneIds: readonly number[] = [];
 
-  constructor(parts: LoopDependencies) {
-    const { db } = parts;
+  constructor(dependencies: LoopDependencies) {
+    const { db } = dependencies;
     const next = (most: number, among: Among): ReturnType<typeof jobsFirstReady> =>
       jobsFirstReady(db, this.#laneIds, most, among);
-    this.#batches = new DueBatches(parts, {
+    this.#batches = new DueBatches(dependencies, {
       loop: "poll_jobs",
       noun: "job",
       batchMax: LEASE_BATCH_MAX,

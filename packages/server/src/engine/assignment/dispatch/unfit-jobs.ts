@@ -10,17 +10,17 @@ import type { LoopDependencies } from "../../background/dispatch/due-batches.ts"
 import type { WorkerDeadline } from "../../workers/dispatch/worker-deadline.ts";
 
 export class UnfitJobs {
-  readonly #parts: LoopDependencies;
+  readonly #dependencies: LoopDependencies;
   /** By view and key. Once for the same jobs: one that returns and still cannot start would go back and forth. */
   readonly #passed = new WeakMap<Lane, ReadonlyMap<string, string>>();
 
-  constructor(parts: LoopDependencies) {
-    this.#parts = parts;
+  constructor(dependencies: LoopDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** @param views that a lease has just looked at */
   async passOver(views: readonly Lane[], deadline: WorkerDeadline): Promise<void> {
-    const { db, announce } = this.#parts;
+    const { db, announce } = this.#dependencies;
     for (const view of views.filter(({ isLimited, hasBacklog }) => isLimited && !hasBacklog)) {
       const fit = deadline.fit([view]);
       const keys = await unfitKeys(db, view.id, fit, LEASE_BATCH_MAX);

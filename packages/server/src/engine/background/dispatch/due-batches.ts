@@ -54,13 +54,13 @@ export interface DueWork {
 }
 
 export class DueBatches {
-  readonly #parts: LoopDependencies;
+  readonly #dependencies: LoopDependencies;
   readonly #work: DueWork;
   readonly #aside = new Map<string, { readonly item: DueItem; readonly retryAtMs: number }>();
   #outageCount = 0;
 
-  constructor(parts: LoopDependencies, work: DueWork) {
-    this.#parts = parts;
+  constructor(dependencies: LoopDependencies, work: DueWork) {
+    this.#dependencies = dependencies;
     this.#work = work;
   }
 
@@ -85,7 +85,7 @@ export class DueBatches {
   async dueInMs(): Promise<number> {
     const [first] = await this.#work.next(1, this.others);
     const dueInMs = Math.min(SLOW_POLL_MS, Math.ceil(first?.due_in_ms ?? Infinity));
-    this.#parts.loops.lags(this.#work.loop, -dueInMs);
+    this.#dependencies.loops.lags(this.#work.loop, -dueInMs);
     return dueInMs;
   }
 
@@ -132,19 +132,19 @@ export class DueBatches {
         await this.#failOrSetAside(item, error, startMs);
         continue;
       }
-      await quarantineClear(this.#parts.db, this.#work.loop, this.#nameOf(item));
+      await quarantineClear(this.#dependencies.db, this.#work.loop, this.#nameOf(item));
       this.#aside.delete(item.id);
     }
   }
 
   async #take(most: number, among: Among): Promise<Batch> {
     const batch = await this.#work.take(most, among);
-    this.#parts.announce(batch.effects);
+    this.#dependencies.announce(batch.effects);
     return batch;
   }
 
   async #failOrSetAside(item: DueItem, error: unknown, startMs: number): Promise<void> {
-    const { db, announce, onError } = this.#parts;
+    const { db, announce, onError } = this.#dependencies;
     const { loop, fail } = this.#work;
     const tookMs = performance.now() - startMs;
     // One that is set aside stays so: `fail` would succeed only when the cause has just been removed.

@@ -13,14 +13,14 @@ export type FailedSteps = Map<string, number>;
 /** One step of one change. @param failures of earlier calls @returns milliseconds until the next one */
 export async function changeBulkOnce(
   db: Database,
-  parts: BulkStepDependencies,
+  dependencies: BulkStepDependencies,
   announce: (effects: Effects) => void,
   failures: FailedSteps,
 ): Promise<number> {
   const id = await bulkChangeNext(db);
   if (id === undefined) return SLOW_POLL_MS;
   try {
-    const effects = await stepBulkChange(db, parts, id);
+    const effects = await stepBulkChange(db, dependencies, id);
     failures.delete(id);
     // Another server works on it, and looks for the next one itself.
     if (effects === undefined) return SLOW_POLL_MS;

@@ -10,7 +10,7 @@ import type { Outcomes } from "../../outcomes/dispatch/outcomes.ts";
 import type { JobDelivery, WorkerSession } from "../../workers/dispatch/worker-session.ts";
 import { requireLabels } from "../../workers/dispatch/require-labels.ts";
 
-interface Parts {
+interface Dependencies {
   readonly db: Database;
   readonly lanes: Lanes;
   readonly outcomes: Outcomes;
@@ -23,17 +23,18 @@ const OUTDATED = {
 
 /** Whether the worker gets the job. Otherwise its attempt ends soon, but not while the session is giving out jobs. */
 export function admits(
-  parts: Parts,
+  dependencies: Dependencies,
   session: WorkerSession,
   { id: jobId, attempt, input, options }: JobDelivery,
 ): boolean {
   const message = options?.refusal;
   if (message === undefined && (VALUES_LABEL in session.labels || !hasOpaque(input))) return true;
   queueMicrotask(() => {
-    if (message === undefined) return void referToNewerWorker(parts, session, { jobId, attempt });
+    if (message === undefined)
+      return void referToNewerWorker(dependencies, session, { jobId, attempt });
     const held = session.find(jobId, attempt);
     if (held)
-      parts.outcomes.end(session, held, {
+      dependencies.outcomes.end(session, held, {
         kind: "failed",
         error: { code: "opaque_value", message },
       });
@@ -43,7 +44,7 @@ export function admits(
 
 /** Snoozes a job in a lane for workers that can read its values. Never rejects. */
 export async function referToNewerWorker(
-  { db, lanes, outcomes }: Parts,
+  { db, lanes, outcomes }: Dependencies,
   session: WorkerSession,
   ref: AttemptRef,
 ): Promise<void> {

@@ -82,11 +82,11 @@ export function applicantOf(
  * @throws AppError invalid_argument, permission_denied, resource_exhausted, unavailable
  */
 export async function registerCohort(
-  parts: RegisterDependencies,
+  dependencies: RegisterDependencies,
   cohort: readonly [Applicant, ...Applicant[]],
 ): Promise<(applicant: Applicant) => Registered> {
   if (cohort.every(({ sink }) => sink.isOver)) throw streamEnded();
-  const { db, lanes } = parts;
+  const { db, lanes } = dependencies;
   const [{ scope, hello, row, isHolding }] = cohort;
   // A refusal would cost a worker the jobs that it holds.
   if (row.atMostOnceTasks.length > 0 && !isHolding) await lanes.requireAtMostOnce();
@@ -94,17 +94,17 @@ export async function registerCohort(
     withRetry(db, () => namesakesOf(db, scope.namespaceId, hello));
   const disputed = hello.isTentative === true ? await findNamesakes() : [];
   const disputedTasks = new Set(disputed.map(({ task }) => task));
-  const { registration, end } = await registerWorker(parts, scope, hello, disputedTasks);
+  const { registration, end } = await registerWorker(dependencies, scope, hello, disputedTasks);
   const keys = new Map<Applicant, WorkerKey>();
   try {
     try {
-      await makeLanes(parts, row);
-      await attach(parts, cohort, keys);
+      await makeLanes(dependencies, row);
+      await attach(dependencies, cohort, keys);
     } finally {
       await end(Array.from(keys.values(), ({ id }) => id));
     }
-    const refusals = await refusalsOf(parts, cohort, keys);
-    await announceAtMostOnce(parts, row);
+    const refusals = await refusalsOf(dependencies, cohort, keys);
+    await announceAtMostOnce(dependencies, row);
     const held = cohort.flatMap((applicant) => applicant.hello.held);
     const inputs = isHolding
       ? await withRetry(db, () => secretInputs(db, scope.namespaceId, held))

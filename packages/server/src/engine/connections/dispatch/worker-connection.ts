@@ -56,31 +56,31 @@ const VALUE_CODES: ReadonlySet<string> = new Set(["value_not_found", "payload_to
 
 /** One worker's open stream. */
 export class WorkerConnection {
-  readonly #parts: ConnectionDependencies;
+  readonly #dependencies: ConnectionDependencies;
   readonly #notedAtMs = new Map<string, number>();
 
-  constructor(parts: ConnectionDependencies) {
-    this.#parts = parts;
+  constructor(dependencies: ConnectionDependencies) {
+    this.#dependencies = dependencies;
   }
 
   get name(): string {
-    return this.#parts.session.name;
+    return this.#dependencies.session.name;
   }
 
   /** Of an attempt that this worker holds, if its job has a limit of its own. */
   resultBytesMax({ jobId, attempt }: AttemptRef): number | undefined {
-    return this.#parts.session.find(jobId, attempt)?.options?.resultBytesMax;
+    return this.#dependencies.session.find(jobId, attempt)?.options?.resultBytesMax;
   }
 
   /** Whether this worker holds the attempt, and earlier ones may have written chunks. */
   hasStreams({ jobId, attempt }: AttemptRef): boolean {
-    return this.#parts.session.find(jobId, attempt)?.options?.hasStreams === true;
+    return this.#dependencies.session.find(jobId, attempt)?.options?.hasStreams === true;
   }
 
   /** The run that owns an attempt which this worker holds. */
   runOf({ jobId, attempt }: AttemptRef): string | undefined {
     this.#heard();
-    const owner = this.#parts.session.find(jobId, attempt)?.owner;
+    const owner = this.#dependencies.session.find(jobId, attempt)?.owner;
     return owner?.kind === "run" ? owner.id : undefined;
   }
 
@@ -92,16 +92,19 @@ export class WorkerConnection {
     this.#heard();
     for (const { jobId, attempt, error, isAbandoned } of sent) {
       const isGivenUp = isAbandoned ?? (error && isAbandonedInReleasedWords(error));
-      const held = isGivenUp && this.#parts.session.find(jobId, attempt);
+      const held = isGivenUp && this.#dependencies.session.find(jobId, attempt);
       if (held) this.#noteRisk("handler_abandoned", held.lane.task);
     }
     let outcomes = sent;
     if (sent.some(({ isInputRefused }) => isInputRefused))
       outcomes = await this.#passedOn(outcomes);
     if (sent.some(({ result }) => hasOpaque(result))) outcomes = await this.#checked(outcomes);
-    const logsWritten = this.#parts.reports.logsWritten();
+    const logsWritten = this.#dependencies.reports.logsWritten();
     if (logsWritten !== undefined) await logsWritten;
-    return this.#parts.outcomes.report(this.#parts.session, this.#parts.secrets.outcomes(outcomes));
+    return this.#dependencies.outcomes.report(
+      this.#dependencies.session,
+      this.#dependencies.secrets.outcomes(outcomes),
+    );
   }
 
   /** Keeps progress and handlers' heartbeats. Those of attempts that are not this worker's are answered by a stop. */
@@ -109,24 +112,24 @@ export class WorkerConnection {
     this.#heard();
     const kept: ProgressReport[] = [];
     const foreign: AttemptRef[] = [];
-    for (const report of this.#parts.secrets.progress(reports)) {
+    for (const report of this.#dependencies.secrets.progress(reports)) {
       const { jobId, attempt, value, isTransferring, isOverdue } = report;
-      const held = this.#parts.session.find(jobId, attempt);
+      const held = this.#dependencies.session.find(jobId, attempt);
       if (held === undefined) {
         foreign.push({ jobId, attempt });
         continue;
       }
-      held.heardAtMs = this.#parts.now();
-      if (isTransferring !== undefined) this.#parts.onTransfer(held, isTransferring);
+      held.heardAtMs = this.#dependencies.now();
+      if (isTransferring !== undefined) this.#dependencies.onTransfer(held, isTransferring);
       if (isOverdue === true) this.#noteOverdue(held);
       if (value !== undefined) kept.push({ jobId, attempt, value });
     }
     this.#disown(foreign);
-    this.#parts.reports.progress(kept);
+    this.#dependencies.reports.progress(kept);
   }
 
   #noteRisk(kind: RiskKind, subject: string): void {
-    const { db, session, now } = this.#parts;
+    const { db, session, now } = this.#dependencies;
     const key = `${kind} ${subject}`;
     if (now() < (this.#notedAtMs.get(key) ?? -Infinity) + RISK_INTERVAL_MS) return;
     this.#notedAtMs.set(key, now());
@@ -137,7 +140,7 @@ export class WorkerConnection {
   #noteOverdue(held: LeasedAttempt): void {
     if (held.isOverdue === true) return;
     held.isOverdue = true;
-    const { db } = this.#parts;
+    const { db } = this.#dependencies;
     // Only explanations read the row.
     void withRetry(db, () => overdueAttemptPut(db, held)).catch(() => undefined);
   }
@@ -145,10 +148,10 @@ export class WorkerConnection {
   /** Chunks are heartbeats of their handler. @returns what redacts their JSON; undefined unless this worker holds the attempt */
   hearChunks(ref: AttemptRef): ((json: string) => string) | undefined {
     this.#heard();
-    const held = this.#parts.session.find(ref.jobId, ref.attempt);
+    const held = this.#dependencies.session.find(ref.jobId, ref.attempt);
     if (held === undefined) return undefined;
-    held.heardAtMs = this.#parts.now();
-    return (json) => this.#parts.secrets.chunk(ref, json);
+    held.heardAtMs = this.#dependencies.now();
+    return (json) => this.#dependencies.secrets.chunk(ref, json);
   }
 
   /** Keeps log lines. Resolves at once, or, when many wait, after they are written. */
@@ -156,9 +159,9 @@ export class WorkerConnection {
     this.#heard();
     const kept: NewLogLine[] = [];
     const foreign: AttemptRef[] = [];
-    for (const line of this.#parts.secrets.logs(lines)) {
+    for (const line of this.#dependencies.secrets.logs(lines)) {
       const { jobId, attempt } = line;
-      const held = this.#parts.session.find(jobId, attempt);
+      const held = this.#dependencies.session.find(jobId, attempt);
       if (held === undefined) {
         foreign.push({ jobId, attempt });
       } else if (held.logLineCount <= LOG_LINES_PER_ATTEMPT_MAX) {
@@ -167,7 +170,7 @@ export class WorkerConnection {
       }
     }
     this.#disown(foreign);
-    await this.#parts.reports.logs(kept);
+    await this.#dependencies.reports.logs(kept);
   }
 
   // Workers that poll report to any server. The next three methods also take attempts that this session does not hold.
@@ -177,20 +180,20 @@ export class WorkerConnection {
     const redacted = this.#holds(outcome)
       ? [outcome]
       : (await this.#secretsOf(outcome)).outcomes([outcome]);
-    return (await this.#parts.db.unlessDown(this.outcomes(redacted))).length === 0;
+    return (await this.#dependencies.db.unlessDown(this.outcomes(redacted))).length === 0;
   }
 
   /** Starts the heartbeat timeout of an attempt anew. */
   async polledHeartbeat(ref: AttemptRef): Promise<void> {
     if (this.#holds(ref)) return this.progress([{ ...ref, value: undefined }]);
-    const { db, session } = this.#parts;
+    const { db, session } = this.#dependencies;
     await withRetry(db, () => jobHear(db, session.namespaceId, { ...ref, id: ref.jobId }));
   }
 
   /** Keeps log lines of one attempt, unless it is over. */
   async polledLogs(ref: AttemptRef, lines: readonly NewLogLine[]): Promise<void> {
     if (this.#holds(ref)) return this.logs(lines);
-    const { db, session, reports } = this.#parts;
+    const { db, session, reports } = this.#dependencies;
     // Before the count: an attempt that ends between the two has no input that names its secrets.
     const secrets = await this.#secretsOf(ref);
     const count = await withRetry(db, () =>
@@ -207,20 +210,20 @@ export class WorkerConnection {
   heartbeat(blockedMs = 0): number {
     this.#heard();
     if (blockedMs > BLOCKED_MS_MIN) this.#noteRisk("worker_blocked", this.name);
-    const { figures, isLost } = this.#parts.session;
+    const { figures, isLost } = this.#dependencies.session;
     if (figures !== undefined) figures[isLost ? "lateHeartbeats" : "heartbeats"] += 1;
     if (isLost) return 0;
-    return remainingLeaseMs(this.#parts.session.leaseMs, this.#parts.lease);
+    return remainingLeaseMs(this.#dependencies.session.leaseMs, this.#dependencies.lease);
   }
 
   /** Resolves when there is room for what the worker says next; `undefined` when there is now. */
   room(): Promise<void> | undefined {
-    return this.#parts.outcomes.room();
+    return this.#dependencies.outcomes.room();
   }
 
   /** Waits for work of the server, during which the stream is not read. That time does not count as the worker's silence. */
   async withoutReading(work: Promise<unknown>): Promise<void> {
-    const { session, now } = this.#parts;
+    const { session, now } = this.#dependencies;
     session.reading.pause(now());
     try {
       await work;
@@ -231,36 +234,36 @@ export class WorkerConnection {
 
   /** Its sink was full and is not any more. */
   relieved(): void {
-    this.#parts.session.group?.recount();
+    this.#dependencies.session.group?.recount();
   }
 
   /** Of a worker that polls: it takes so many jobs more, or, with a negative number, less. */
   openSlots(by: number): void {
     this.#heard();
-    this.#parts.session.openSlots(by);
+    this.#dependencies.session.openSlots(by);
   }
 
   /** It takes this many jobs of functions beyond its slots. */
   lend(slots: number): void {
-    this.#parts.session.prefetched?.lend(slots);
-    this.#parts.session.wakePrefetcher?.();
+    this.#dependencies.session.prefetched?.lend(slots);
+    this.#dependencies.session.wakePrefetcher?.();
   }
 
   /** Makes a job that waits this worker's, without a delivery. @returns its attempt; undefined when it does not wait */
   take(jobId: string): Promise<number | undefined> {
     this.#heard();
-    return this.#parts.take(jobId);
+    return this.#dependencies.take(jobId);
   }
 
   /** Ends an attempt whose opaque values this worker cannot read. */
   refer(ref: AttemptRef): Promise<void> {
-    return this.#parts.refer(ref);
+    return this.#dependencies.refer(ref);
   }
 
   /** Fails an attempt if what it has sent refers to stored values that this worker cannot read. @returns whether it did */
   async refusesValues(ref: AttemptRef, payloads: readonly string[]): Promise<boolean> {
     const error = await this.#valueError(payloads);
-    const { session, outcomes } = this.#parts;
+    const { session, outcomes } = this.#dependencies;
     const held = session.find(ref.jobId, ref.attempt);
     if (error && held) outcomes.end(session, held, { kind: "retry", error });
     return error !== undefined;
@@ -268,17 +271,17 @@ export class WorkerConnection {
 
   /** Whether jobs may be ready that the worker can run. */
   get hasBacklog(): boolean {
-    return (this.#parts.session.group?.backlogCount ?? 0) > 0;
+    return (this.#dependencies.session.group?.backlogCount ?? 0) > 0;
   }
 
   /** Its attempts must time out within this time. @throws AppError invalid_argument */
   endIn(remainingMs: number): void {
-    const { db, session } = this.#parts;
+    const { db, session } = this.#dependencies;
     if (session.deadline?.isKnown !== false)
       throw new AppError("invalid_argument", "Send one deadline, after a hello with has_deadline.");
     const leftMs = Math.min(DELAY_MS_MAX, Math.max(0, remainingMs));
     session.deadline.set(leftMs);
-    this.#parts.onDeadline();
+    this.#dependencies.onDeadline();
     // Only explanations read the row.
     void withRetry(db, () => workerDeadline(db, session.id, leftMs)).catch(() => undefined);
   }
@@ -286,25 +289,27 @@ export class WorkerConnection {
   /** The worker wants no more jobs. */
   drain(): void {
     this.#heard();
-    this.#parts.onDrain();
+    this.#dependencies.onDrain();
   }
 
   /** The stream is over. @param inOrder the worker closed it, and all its outcomes are booked */
   closed(inOrder: boolean): Promise<void> {
-    return this.#parts.onClosed(inOrder);
+    return this.#dependencies.onClosed(inOrder);
   }
 
   /** A job whose input this worker's validator has refused is offered to the other running versions before it fails. */
   async #passedOn(outcomes: readonly AttemptOutcome[]): Promise<readonly AttemptOutcome[]> {
     const passed: AttemptOutcome[] = [];
     for (const outcome of outcomes)
-      passed.push(outcome.isInputRefused === true ? await this.#parts.passOn(outcome) : outcome);
+      passed.push(
+        outcome.isInputRefused === true ? await this.#dependencies.passOn(outcome) : outcome,
+      );
     return passed;
   }
 
   /** A reference in a result would open its value to the readers of the job. */
   async #checked(outcomes: readonly AttemptOutcome[]): Promise<readonly AttemptOutcome[]> {
-    const { db } = this.#parts;
+    const { db } = this.#dependencies;
     const checked: AttemptOutcome[] = [];
     for (const outcome of outcomes) {
       const { result = "", ...rest } = outcome;
@@ -318,7 +323,7 @@ export class WorkerConnection {
 
   async #valueError(payloads: readonly string[]): Promise<JobError | undefined> {
     try {
-      await requireValues(this.#parts.db, this.#parts.scope, payloads);
+      await requireValues(this.#dependencies.db, this.#dependencies.scope, payloads);
       return undefined;
     } catch (error) {
       if (!(error instanceof AppError) || !VALUE_CODES.has(error.code)) throw error;
@@ -327,22 +332,22 @@ export class WorkerConnection {
   }
 
   #holds({ jobId, attempt }: AttemptRef): boolean {
-    return this.#parts.session.find(jobId, attempt) !== undefined;
+    return this.#dependencies.session.find(jobId, attempt) !== undefined;
   }
 
   async #secretsOf(ref: AttemptRef): Promise<WorkerSecrets> {
-    const { db, session, secrets } = this.#parts;
+    const { db, session, secrets } = this.#dependencies;
     return secrets.of(await withRetry(db, () => secretInputs(db, session.namespaceId, [ref])));
   }
 
   #heard(): void {
-    this.#parts.session.heard(this.#parts.now());
+    this.#dependencies.session.heard(this.#dependencies.now());
   }
 
   #disown(refs: readonly AttemptRef[]): void {
     if (refs.length === 0) return;
     const distinct = new Map(refs.map((ref) => [fenceOf(ref.jobId, ref.attempt), ref]));
-    this.#parts.session.sink.stop(
+    this.#dependencies.session.sink.stop(
       [...distinct.values()],
       "stale_lease",
       0,

@@ -189,8 +189,8 @@ export class Manifests {
     const { db, onError } = this.#options;
     let done: Parameters<typeof stateRelease>[3] = { revision };
     try {
-      const parts = { db, onError, handlers: this.handlers, audit: this.audit };
-      const reconciled = await reconcile(parts, { namespaceId, namespace }, epoch);
+      const dependencies = { db, onError, handlers: this.handlers, audit: this.audit };
+      const reconciled = await reconcile(dependencies, { namespaceId, namespace }, epoch);
       const notes = datedNotes(notesOf(reconciled.rollout, namespace), before, Date.now());
       done = {
         revision,

@@ -82,14 +82,14 @@ async function readStored(
 
 /** The caller must have the namespace's turn. */
 export async function reconcile(
-  parts: ReconcileDependencies,
+  dependencies: ReconcileDependencies,
   place: Omit<Scope, "caller">,
   epoch: string,
 ): Promise<Reconciled> {
-  const { db, handlers } = parts;
+  const { db, handlers } = dependencies;
   const { namespaceId } = place;
   await manifestNoteIdle(db, namespaceId);
-  const rollout = await readRollout(parts, namespaceId, epoch);
+  const rollout = await readRollout(dependencies, namespaceId, epoch);
   const warnings = new Map<number, readonly string[]>();
   /** A template must not meet the workflow or the limits of another manifest. */
   const failed = new Set<string>();
@@ -118,8 +118,8 @@ export async function reconcile(
     );
     for (const [manifest, own] of Map.groupBy(due, (one) => one.manifest)) {
       const scope = { ...place, caller: callerOf(manifest.sender) };
-      const written = await writeEach(parts, handler, scope, await changesOf(db, own));
-      for (const target of await record(parts, scope, own, written))
+      const written = await writeEach(dependencies, handler, scope, await changesOf(db, own));
+      for (const target of await record(dependencies, scope, own, written))
         if (part !== "subscription") failed.add(target);
       warnings.set(manifest.id, [
         ...(warnings.get(manifest.id) ?? []),
@@ -159,7 +159,7 @@ async function changesOf(
 
 /** Together first, so that a subscription that moves between tasks does so in one commit. */
 async function writeEach(
-  parts: ReconcileDependencies,
+  dependencies: ReconcileDependencies,
   handler: ManifestSection,
   scope: Scope,
   changes: readonly Change<unknown>[],
@@ -171,7 +171,7 @@ async function writeEach(
   } catch (error) {
     if (!(error instanceof AppError) && isDatabaseTrouble(error)) throw error;
     if (changes.length === 1) {
-      if (!(error instanceof AppError)) parts.onError(error);
+      if (!(error instanceof AppError)) dependencies.onError(error);
       const refusal =
         error instanceof AppError
           ? refusalOf(error)
@@ -182,7 +182,8 @@ async function writeEach(
     }
   }
   const written: Written[] = [];
-  for (const change of changes) written.push(...(await writeEach(parts, handler, scope, [change])));
+  for (const change of changes)
+    written.push(...(await writeEach(dependencies, handler, scope, [change])));
   return written;
 }
 

@@ -50,18 +50,18 @@ export interface RegisterDependencies extends TaskSectionDependencies {
  * @throws AppError invalid_argument, permission_denied, resource_exhausted, unavailable
  */
 export async function registerWorker(
-  parts: RegisterDependencies,
+  dependencies: RegisterDependencies,
   scope: Scope,
   hello: WorkerHello,
   disputed: ReadonlySet<string>,
 ): Promise<ArrivingWorker> {
-  const { db, manifests } = parts;
+  const { db, manifests } = dependencies;
   const { namespaceId } = scope;
   const standAside = async (registration?: Registration): Promise<ArrivingWorker> => {
-    await createMissingTasks(parts, scope, hello.tasks);
+    await createMissingTasks(dependencies, scope, hello.tasks);
     return { registration, end: () => Promise.resolve() };
   };
-  await requireTaskRoom(parts, namespaceId, hello.tasks);
+  await requireTaskRoom(dependencies, namespaceId, hello.tasks);
   if (hello.isPolling === true || (hello.keepsDefinitions === true && hello.manifest === undefined))
     return standAside();
   const sent = { ...manifestOf(hello, disputed), isAfter04: !SDK_OF_04.test(hello.sdk) };
@@ -76,7 +76,8 @@ export async function registerWorker(
     });
   if (cannotStart(checked)) return standAside({ refusals: checked.refusals, warnings: [] });
   const isHolding = hello.held.length > 0;
-  if (!isHolding) await refuseOtherEnvironment(parts, namespaceId, checked.outline, hello.queues);
+  if (!isHolding)
+    await refuseOtherEnvironment(dependencies, namespaceId, checked.outline, hello.queues);
 
   const id = await manifests.arrive(namespaceId, checked, {
     isStart: hello.connection <= 1,
@@ -90,7 +91,7 @@ export async function registerWorker(
   const end: ArrivingWorker["end"] = async (workerIds) => {
     await manifests.link(id, workerIds);
     if (workerIds.length === 0) return;
-    if (isHolding) tellParts().catch(parts.onError);
+    if (isHolding) tellParts().catch(dependencies.onError);
     else await tellParts();
   };
   try {
@@ -101,7 +102,7 @@ export async function registerWorker(
       .filter(({ code }) => code !== undefined);
     const { code, message } = failures.find(({ kind }) => kind === "task") ?? {};
     if (isErrorCode(code)) throw new AppError(code, message ?? code);
-    await createMissingTasks(parts, scope, hello.tasks);
+    await createMissingTasks(dependencies, scope, hello.tasks);
     const notes = settled.notes.filter(
       (note) =>
         concerns(note, checked.outline, scope) &&

@@ -18,7 +18,7 @@ import {
   versionsFor,
 } from "./worker-schemas.ts";
 
-interface Parts {
+interface Dependencies {
   readonly db: Database;
   readonly lanes: Lanes;
   readonly announce: (effects: Effects) => void;
@@ -28,8 +28,8 @@ interface Parts {
 const offsets = new WeakMap<Lane, number>();
 
 /** Looks once at each lane that this server knows to require a version's schema, and releases the jobs for which no such worker is available. */
-export async function releaseSchemaJobsOnce(parts: Parts): Promise<void> {
-  const { db, lanes, announce } = parts;
+export async function releaseSchemaJobsOnce(dependencies: Dependencies): Promise<void> {
+  const { db, lanes, announce } = dependencies;
   const ids = [...lanes.all()].flatMap(({ id, wants }) =>
     wants.requires?.[SCHEMAS_LABEL] ? id : [],
   );
@@ -38,7 +38,7 @@ export async function releaseSchemaJobsOnce(parts: Parts): Promise<void> {
   const expected = new Set(unserved.flatMap((row) => (row.isWorkerExpected ? row.id : [])));
   for (const lane of await lanes.resolve(unserved.map(({ id }) => id))) {
     if (expected.has(lane.id)) {
-      await moveAccepted(parts, lane);
+      await moveAccepted(dependencies, lane);
       continue;
     }
     const { id } = await laneRequiring(lanes, lane, {});
@@ -48,7 +48,7 @@ export async function releaseSchemaJobsOnce(parts: Parts): Promise<void> {
 }
 
 /** Checks one page of the jobs of a lane against the versions that take jobs. */
-async function moveAccepted({ db, lanes, announce }: Parts, lane: Lane): Promise<void> {
+async function moveAccepted({ db, lanes, announce }: Dependencies, lane: Lane): Promise<void> {
   const all = await runningSchemas(db, lane.namespaceId, lane.task);
   const takers = versionsFor(lane, all).filter(({ takesJobs }) => takesJobs);
   if (takers.length === 0) return;

@@ -39,11 +39,13 @@ export function taskDeclarations(task: TaskDefinition): readonly SentDeclaration
   return [{ kind: "task", name: target, target, read: () => task }, ...limits];
 }
 
-export function taskSection(parts: TaskSectionDependencies): ManifestSection<TaskDefinition> {
+export function taskSection(
+  dependencies: TaskSectionDependencies,
+): ManifestSection<TaskDefinition> {
   return {
     // A hello with a bad task is refused whole.
     check: () => Promise.resolve(),
-    inactive: (namespaceId) => inactiveDeclarationList(parts.db, namespaceId),
+    inactive: (namespaceId) => inactiveDeclarationList(dependencies.db, namespaceId),
     write: async (scope, { origin, targets }, changes) => {
       const tasks = changes.flatMap(({ wanted, fields }) =>
         wanted
@@ -55,8 +57,8 @@ export function taskSection(parts: TaskSectionDependencies): ManifestSection<Tas
           change.kept.filter(({ kind }) => kind === "limit").map(({ name }) => name),
         ),
       );
-      await defineTasks(parts, scope, tasks, { kept, isComplete: origin === "whole" });
-      const problems = await pausedLeftovers(parts, scope, tasks, kept);
+      await defineTasks(dependencies, scope, tasks, { kept, isComplete: origin === "whole" });
+      const problems = await pausedLeftovers(dependencies, scope, tasks, kept);
       const unfinished = problems.map(({ target }) => target);
       for (const { target, before } of changes) {
         // Runs that sleep still need the task of their function.
@@ -66,7 +68,7 @@ export function taskSection(parts: TaskSectionDependencies): ManifestSection<Tas
           Object.keys(before?.hashes ?? {}).length === 0
         )
           continue;
-        if (!(await deleteTask(parts, scope, target, true))) unfinished.push(target);
+        if (!(await deleteTask(dependencies, scope, target, true))) unfinished.push(target);
       }
       return { problems, unfinished };
     },
@@ -135,11 +137,11 @@ export async function requireTaskRoom(
 
 /** Also reads the others and their limits, which another server may have written just now. */
 export async function createMissingTasks(
-  parts: TaskSectionDependencies,
+  dependencies: TaskSectionDependencies,
   scope: Scope,
   tasks: readonly TaskDefinition[],
 ): Promise<void> {
-  const { db, lanes } = parts;
+  const { db, lanes } = dependencies;
   await withRetry(db, () =>
     lanes.refreshTasks(
       scope.namespaceId,
@@ -149,7 +151,7 @@ export async function createMissingTasks(
   if (tasks.some(({ limits = [] }) => limits.length > 0))
     await withRetry(db, () => lanes.limits.load());
   await defineTasks(
-    parts,
+    dependencies,
     scope,
     tasks.filter(({ name }) => lanes.task(scope.namespaceId, name) === undefined),
   );
@@ -162,19 +164,19 @@ export async function createMissingTasks(
  * @returns false if it has a worker or an unfinished job
  */
 export async function deleteTask(
-  parts: TaskSectionDependencies,
+  dependencies: TaskSectionDependencies,
   scope: Scope,
   name: string,
   isElected = false,
 ): Promise<boolean> {
-  const { db, lanes, announce } = parts;
+  const { db, lanes, announce } = dependencies;
   const { namespaceId, caller } = scope;
   if (
     caller.tasks?.has(name) === false ||
     !(await withRetry(db, () => taskDeleteUnused(db, namespaceId, name)))
   )
     return false;
-  await defineLimits(parts, scope, [{ name }], { isComplete: true, isElected });
+  await defineLimits(dependencies, scope, [{ name }], { isComplete: true, isElected });
   await withRetry(db, () =>
     isElected
       ? inactiveDeclarationPut(db, namespaceId, { kind: "task", name, target: name })
@@ -186,16 +188,16 @@ export async function deleteTask(
 }
 
 async function defineTasks(
-  parts: TaskSectionDependencies,
+  dependencies: TaskSectionDependencies,
   scope: Scope,
   tasks: readonly TaskDefinition[],
   defining?: Defining,
 ): Promise<void> {
-  const { db, lanes, announce } = parts;
+  const { db, lanes, announce } = dependencies;
   if (tasks.length === 0) return;
   const { namespaceId } = scope;
   const names = tasks.map(({ name }) => name);
-  await defineLimits(parts, scope, tasks, { ...defining, isElected: true });
+  await defineLimits(dependencies, scope, tasks, { ...defining, isElected: true });
   await withRetry(db, () => taskPut(db, namespaceId, tasks));
   await withRetry(db, () => lanes.refreshTasks(namespaceId, names));
   announce({ changedTasks: [{ namespaceId, names }] });

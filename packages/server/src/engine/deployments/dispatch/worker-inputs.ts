@@ -36,13 +36,13 @@ const OTHER_SCHEMA: JobError = {
     "This worker's input schema refuses the input. The job waits for a worker of a version that accepts it.",
 };
 
-interface Parts extends MapDependencies {
+interface Dependencies extends MapDependencies {
   readonly outcomes: Outcomes;
   readonly onError: (error: unknown) => void;
 }
 
 export class WorkerInputs implements WorkerSink {
-  readonly #parts: Parts;
+  readonly #dependencies: Dependencies;
   readonly #sink: WorkerSink;
   readonly #templates: WorkerTemplates;
   readonly #schemas: WorkerSchemas;
@@ -52,7 +52,7 @@ export class WorkerInputs implements WorkerSink {
   #last: Promise<void> = Promise.resolve();
 
   constructor(
-    parts: Parts,
+    dependencies: Dependencies,
     sink: WorkerSink,
     {
       templates,
@@ -60,7 +60,7 @@ export class WorkerInputs implements WorkerSink {
     }: { readonly templates: WorkerTemplates; readonly schemas: WorkerSchemas },
     session: () => WorkerSession,
   ) {
-    this.#parts = parts;
+    this.#dependencies = dependencies;
     this.#sink = sink;
     this.#templates = templates;
     this.#schemas = schemas;
@@ -107,7 +107,7 @@ export class WorkerInputs implements WorkerSink {
    * version runs, the job is snoozed for that version. Otherwise the refusal stands.
    */
   async passOn(refused: AttemptOutcome): Promise<AttemptOutcome> {
-    const { db } = this.#parts;
+    const { db } = this.#dependencies;
     const { jobId, attempt, error } = refused;
     const lane = this.#session().find(jobId, attempt)?.lane;
     if (lane === undefined) return refused;
@@ -117,7 +117,7 @@ export class WorkerInputs implements WorkerSink {
     const labels = await this.#schemas.nextVersionFor(lane, read);
     if (labels === undefined) return refused;
     // If the move fails, the job returns to its own lane, and the next refusal moves it.
-    await requireLabels(this.#parts, ref, lane, labels);
+    await requireLabels(this.#dependencies, ref, lane, labels);
     const message = `This worker's validator refuses the input, so the job waits for a worker of another version. ${error?.message ?? ""}`;
     return { ...ref, kind: "snoozed", delayMs: 0, error: { code: VALIDATOR_MISMATCH, message } };
   }
@@ -129,11 +129,11 @@ export class WorkerInputs implements WorkerSink {
   };
 
   #inTurn(work: () => Promise<void> | void): void {
-    this.#last = this.#last.then(work).catch(this.#parts.onError);
+    this.#last = this.#last.then(work).catch(this.#dependencies.onError);
   }
 
   async #pass(jobs: readonly JobDelivery[]): Promise<void> {
-    const { lanes, onError } = this.#parts;
+    const { lanes, onError } = this.#dependencies;
     const session = this.#session();
     const ready = new Map<JobDelivery, JobDelivery>();
     /** A batch can have several jobs of an ordered key, and none may overtake one that waits. */
@@ -181,7 +181,7 @@ export class WorkerInputs implements WorkerSink {
 
   /** @returns the job as the worker gets it, why it cannot, or undefined if it must come again */
   async #prepare(job: JobDelivery): Promise<JobDelivery | JobError | undefined> {
-    const { db } = this.#parts;
+    const { db } = this.#dependencies;
     const { task } = job.lane;
     const mapping = job.options?.mapping;
     if (mapping === undefined) return this.#checkSchema(job);
@@ -193,7 +193,7 @@ export class WorkerInputs implements WorkerSink {
     let reason = "This worker has no template for it.";
     try {
       if (fit !== "lacking")
-        return await withRetry(db, () => mapAgain(this.#parts, job, mapping, fit));
+        return await withRetry(db, () => mapAgain(this.#dependencies, job, mapping, fit));
     } catch (error) {
       if (!(error instanceof AppError) || error.code === "unavailable") throw error;
       reason = error.message.replace(/\.?$/, ".");
@@ -209,7 +209,7 @@ export class WorkerInputs implements WorkerSink {
     const { id: jobId, attempt, lane } = job;
     const labels = await this.#schemas.otherVersionFor(job);
     if (labels === undefined) return job;
-    return (await requireLabels(this.#parts, { jobId, attempt }, lane, labels))
+    return (await requireLabels(this.#dependencies, { jobId, attempt }, lane, labels))
       ? OTHER_SCHEMA
       : undefined;
   }
@@ -220,10 +220,10 @@ export class WorkerInputs implements WorkerSink {
       .flat()
       .slice(-AVOIDED_MAX);
     if (own !== undefined)
-      await requireLabels(this.#parts, { jobId, attempt }, lane, {
+      await requireLabels(this.#dependencies, { jobId, attempt }, lane, {
         [TEMPLATES_LABEL]: avoided.join(" "),
       });
-    await incidentNote(this.#parts.db, {
+    await incidentNote(this.#dependencies.db, {
       kind: MISMATCH_CODE,
       namespaceId: lane.namespaceId,
       subjects: [jobId],
@@ -234,7 +234,7 @@ export class WorkerInputs implements WorkerSink {
     const session = this.#session();
     const held = session.find(job.id, job.attempt);
     if (this.#waiting.delete(job) && held && !session.isClosed)
-      this.#parts.outcomes.end(session, held, {
+      this.#dependencies.outcomes.end(session, held, {
         kind: "snoozed",
         delayMs,
         error,

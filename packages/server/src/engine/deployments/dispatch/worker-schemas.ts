@@ -29,7 +29,7 @@ export const ROUTING_CHECK = new InputCheck({
   onError: () => undefined,
 });
 
-interface Parts {
+interface Dependencies {
   readonly db: Database;
   readonly now: () => number;
 }
@@ -43,12 +43,12 @@ interface Version {
 
 export class WorkerSchemas {
   readonly labels: Labels;
-  readonly #parts: Parts;
+  readonly #dependencies: Dependencies;
   readonly #own: ReadonlyMap<string, string>;
   readonly #running = new Map<string, { all: readonly RunningSchema[]; untilMs: number }>();
 
-  constructor(parts: Parts, hello: WorkerHello) {
-    this.#parts = parts;
+  constructor(dependencies: Dependencies, hello: WorkerHello) {
+    this.#dependencies = dependencies;
     // A worker that polls is no version of the code.
     this.#own = hello.isPolling === true ? new Map() : inputSchemasOf(hello);
     this.labels = hello.isPolling === true ? {} : schemaLabels(this.#own, hello);
@@ -100,7 +100,7 @@ export class WorkerSchemas {
   }
 
   async #runningFor({ namespaceId, task }: Lane): Promise<readonly RunningSchema[]> {
-    const { db, now } = this.#parts;
+    const { db, now } = this.#dependencies;
     const known = this.#running.get(task);
     if (known !== undefined && known.untilMs > now()) return known.all;
     const all = await withPatientRetry(db, () => runningSchemas(db, namespaceId, task));

@@ -40,13 +40,13 @@ import { passAwaitedTick } from "./awaited-tick.ts";
 /** Starts runs, and their first steps with them. @param known if this transaction has read them */
 export async function startRuns(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   starts: readonly RunStart[],
   known?: store.StartFactsOf,
 ): Promise<Effects> {
   if (starts.length === 0) return NO_EFFECTS;
   const [programs, factsOf] = await Promise.all([
-    parts.programs.read(
+    dependencies.programs.read(
       tx,
       starts.map((start) => start.programId),
     ),
@@ -58,13 +58,13 @@ export async function startRuns(
   for (const start of starts) {
     const program = programOf(programs, start.programId);
     const row = newRow(start, program, factsOf(start));
-    const run = await decideRun(tx, parts, { row, program }, [{ kind: "started" }], budget);
+    const run = await decideRun(tx, dependencies, { row, program }, [{ kind: "started" }], budget);
     advanced.push(run);
     inserted.push({ ...ROOT, ...start, depth: row.depth, state: run.stateText });
   }
   await store.runInsert(tx.unawaited(), inserted);
-  await subscribeRuns(tx, parts, starts);
-  return writeRuns(tx, parts, advanced, { isNew: true });
+  await subscribeRuns(tx, dependencies, starts);
+  return writeRuns(tx, dependencies, advanced, { isNew: true });
 }
 
 /** Of a run that no step of another one starts. */
@@ -75,7 +75,7 @@ export const PARENT_ENDS = "The parent run is ending.";
 /** Decides about locked runs, and writes what follows. @throws RefusedChange, UnchangedRun */
 export async function advanceRuns(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   rows: readonly store.RunRow[],
   happeningsOf: (row: store.RunRow) => readonly RunEvent[],
 ): Promise<Effects> {
@@ -84,11 +84,11 @@ export async function advanceRuns(
     rows.flatMap((row) => (row.is_parent_told ? [] : (row.parent_id ?? []))),
   );
   const ancestors = parentIds.size === 0 ? [] : await runAncestors(tx, [...parentIds]);
-  const programs = await parts.programs.read(
+  const programs = await dependencies.programs.read(
     tx,
     [...rows, ...ancestors].map((row) => row.program_id),
   );
-  await parts.journals.load(tx, rows);
+  await dependencies.journals.load(tx, rows);
   const above = new Map(ancestors.map((row) => [row.id, row]));
   const advanced: DecidedRun[] = [];
   const resumedIds: string[] = [];
@@ -112,7 +112,7 @@ export async function advanceRuns(
     const isContinued = happenings.some(({ kind }) => kind === "continued" || kind === "repeated");
     if (isContinued) continuedIds.push(own.id);
     const missedCancel = isContinued
-      ? await resumeEvents(tx, parts, { row: own, program })
+      ? await resumeEvents(tx, dependencies, { row: own, program })
       : undefined;
     const mayPassTick =
       own.is_paused &&
@@ -132,7 +132,7 @@ export async function advanceRuns(
     }
     const timed = own.state.delay?.afterIds === undefined ? own : await behindEarlierRuns(tx, own);
     const row = isPaused ? { ...timed, is_paused: true } : timed;
-    const run = await decideRun(tx, parts, { row, program }, happenings, budget);
+    const run = await decideRun(tx, dependencies, { row, program }, happenings, budget);
     advanced.push(run);
     // A run that is stopped ends although it is paused, and so must the items in its `finally`.
     const isReleased = isPaused && own.state.ending === undefined && run.state.ending !== undefined;
@@ -142,7 +142,7 @@ export async function advanceRuns(
   if (continuedIds.length > 0)
     await runCommandInsert(tx, continuedIds, { kind: "retried", by: undefined });
   const resumed = resumedIds.length === 0 ? NO_EFFECTS : await resumeItems(tx, resumedIds);
-  return mergeEffects([resumed, await writeRuns(tx, parts, advanced, { isNew: false })]);
+  return mergeEffects([resumed, await writeRuns(tx, dependencies, advanced, { isNew: false })]);
 }
 
 /** An item of `each` is paused with its parent, and any child is stopped with a run above it. */
@@ -181,20 +181,23 @@ async function resumeItems(tx: Transaction, runIds: readonly string[]): Promise<
 /** Fails locked runs about which {@link advanceRuns} has thrown. They clean up if they still can. */
 export async function failRuns(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   rows: readonly store.RunRow[],
   error: JobError,
   happeningsOf: (row: store.RunRow) => readonly RunEvent[],
 ): Promise<Effects> {
   try {
     return await tx.savepoint((part) =>
-      advanceRuns(part, parts, rows, (row) => [{ kind: "broken", error }, ...happeningsOf(row)]),
+      advanceRuns(part, dependencies, rows, (row) => [
+        { kind: "broken", error },
+        ...happeningsOf(row),
+      ]),
     );
   } catch (cause) {
     if (isDatabaseTrouble(cause)) throw cause;
     return breakRuns(
       tx,
-      parts,
+      dependencies,
       await store.runLock(
         tx,
         rows.map(({ id }) => id),
@@ -207,19 +210,24 @@ export async function failRuns(
 /** Ends locked runs without a decision, and cancels their work. */
 export async function breakRuns(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   rows: readonly store.RunRow[],
   error: JobError,
 ): Promise<Effects> {
   const failed = { state: "failed", output: undefined, error } as const;
-  const programs = await parts.programs.read(
+  const programs = await dependencies.programs.read(
     tx,
     rows.map((row) => row.program_id),
   );
   const broken: DecidedRun[] = [];
   for (const row of rows) {
     const program = programOf(programs, row.program_id);
-    const saga = await deciderOf(row.state, program).breakOff(tx, parts, { row, program }, error);
+    const saga = await deciderOf(row.state, program).breakOff(
+      tx,
+      dependencies,
+      { row, program },
+      error,
+    );
     const end = saga?.end ?? failed;
     const state = {
       ...(saga?.state ?? breakOff(readState(row.state, program), error)),
@@ -230,8 +238,9 @@ export async function breakRuns(
       (await runStepWork(tx, row.id, EXECUTIONS_MAX)).map(({ step }) => step);
     const nothing = { jobs: [], timers: [], values: [], changes: [], awaited: [] };
     const children: Children = { started: [], adopted: [], timers: [] };
-    await startFollower(tx, parts, row, program, end, children);
-    const effects = state.mailbox && (await closeMailbox(tx, parts, { row, state, children, end }));
+    await startFollower(tx, dependencies, row, program, end, children);
+    const effects =
+      state.mailbox && (await closeMailbox(tx, dependencies, { row, state, children, end }));
     broken.push({
       effects,
       row,
@@ -243,7 +252,7 @@ export async function breakRuns(
       end,
     });
   }
-  return writeRuns(tx, parts, broken, { isNew: false });
+  return writeRuns(tx, dependencies, broken, { isNew: false });
 }
 
 function newRow(start: RunStart, program: Program, facts: store.StartFacts): store.RunRow {

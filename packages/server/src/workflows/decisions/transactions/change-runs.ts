@@ -26,7 +26,7 @@ import { approvedStep } from "../../definitions/domain/approval-signal.ts";
 /** The run that a caller changes. */
 export interface ChangedRun {
   readonly db: Database;
-  readonly parts: RunDependencies;
+  readonly dependencies: RunDependencies;
   readonly namespaceId: number;
   readonly runId: string;
 }
@@ -37,7 +37,7 @@ export function changeRun(
   happening: RunEvent,
   requestId?: RequestId,
 ): Promise<Effects> {
-  const { db, parts, namespaceId, runId } = run;
+  const { db, dependencies, namespaceId, runId } = run;
   return db
     .transaction(async (tx) => {
       const row = await lockLive(tx, run);
@@ -50,13 +50,13 @@ export function changeRun(
           reason: happening.reason,
         });
       const mayBeForItem = happening.kind === "signalled" && row.state.forks !== undefined;
-      if (!mayBeForItem) return advanceRuns(tx, parts, [row], () => [happening]);
+      if (!mayBeForItem) return advanceRuns(tx, dependencies, [row], () => [happening]);
       // A decision about an approval is never buffered.
       const { signal } = happening;
       const item =
         approvedStep(signal) === undefined ? undefined : await lockWaitingItem(tx, runId, signal);
-      const effects = await advanceRuns(tx, parts, [item ?? row], () => [happening]);
-      return mergeEffects([effects, await handSignals(tx, parts, runId)]);
+      const effects = await advanceRuns(tx, dependencies, [item ?? row], () => [happening]);
+      return mergeEffects([effects, await handSignals(tx, dependencies, runId)]);
     })
     .catch(async (error: unknown) => {
       const isOver = error instanceof AppError && error.code === "run_finished";
@@ -88,26 +88,26 @@ export function pauseRun(
   run: ChangedRun,
   pause: { readonly by: string; readonly reason: string | undefined },
 ): Promise<Effects> {
-  const { db, parts, runId } = run;
+  const { db, dependencies, runId } = run;
   return db.transaction(async (tx) => {
     const row = await lockLive(tx, run);
     await store.runPause(tx, runId, pause);
     await runCommandInsert(tx, [runId], { kind: "paused", ...pause });
     // An interpreter may have listeners to tell.
     const rows = deciderOf(row.state).hasJournal ? [{ ...row, is_paused: true }] : [];
-    return advanceRuns(tx, parts, rows, () => [{ kind: "woken" }]);
+    return advanceRuns(tx, dependencies, rows, () => [{ kind: "woken" }]);
   });
 }
 
 /** @throws AppError run_not_found, run_finished */
 export function resumeRun(run: ChangedRun, by: string): Promise<Effects> {
-  const { db, parts, runId } = run;
+  const { db, dependencies, runId } = run;
   return db.transaction(async (tx) => {
     const { is_paused: wasPaused } = await lockLive(tx, run);
     if (wasPaused) await runCommandInsert(tx, [runId], { kind: "resumed", by });
     await store.runResume(tx, runId);
     const rows = await store.runLock(tx, [runId]);
-    return advanceRuns(tx, parts, rows, () => [{ kind: "resumed" }]);
+    return advanceRuns(tx, dependencies, rows, () => [{ kind: "resumed" }]);
   });
 }
 

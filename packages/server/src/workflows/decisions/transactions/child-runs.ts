@@ -57,7 +57,7 @@ function lookupsOf(tx: Transaction): Lookups {
 /** Adds to `children`. @returns the ends of those that are over at once, or need not be waited for */
 export async function startChildren(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: store.RunRow,
   runs: readonly StartedChild[],
   children: Children,
@@ -70,12 +70,13 @@ export async function startChildren(
   const placed = await placedChildren(tx, row, runs);
   const placedAt = ({ keyed }: StartedChild) => placed.get(keyed?.placeId ?? "");
   const wanted = runs.map((run) => repeating(run, placedAt(run)));
-  for (const run of await continueChildren(tx, parts, row, wanted, children, ends)) {
-    const program = run.earlier?.isRequired === true ? GONE : await admit(tx, parts, row, run);
+  for (const run of await continueChildren(tx, dependencies, row, wanted, children, ends)) {
+    const program =
+      run.earlier?.isRequired === true ? GONE : await admit(tx, dependencies, row, run);
     if ("error" in program) fail(run, program.error);
     else found.push([run, program]);
   }
-  const inputs = await checkedInputs(parts, row, found);
+  const inputs = await checkedInputs(dependencies, row, found);
   for (const [index, [run, program]] of found.entries()) {
     const input = inputs[index] ?? run.input;
     if (input instanceof AppError) {
@@ -132,7 +133,7 @@ const GONE: Problem = {
 /** @returns the runs that have no earlier child */
 async function continueChildren(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: store.RunRow,
   runs: readonly StartedChild[],
   { adopted, timers }: Children,
@@ -150,7 +151,7 @@ async function continueChildren(
       earlier && ("step" in earlier ? ids.get(`${earlier.step} ${branch ?? 0}`) : earlier.childId);
     if (earlier === undefined || id === undefined) return false;
     const input =
-      earlier.order === "repeated" ? await changedInput(tx, parts, row, run, id) : undefined;
+      earlier.order === "repeated" ? await changedInput(tx, dependencies, row, run, id) : undefined;
     if (input instanceof AppError) {
       const error = { code: input.code, message: input.message };
       ends.push({ kind: "ended", step, branch, childId: id, state: "dead", error });
@@ -160,7 +161,8 @@ async function continueChildren(
     const send = async (): Promise<void> => {
       if (input !== undefined) await store.runStartSet(tx, id, { input, correlationId: undefined });
       if (order === "repeated") await timerDeleteCancels(tx, id);
-      if ("name" in run.workflow && run.workflow.name) await resubscribeRuns(tx, parts, [id]);
+      if ("name" in run.workflow && run.workflow.name)
+        await resubscribeRuns(tx, dependencies, [id]);
       timers.push(resumeTimer(id, order));
     };
     // An operator may have retried it, and it may have succeeded since.
@@ -187,18 +189,19 @@ async function continueChildren(
 /** The checked input of a child that is repeated. Undefined: it has that input already, or is gone. */
 async function changedInput(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: store.RunRow,
   run: StartedChild,
   childId: string,
 ): Promise<string | AppError | undefined> {
   const [child] = await runStartRead(tx, childId);
   if (child === undefined) return undefined;
-  const program = await parts.programs.get(tx, child.program_id);
-  const [input = run.input] = await checkedInputs(parts, row, [
+  const program = await dependencies.programs.get(tx, child.program_id);
+  const [input = run.input] = await checkedInputs(dependencies, row, [
     [run, { name: child.workflow, program }],
   ]);
-  if (run.keyed !== undefined && parts.deciderOf({}, program).isResetWithParent) return input;
+  if (run.keyed !== undefined && dependencies.deciderOf({}, program).isResetWithParent)
+    return input;
   if (typeof input !== "string") return input;
   const isSame = isSameJson(readJson(comparable(input)), readJson(comparable(child.input)));
   return isSame ? undefined : input;
@@ -228,7 +231,7 @@ export function childEnded(
 /** The program of a child that is within the bounds of its tree. */
 async function admit(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: store.RunRow,
   run: StartedChild,
 ): Promise<FoundProgram | Problem> {
@@ -240,7 +243,7 @@ async function admit(
     const message = `A run and its descendants can start at most ${RUN_DESCENDANTS_MAX} runs.`;
     return { error: { code: "run_too_wide", message } };
   }
-  const found = await programFor(tx, parts, row, run.workflow);
+  const found = await programFor(tx, dependencies, row, run.workflow);
   if (!("error" in found)) descendants.set(rootId, count + 1);
   return found;
 }
@@ -250,7 +253,7 @@ export function rootOf({ id, state }: store.RunRow): string {
 }
 
 async function checkedInputs(
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: store.RunRow,
   found: readonly (readonly [StartedChild, Pick<FoundProgram, "name" | "program">])[],
 ): Promise<readonly (string | AppError)[]> {
@@ -266,10 +269,12 @@ async function checkedInputs(
     schema: impliedSchemaOf(program),
     input,
   }));
-  const checked = await parts.checkInputs(row.namespace_id, given).catch((error: unknown) => {
-    if (!(error instanceof AppError)) throw error;
-    return given.map(({ schema, input }) => (schema === undefined ? input : error));
-  });
+  const checked = await dependencies
+    .checkInputs(row.namespace_id, given)
+    .catch((error: unknown) => {
+      if (!(error instanceof AppError)) throw error;
+      return given.map(({ schema, input }) => (schema === undefined ? input : error));
+    });
   return checked.map((one, at) => refusals[at] ?? one);
 }
 
@@ -329,14 +334,14 @@ function addChild(
 /** Adds the run that follows a failed one to `children`, if its program names a workflow for that. */
 export async function startFollower(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: store.RunRow,
   { onFailure, onFailureInput, onFailureCompute }: Program,
   { state, error }: RunEnd,
   children: Children,
 ): Promise<void> {
   if (onFailure === undefined || onFailureCompute !== undefined || state !== "failed") return;
-  const found = await programFor(tx, parts, row, { name: onFailure, version: undefined });
+  const found = await programFor(tx, dependencies, row, { name: onFailure, version: undefined });
   // Checked when the workflow was put; one that is gone by now cannot be started.
   if ("error" in found) return;
   const given = readJson(await store.runInput(tx, row));
@@ -368,7 +373,7 @@ type FoundProgram = Pick<WorkflowProgram, "program_id" | "name"> & {
 
 async function programFor(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: store.RunRow,
   workflow: StartedChild["workflow"],
 ): Promise<FoundProgram | Problem> {
@@ -380,12 +385,12 @@ async function programFor(
   const key = JSON.stringify([row.namespace_id, workflow]);
   const known = programs.get(key);
   if (known !== undefined) return known;
-  const stored = await findProgram(tx, parts, row.namespace_id, workflow);
+  const stored = await findProgram(tx, dependencies, row.namespace_id, workflow);
   if ("error" in stored) {
     programs.set(key, stored);
     return stored;
   }
-  const program = await parts.programs.get(tx, stored.program_id);
+  const program = await dependencies.programs.get(tx, stored.program_id);
   // A translation is inserted, and may be rolled back to a savepoint.
   if (!("conductor" in workflow)) programs.set(key, { ...stored, program });
   return { ...stored, program };

@@ -71,11 +71,11 @@ export async function findApproval(
  */
 export async function decideApproval(
   db: Database,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   token: string,
   { by, ...given }: Omit<Decision, "by"> & { readonly by: Caller },
 ): Promise<{ readonly decided: DecidedApproval; readonly effects: Effects }> {
-  const { view, link, row } = await findApproval(db, parts, token);
+  const { view, link, row } = await findApproval(db, dependencies, token);
   const { namespace, runId, step } = view;
   const decided = { namespace, runId, step, isApproved: given.isApproved };
   if (!view.isWaiting) {
@@ -85,7 +85,7 @@ export async function decideApproval(
     const message = `${JSON.stringify(by.name)} has no access to the namespace of this run.`;
     throw new AppError("permission_denied", message, decided);
   }
-  const run = { db, parts, namespaceId: row.namespace_id, runId };
+  const run = { db, dependencies, namespaceId: row.namespace_id, runId };
   const effects = await changeRun(run, {
     kind: "signalled",
     signal: approvalSignal(step),

@@ -22,7 +22,7 @@ export function batchBudget(): BatchBudget {
 /** @param batch is reduced by what the run spends. @throws RefusedChange, UnchangedRun */
 export async function decideRun(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   run: LockedRun,
   happenings: readonly RunEvent[],
   batch: BatchBudget,
@@ -33,8 +33,8 @@ export async function decideRun(
     ms: Math.max(batch.ms, RUN_BUDGET_MIN.ms),
   };
   const given = { ...budget };
-  const decider = await chooseDecider(tx, parts, run);
-  const decided = await decider.decide(tx, parts, run, happenings, budget);
+  const decider = await chooseDecider(tx, dependencies, run);
+  const decided = await decider.decide(tx, dependencies, run, happenings, budget);
   batch.characters -= given.characters - budget.characters;
   batch.changes -= given.changes - budget.changes;
   batch.ms -= given.ms - budget.ms;
@@ -42,7 +42,7 @@ export async function decideRun(
     Object.assign(decided, {
       effects: mergeEffects([
         decided.effects ?? NO_EFFECTS,
-        await closeMailbox(tx, parts, decided),
+        await closeMailbox(tx, dependencies, decided),
       ]),
     });
   // A restart makes a new state.

@@ -20,7 +20,7 @@ import type { RunDependencies } from "../../runs/transactions/run-dependencies.t
 /** @param waiting locked runs that were woken and found no room */
 export async function endDeadlocks(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   waiting: readonly RunRow[],
 ): Promise<Effects> {
   const children = waiting.filter((row) => row.parent_id !== null && !row.is_parent_told);
@@ -36,7 +36,7 @@ export async function endDeadlocks(
   const byNamespace = [...Map.groupBy(suspects, (row) => row.namespace_id)];
   // In the order in which all servers lock them.
   for (const [, ofNamespace] of byNamespace.sort(([a], [b]) => a - b)) {
-    effects.push(await endFirst(tx, parts, ofNamespace));
+    effects.push(await endFirst(tx, dependencies, ofNamespace));
   }
   return mergeEffects(effects);
 }
@@ -44,7 +44,7 @@ export async function endDeadlocks(
 /** Ends the first run of a namespace that waits for ever. That may be enough for the others: they look again. */
 async function endFirst(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   suspects: readonly RunRow[],
 ): Promise<Effects> {
   const [{ namespace_id: namespaceId } = { namespace_id: 0 }] = suspects;
@@ -64,7 +64,7 @@ async function endFirst(
     );
   }
   const message = `Deadlock: the runs with the limit key ${JSON.stringify(keyOf(first))} wait for the parent of this run.`;
-  const ended = await breakRuns(tx, parts, [first], { code: "run_limit_reached", message });
+  const ended = await breakRuns(tx, dependencies, [first], { code: "run_limit_reached", message });
   return mergeEffects([ended, { timerInMs: 0 }]);
 }
 

@@ -33,7 +33,7 @@ const PASSED_MAX = 100;
 /** The steps of one sweep, by the names under which they are set aside. They do not depend on each other. */
 export async function keyDeadlockSteps(
   db: Database,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   announce: (effects: Effects) => void,
 ): Promise<Readonly<Record<string, () => Promise<void>>>> {
   const waits = waitsToPass(await deadTicketWaits(db)).slice(0, PASSED_MAX);
@@ -43,14 +43,15 @@ export async function keyDeadlockSteps(
       [...Map.groupBy(waits, ({ runId }) => runId)].map(([runId, own]) => [
         `run ${runId}`,
         async () => {
-          for (const wait of own) announce(await db.transaction((tx) => pass(tx, parts, wait)));
+          for (const wait of own)
+            announce(await db.transaction((tx) => pass(tx, dependencies, wait)));
         },
       ]),
     ),
   };
 }
 
-async function pass(tx: Transaction, parts: RunDependencies, wait: Wait): Promise<Effects> {
+async function pass(tx: Transaction, dependencies: RunDependencies, wait: Wait): Promise<Effects> {
   const { runId, holderId, jobId, key } = wait;
   const rows = await runLock(tx, [runId, holderId]);
   // Either run may have gone on before it was locked.
@@ -66,6 +67,6 @@ async function pass(tx: Transaction, parts: RunDependencies, wait: Wait): Promis
     warn(state, text);
     return { ...row, state };
   });
-  const advanced = await advanceRuns(tx, parts, warned, () => [{ kind: "woken" }]);
+  const advanced = await advanceRuns(tx, dependencies, warned, () => [{ kind: "woken" }]);
   return mergeEffects([advanced, await wakeFirst(tx, [key])]);
 }

@@ -35,7 +35,7 @@ import type { RunDependencies } from "../../runs/transactions/run-dependencies.t
 /** Advances up to `limit` runs whose timers are due. @returns how many there were, and what that caused */
 export async function fireDueTimers(
   database: Database,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   limit: number,
   among: Among,
 ): Promise<{ readonly count: number; readonly effects: Effects }> {
@@ -46,14 +46,14 @@ export async function fireDueTimers(
   return database.transaction(async (tx) => {
     const rows = await runLockFree(tx, due);
     if (rows.length < due.length) await timerDeleteOrphans(tx, due);
-    return { count: rows.length, effects: await fire(tx, parts, rows) };
+    return { count: rows.length, effects: await fire(tx, dependencies, rows) };
   });
 }
 
 /** Fails a run that cannot be woken. */
 export function failWaking(
   database: Database,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   id: string,
   error: unknown,
 ): Promise<Effects> {
@@ -61,14 +61,14 @@ export function failWaking(
   return database.transaction(async (tx) => {
     const rows = await runLock(tx, [id]);
     const happenings = await takeDue(tx, [id]);
-    return failRuns(tx, parts, rows, failure, () => happenings.get(id) ?? []);
+    return failRuns(tx, dependencies, rows, failure, () => happenings.get(id) ?? []);
   });
 }
 
 /** Tells locked runs what is due. */
 async function fire(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   rows: readonly RunRow[],
 ): Promise<Effects> {
   const happenings = await takeDue(
@@ -78,17 +78,17 @@ async function fire(
   const happeningsOf = ({ id }: RunRow): readonly RunEvent[] => happenings.get(id) ?? [];
   const isWoken = (row: RunRow): boolean =>
     happeningsOf(row).length > 0 && happeningsOf(row).every(({ kind }) => kind !== "cancelled");
-  const passed = await passLimits(tx, parts.owners, rows, isWoken);
-  const effects = [await advanceRuns(tx, parts, passed, happeningsOf)];
+  const passed = await passLimits(tx, dependencies.owners, rows, isWoken);
+  const effects = [await advanceRuns(tx, dependencies, passed, happeningsOf)];
   for (const row of passed) {
     const mayHand =
       (row.state.signals ?? row.state.mailbox) !== undefined && row.state.forks !== undefined;
     const isWokenByItem = happeningsOf(row).some(({ kind }) => kind === "woken");
-    if (mayHand && isWokenByItem) effects.push(await handSignals(tx, parts, row.id));
+    if (mayHand && isWokenByItem) effects.push(await handSignals(tx, dependencies, row.id));
   }
   // Last: what it locks is released soon.
   const stillWaiting = passed.filter((row) => row.is_waiting && isWoken(row));
-  return mergeEffects([...effects, await endDeadlocks(tx, parts, stillWaiting)]);
+  return mergeEffects([...effects, await endDeadlocks(tx, dependencies, stillWaiting)]);
 }
 
 async function takeDue(

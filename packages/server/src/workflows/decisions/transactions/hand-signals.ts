@@ -17,7 +17,7 @@ import { takeMessage } from "../../mailboxes/transactions/read-messages.ts";
 /** Hands the buffered signals of a locked run to the items that wait for them. */
 export async function handSignals(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   ownerId: string,
 ): Promise<Effects> {
   const owners = await runLock(tx, [ownerId]);
@@ -28,19 +28,19 @@ export async function handSignals(
       const item = await lockWaitingItem(tx, ownerId, signal);
       if (item === undefined) break;
       effects.push(
-        await advanceRuns(tx, parts, [item], () => [{ kind: "signalled", signal, payload }]),
+        await advanceRuns(tx, dependencies, [item], () => [{ kind: "signalled", signal, payload }]),
       );
       handed.push({ kind: "handed", signal });
     }
   }
-  for (const owner of owners) effects.push(...(await handMessages(tx, parts, owner)));
-  return mergeEffects([...effects, await advanceRuns(tx, parts, owners, () => handed)]);
+  for (const owner of owners) effects.push(...(await handMessages(tx, dependencies, owner)));
+  return mergeEffects([...effects, await advanceRuns(tx, dependencies, owners, () => handed)]);
 }
 
 /** The same for its messages. @param owner its state is changed */
 async function handMessages(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   owner: RunRow,
 ): Promise<readonly Effects[]> {
   const { id, state } = owner;
@@ -53,7 +53,7 @@ async function handMessages(
       if (item === undefined || taken === undefined) break;
       const { payload } = taken;
       effects.push(
-        await advanceRuns(tx, parts, [item], () => [{ kind: "signalled", signal, payload }]),
+        await advanceRuns(tx, dependencies, [item], () => [{ kind: "signalled", signal, payload }]),
       );
     }
   }

@@ -20,7 +20,7 @@ import { exchangePermits, type LimitedCheckpoint } from "../../limits/transactio
 /** May be repeated when its answer was lost. @param checkpoints of different runs @returns the fences that held, as they were before */
 export async function writeCheckpoints(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   given: readonly ScopedCheckpoint[],
 ): Promise<{ readonly effects: Effects; readonly found: ReadonlyMap<ScopedCheckpoint, FenceRow> }> {
   // Jobs are locked in the order of their ids.
@@ -54,14 +54,14 @@ export async function writeCheckpoints(
     const kept = records.flatMap((one) => (one.release ? [] : (permits?.answers.get(one) ?? one)));
     happenings.set(runId, happeningsOf(kept, fence));
   }
-  const effects = await advanceRuns(tx, parts, rows, ({ id }) => happenings.get(id) ?? []);
+  const effects = await advanceRuns(tx, dependencies, rows, ({ id }) => happenings.get(id) ?? []);
   return { effects: permits ? mergeEffects([effects, permits.effects]) : effects, found };
 }
 
 /** Does nothing unless the job is the latest of that run, and the caller may run its function. */
 export async function wakeFunction(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   { namespaceId, caller }: { readonly namespaceId: number; readonly caller: Caller },
   wakeUp: WakeUp & { readonly runId: string },
 ): Promise<Effects> {
@@ -71,7 +71,7 @@ export async function wakeFunction(
       row.state.function?.jobId === wakeUp.jobId &&
       caller.tasks?.has(`function:${row.workflow}`) !== false,
   );
-  return advanceRuns(tx, parts, rows, () => [{ kind: "checkpointed", records: [], wakeUp }]);
+  return advanceRuns(tx, dependencies, rows, () => [{ kind: "checkpointed", records: [], wakeUp }]);
 }
 
 function happeningsOf(records: readonly CheckedRecord[], fence: FenceRow): readonly RunEvent[] {

@@ -44,7 +44,7 @@ import { subscribeRuns, unsubscribeRuns } from "../../subscriptions/transactions
 /** @param options `isNew`: the caller inserts the runs with their states */
 export async function writeRuns(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   runs: readonly DecidedRun[],
   { isNew }: { readonly isNew: boolean },
 ): Promise<Effects> {
@@ -62,11 +62,11 @@ export async function writeRuns(
   );
   const endedRuns = runs.filter(({ end }) => end !== undefined);
   const endedRows = endedRuns.map(({ row }) => row);
-  await lockForEnds(tx, parts.owners, endedRows);
+  await lockForEnds(tx, dependencies.owners, endedRows);
   const timedIds = endedRuns
     .filter(({ state }) => state.hasTimers === true)
     .map(({ row }) => row.id);
-  const jobs = runs.flatMap((run) => run.interpreted?.jobs ?? jobsOf(parts, run));
+  const jobs = runs.flatMap((run) => run.interpreted?.jobs ?? jobsOf(dependencies, run));
   const journals = runs.flatMap(({ interpreted }) => interpreted?.journal ?? []);
   const histories = runs.flatMap(({ row, records = [] }) =>
     records.length === 0 ? [] : [{ runId: row.id, revision: row.revision + 1, records }],
@@ -98,7 +98,7 @@ export async function writeRuns(
   if (unresolved.length > 0) await unresolvedPut(tx, new Map(unresolved));
   const unawaited = tx.unawaited();
   const [inserted] = await Promise.all([
-    jobs.length === 0 ? NO_EFFECTS : parts.insertJobs(tx, jobs),
+    jobs.length === 0 ? NO_EFFECTS : dependencies.insertJobs(tx, jobs),
     live.length === 0 || histories.length > 0
       ? steps.length > 0 && store.runStepInsert(unawaited, steps)
       : store.runAdvance(unawaited, live, steps),
@@ -118,12 +118,12 @@ export async function writeRuns(
     .filter(({ outcome, error }) => outcome === "failed" && error?.code !== "rejected")
     .map(({ id }) => id);
   if (failedIds.length > 0) await runsFailedNote(unawaited, failedIds);
-  if (children.length > 0) await subscribeRuns(tx, parts, children);
+  if (children.length > 0) await subscribeRuns(tx, dependencies, children);
   await unsubscribeRuns(tx, endedRuns);
-  tx.onCommit(() => parts.feed.publish(runs));
-  const stopped = await stopWork(tx, parts, runs);
+  tx.onCommit(() => dependencies.feed.publish(runs));
+  const stopped = await stopWork(tx, dependencies, runs);
   const passed = await releaseDeadTickets(tx, runs);
-  const settled = await tellSchedules(tx, parts, endedRuns);
+  const settled = await tellSchedules(tx, dependencies, endedRuns);
   const hasNext = await wakeWaiting(tx, endedRows);
   // Last: the runs of a tree share its row.
   if (children.length > 0) await runDescendantsAdd(tx, descendantsOf(runs));
@@ -198,7 +198,7 @@ function eventsOf(
 /** Stops jobs and child runs. Last: the end of a job that did not run yet is decided about from the state as written. */
 async function stopWork(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   runs: readonly DecidedRun[],
 ): Promise<Effects> {
   const stopped = runs.flatMap(({ row, decided }) =>
@@ -229,7 +229,7 @@ async function stopWork(
   }
   const cancelled = await cancelJobsIn(
     tx,
-    parts.owners,
+    dependencies.owners,
     [...jobs.map(({ id }) => id), ...named],
     "Its run ends.",
   );

@@ -47,22 +47,22 @@ import { declaredIn } from "../../../engine/deployments/store/declared.ts";
 const INLINE_BATCHES_MAX = 3;
 
 export function workflowSection(
-  parts: EngineDependencies & WorkflowDependencies,
+  dependencies: EngineDependencies & WorkflowDependencies,
 ): ManifestSection<DeclaredWorkflow> {
-  const { db, announce } = parts;
+  const { db, announce } = dependencies;
   return {
     operation: "workflowPut",
     permission: "workflows:change",
     alsoNeeds: (_scope, { definition }) => Promise.resolve(ruleNeedsOf(definition)),
     check: async (scope, { definition }) =>
-      void (await readUsable({ ...parts, ...scope }, definition)),
+      void (await readUsable({ ...dependencies, ...scope }, definition)),
     write: async (scope, manifest, changes) => {
       const edited: Named[] = [];
       const unfinished: string[] = [];
       for (const { wanted, before, isRollback } of changes)
         for (const one of wanted) {
           const result = await withRetry(db, () =>
-            save({ ...parts, ...scope }, manifest, one.definition, {
+            save({ ...dependencies, ...scope }, manifest, one.definition, {
               isFirst: before === undefined,
               isRollback,
             }),
@@ -80,7 +80,7 @@ export function workflowSection(
         await withRetry(db, () =>
           targetForget(db, scope, "workflow", targetOf({ workflow: name })),
         );
-        await parts.manifests.settle(namespaceId);
+        await dependencies.manifests.settle(namespaceId);
       }
       if (code === undefined) return;
       const rollout = { namespaceId, workflow: name, removedSteps: declared.removedSteps ?? [] };

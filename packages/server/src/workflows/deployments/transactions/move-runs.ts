@@ -26,7 +26,7 @@ export type BegunMove =
 
 /** @throws AppError run_not_found, run_finished, change_refused */
 export function beginMove(run: ChangedRun, request: MoveRequest): Promise<BegunMove> {
-  const { db, parts, namespaceId, runId } = run;
+  const { db, dependencies, namespaceId, runId } = run;
   const { id, from, to, by, isDryRun } = request;
   const refusal = (message: string): AppError => new AppError("change_refused", message, { runId });
   return db.transaction(async (tx): Promise<BegunMove> => {
@@ -39,7 +39,10 @@ export function beginMove(run: ChangedRun, request: MoveRequest): Promise<BegunM
     if (pin.version !== (from ?? pin.version))
       throw refusal(`The run is now pinned to ${JSON.stringify(pin.version)}.`);
     const queues = await codeVersionQueues(tx, namespaceId, row.workflow, to);
-    const usual = [pin.queue, parts.knownTask(namespaceId, `function:${row.workflow}`)?.queue];
+    const usual = [
+      pin.queue,
+      dependencies.knownTask(namespaceId, `function:${row.workflow}`)?.queue,
+    ];
     const queue = usual.find((one) => one !== undefined && queues.includes(one)) ?? queues[0];
     if (queue === undefined) throw refusal(`${missingVersionText(to)} of ${row.workflow}.`);
     if (job !== undefined) {
@@ -49,7 +52,7 @@ export function beginMove(run: ChangedRun, request: MoveRequest): Promise<BegunM
     }
     const move = { id, to: { version: to, queue }, by, isDryRun };
     const asked = { ...row, state: { ...row.state, function: { ...own, move } } };
-    const effects = await advanceRuns(tx, parts, [asked], () => [{ kind: "woken" }]);
+    const effects = await advanceRuns(tx, dependencies, [asked], () => [{ kind: "woken" }]);
     return { kind: "begun", effects };
   });
 }

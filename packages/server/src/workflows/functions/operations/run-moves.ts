@@ -67,7 +67,7 @@ export const RUN_MOVES = {
 
 /** Begins the moves, and waits for their checks, which any server can end. @returns by run, why it stays */
 async function moveAll(
-  { db, runs: parts, namespaceId, announce }: WorkflowContext,
+  { db, runs: dependencies, namespaceId, announce }: WorkflowContext,
   runIds: readonly string[],
   request: Omit<MoveRequest, "id">,
 ): Promise<ReadonlyMap<string, string | undefined>> {
@@ -77,7 +77,7 @@ async function moveAll(
   const checked = new Map<string, string>();
   const begin = async (runId: string): Promise<void> => {
     const id = randomUUID();
-    const run = { db, parts, namespaceId, runId };
+    const run = { db, dependencies, namespaceId, runId };
     const begun = await withRetry(db, () => beginMove(run, { ...request, id })).catch(refusalText);
     if (typeof begun !== "string" && begun.kind === "busy") return;
     waiting.delete(runId);

@@ -9,13 +9,13 @@ const REST_MS = { page: 100, round: 500, idle: 5_000 };
 const START: ClaimQueue = { namespace_id: 0, line: "" };
 
 export class StepQueues {
-  readonly #parts: LoopDependencies;
+  readonly #dependencies: LoopDependencies;
   #after = START;
   #nextAtMs = 0;
   #pass: Promise<void> | undefined;
 
-  constructor(parts: LoopDependencies) {
-    this.#parts = parts;
+  constructor(dependencies: LoopDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** For the loop of timers, which must not wait for a lock here. Starts a pass if it is time. @returns milliseconds until the next one */
@@ -24,7 +24,7 @@ export class StepQueues {
     if (leftMs > 0) return leftMs;
     this.#nextAtMs = performance.now() + REST_MS.idle;
     this.#pass ??= this.#movePage()
-      .catch(this.#parts.onError)
+      .catch(this.#dependencies.onError)
       .finally(() => (this.#pass = undefined));
     return REST_MS.idle;
   }
@@ -34,7 +34,7 @@ export class StepQueues {
   }
 
   async #movePage(): Promise<void> {
-    const { db, announce, onError } = this.#parts;
+    const { db, announce, onError } = this.#dependencies;
     const lines = await claimQueues(db, this.#after, LINES_MAX);
     if (lines.length === 0 && this.#after === START) return;
     this.#after = lines[LINES_MAX - 1] ?? START;

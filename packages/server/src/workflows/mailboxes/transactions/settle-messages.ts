@@ -66,7 +66,7 @@ export async function settleMessages(
 /** For a run with a mailbox that ends. One that has not succeeded keeps its messages for a retry. @param run is changed */
 export async function closeMailbox(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   run: EndedRun,
 ): Promise<Effects> {
   const { row, state, end } = run;
@@ -77,7 +77,7 @@ export async function closeMailbox(
   } as const;
   if (withdrawWarnings(state, UNREAD)) await incidentClear(tx.unawaited(), unread);
   if (state.mailbox?.count) {
-    if (end?.state === "succeeded") await startSuccessor(tx, parts, run);
+    if (end?.state === "succeeded") await startSuccessor(tx, dependencies, run);
     const { count, bytes, names } = await store.messagesUnread(tx, row.id);
     state.mailbox = { ...state.mailbox, count, bytes };
     if (count > 0) {
@@ -95,13 +95,13 @@ export async function closeMailbox(
 /** Passes the key and its messages on in the transaction of the end, so that no later message overtakes them. */
 async function startSuccessor(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   { row, state, children }: EndedRun,
 ): Promise<void> {
   const given = await store.messageNextStart(tx, row.id);
   if (given === undefined || state.uniqueKey === undefined) return;
   const to = { namespaceId: row.namespace_id, workflow: row.workflow, key: state.uniqueKey };
-  const prepared = await prepareStart(tx, parts, to, given).catch((error: unknown) => {
+  const prepared = await prepareStart(tx, dependencies, to, given).catch((error: unknown) => {
     if (!(error instanceof AppError) || error.code === "unavailable") throw error;
     warn(state, `Cannot start a run for the unread messages: ${error.code}.`);
   });
@@ -116,7 +116,7 @@ async function startSuccessor(
   state.mailbox &&= { ...state.mailbox, forwarded: [...forwarded] };
   const { count, bytes } = await store.messagesUnread(tx, id);
   const mailbox = { count, bytes, lastArrival: state.mailbox?.lastArrival ?? 0 };
-  const program = await parts.programs.get(tx, start.programId);
+  const program = await dependencies.programs.get(tx, start.programId);
   children.started.push({
     ...{ ...start, correlationId, tags, parent: undefined, depth: 0 },
     state: writeState(initialState(program, { ...start, mailbox })),

@@ -44,7 +44,7 @@ export async function reclaimUniqueKey(tx: Db, row: RunRow): Promise<void> {
 /** The run that a message starts. @throws AppError workflow_not_found, and those of `checkInputs` */
 export async function prepareStart(
   tx: Db,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   { namespaceId, workflow, key }: KeyAddress & { readonly namespaceId: number },
   given: KeyedStart,
 ): Promise<{ readonly start: RunStart; readonly whenFull: WhenFull }> {
@@ -55,10 +55,10 @@ export async function prepareStart(
       name: workflow,
       version,
     });
-  const program = await parts.programs.get(tx, found.program_id);
+  const program = await dependencies.programs.get(tx, found.program_id);
   const refusal = opaqueRefusal(program, workflow, given.input);
   if (refusal !== undefined) throw refusal;
-  const [input = given.input] = await parts.checkInputs(namespaceId, [
+  const [input = given.input] = await dependencies.checkInputs(namespaceId, [
     { workflow, schema: program.inputSchema, input: given.input },
   ]);
   if (input instanceof AppError) throw input;

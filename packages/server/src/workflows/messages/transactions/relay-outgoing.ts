@@ -56,7 +56,7 @@ export async function relayDue(
   return { count: due.length, effects: NO_EFFECTS };
 }
 
-async function relay(tx: Transaction, parts: RunDependencies, id: string): Promise<Effects> {
+async function relay(tx: Transaction, dependencies: RunDependencies, id: string): Promise<Effects> {
   const row = await store.outgoingGetDue(tx, id);
   if (row === undefined) return NO_EFFECTS;
   const { run_id: runId, namespace_id: namespaceId, request } = row;
@@ -69,7 +69,7 @@ async function relay(tx: Transaction, parts: RunDependencies, id: string): Promi
     return NO_EFFECTS;
   }
   const { effects = NO_EFFECTS, ...progress } = await tx
-    .savepoint((part) => carryOut(part, parts, row, targetId))
+    .savepoint((part) => carryOut(part, dependencies, row, targetId))
     .catch(refused);
   if ("forMs" in progress) {
     await store.outgoingPostpone(tx.unawaited(), id, progress);
@@ -84,7 +84,9 @@ async function relay(tx: Transaction, parts: RunDependencies, id: string): Promi
         state,
         `Step ${wait?.name} has another payload than before the repair, and its receiver has only the earlier one. Send the new one by hand if it matters.`,
       );
-  const ended = await advanceRuns(tx, parts, rows, () => [{ kind: "ended", step, ...progress }]);
+  const ended = await advanceRuns(tx, dependencies, rows, () => [
+    { kind: "ended", step, ...progress },
+  ]);
   return mergeEffects([effects, ended]);
 }
 
@@ -107,7 +109,7 @@ function refused(error: unknown): Progress {
 
 async function carryOut(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: store.OutgoingRow,
   targetId: string | undefined,
 ): Promise<Progress> {
@@ -119,7 +121,11 @@ async function carryOut(
   // Its run can have been removed, and it must not be sent again then.
   if (row.target_id !== null && !(await messageFind(tx, namespaceId, request.to, request.id)))
     throw addressNotFound(row.target_id);
-  const { message, effects } = await sendMessage(tx, parts, { ...request, namespaceId, isAsk });
+  const { message, effects } = await sendMessage(tx, dependencies, {
+    ...request,
+    namespaceId,
+    isAsk,
+  });
   const result = isAsk
     ? message.reply
     : JSON.stringify({ runId: message.run_id, isStarted: message.is_start });

@@ -77,7 +77,7 @@ export async function atAddress<Result>(
 /** Safe to repeat. @throws AddressChanged; AppError run_not_found, run_finished, resource_exhausted, change_refused, idempotency_conflict */
 export async function sendMessage(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   delivery: Delivery,
 ): Promise<Delivered> {
   const { namespaceId, to, id, name, payload, isIdDerived } = delivery;
@@ -100,36 +100,36 @@ export async function sendMessage(
     await requireReplicated(tx);
     return { message: first, effects: NO_EFFECTS };
   }
-  if (row !== undefined) return deliver(tx, parts, row, { ...delivery, isStart: false });
+  if (row !== undefined) return deliver(tx, dependencies, row, { ...delivery, isStart: false });
   if (typeof to === "string" || to.start === undefined) {
     const runId = await runIdFind(tx, namespaceId, to);
     const outcome = runId === undefined ? undefined : await runOutcome(tx, namespaceId, runId);
     if (runId === undefined || outcome === undefined) throw addressNotFound(to);
     throw outcome === "running" ? new AddressChanged() : runFinished(runId, outcome);
   }
-  const run = await prepareStart(tx, parts, { ...to, namespaceId }, to.start);
+  const run = await prepareStart(tx, dependencies, { ...to, namespaceId }, to.start);
   const holders = await claimUniqueKeys(tx, [run.start]);
   if (holders.size > 0 || (await messageFind(tx, namespaceId, to, id))) throw new AddressChanged();
-  const started = await startLimitedRuns(tx, parts, [run]);
+  const started = await startLimitedRuns(tx, dependencies, [run]);
   const [own] = await runLock(tx, [run.start.id]);
   if (own === undefined)
     throw new AppError(
       "change_refused",
       `A run of ${show(to.workflow)} would end before it reads a message.`,
     );
-  const { message, effects } = await deliver(tx, parts, own, { ...delivery, isStart: true });
+  const { message, effects } = await deliver(tx, dependencies, own, { ...delivery, isStart: true });
   return { message, effects: mergeEffects([started, effects]) };
 }
 
 async function deliver(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: RunRow,
   delivery: Delivery & { readonly isStart: boolean },
 ): Promise<Delivered> {
   const { namespaceId, name, payload, isAsk, isStart } = delivery;
   const { id: runId, state, generation } = row;
-  const program = await parts.programs.get(tx, row.program_id);
+  const program = await dependencies.programs.get(tx, row.program_id);
   const { canReply = false } = deciderOf(state, program);
   if (program.dialect !== undefined)
     throw new AppError("change_refused", "Conductor's workflows take no messages. Use a signal.");
@@ -161,7 +161,7 @@ async function deliver(
       arrival,
     } as const;
     const rows = [{ ...row, state: { ...state, mailbox } }];
-    return { message, effects: await advanceRuns(tx, parts, rows, () => [signal]) };
+    return { message, effects: await advanceRuns(tx, dependencies, rows, () => [signal]) };
   }
   mailbox.count += 1;
   mailbox.bytes += Buffer.byteLength(payload);
@@ -173,8 +173,9 @@ async function deliver(
     );
   const buffered = await mailboxSet(tx.unawaited(), row, mailbox);
   if (canReply || state.isStarted !== true) return { message, effects: NO_EFFECTS };
-  const woken = await advanceRuns(tx, parts, [buffered], () => [{ kind: "woken" }]);
-  const handed = state.forks === undefined ? NO_EFFECTS : await handSignals(tx, parts, runId);
+  const woken = await advanceRuns(tx, dependencies, [buffered], () => [{ kind: "woken" }]);
+  const handed =
+    state.forks === undefined ? NO_EFFECTS : await handSignals(tx, dependencies, runId);
   return { message, effects: mergeEffects([woken, handed]) };
 }
 

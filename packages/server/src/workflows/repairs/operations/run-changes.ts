@@ -175,13 +175,13 @@ export const RUN_CHANGES = {
     isChange: false,
     payloads: "none",
     run: async (context: WorkflowContext, jobId: string): Promise<RetryPlanView> => {
-      const { db, runs: parts, namespaceId, caller } = context;
+      const { db, runs: dependencies, namespaceId, caller } = context;
       const owner = await repeatingOwner(context, jobId);
       if (owner?.kind !== "run") {
         await withRetry(db, () => checkRedrive(db, namespaceId, jobId, caller.tasks));
         return planView({ plan: [], warnings: [] });
       }
-      const run = { db, parts, namespaceId, runId: owner.id };
+      const run = { db, dependencies, namespaceId, runId: owner.id };
       return planView(await withRetry(db, () => planRedrive(run, owner, caller)));
     },
   }),
@@ -294,13 +294,13 @@ export function retryRun(context: WorkflowContext, runId: string, retry: Retry):
 }
 
 export async function planOf(
-  { db, runs: parts, namespaceId, caller }: WorkflowContext,
+  { db, runs: dependencies, namespaceId, caller }: WorkflowContext,
   runId: string,
   repair: (locked: LockedRun) => Repair,
 ): Promise<RetryPlanView> {
   if (!isUuid(runId)) throw runNotFound(runId);
   return planView(
-    await withRetry(db, () => planRepair({ db, parts, namespaceId, runId }, repair, caller)),
+    await withRetry(db, () => planRepair({ db, dependencies, namespaceId, runId }, repair, caller)),
   );
 }
 
@@ -337,11 +337,13 @@ function signalObject(runId: string, signal: Signal): string {
 
 /** Runs a transaction about one run, and announces its effects. */
 export async function apply<Given extends readonly unknown[]>(
-  { db, runs: parts, namespaceId, announce }: WorkflowContext,
+  { db, runs: dependencies, namespaceId, announce }: WorkflowContext,
   runId: string,
   change: (run: ChangedRun, ...given: Given) => Promise<Effects>,
   ...given: NoInfer<Given>
 ): Promise<void> {
   if (!isUuid(runId)) throw runNotFound(runId);
-  announce(await withConflictRetry(db, () => change({ db, parts, namespaceId, runId }, ...given)));
+  announce(
+    await withConflictRetry(db, () => change({ db, dependencies, namespaceId, runId }, ...given)),
+  );
 }

@@ -32,7 +32,7 @@ export interface ChildGraphs {
 /** Gives each graph its decisions, and the retried run their warnings. @throws RefusedChange */
 export async function planChildGraphs(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   top: RunRow,
   {
     retry,
@@ -41,7 +41,7 @@ export async function planChildGraphs(
 ): Promise<ChildGraphs> {
   const candidates: FailedBelow[] = [];
   for (const child of await runsFailedBelow(tx, top.id))
-    if (hasReactions(await parts.programs.get(tx, child.program_id))) candidates.push(child);
+    if (hasReactions(await dependencies.programs.get(tx, child.program_id))) candidates.push(child);
   if (candidates.length > CHILDREN_MAX)
     warnOfRepair(
       top.state,
@@ -57,7 +57,7 @@ export async function planChildGraphs(
     const { id } = child;
     if (!(await isContinued(child)) || (await runIsSuperseded(tx, id))) continue;
     const row = await runFull(tx, top.namespace_id, id);
-    const plan = row && (await planOfGraph(tx, parts, row, retry, id));
+    const plan = row && (await planOfGraph(tx, dependencies, row, retry, id));
     if (row === undefined || plan === undefined) continue;
     const decisions = [...new Set(plan.questions.flatMap(({ decision }) => decision ?? []))];
     found.hasReaction ||= plan.reaction !== undefined;
@@ -79,16 +79,16 @@ export async function planChildGraphs(
 /** Plans a repair without a lock, and changes nothing. @returns undefined if the run is no graph @throws RefusedChange */
 export async function planOfGraph(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   { id, program_id: programId, state }: GraphRow,
   repair: Repair,
   childId?: string,
 ): Promise<GraphPlan | undefined> {
-  const program = await parts.programs.get(tx, programId);
+  const program = await dependencies.programs.get(tx, programId);
   if (!isGraph(state, program)) return undefined;
   const run = new GraphRun(
     program,
-    { id, dialect: parts.dialectOf(program) },
+    { id, dialect: dependencies.dialectOf(program) },
     readState(state, program),
   );
   return planGraphRepair(run, repair, childId);

@@ -19,7 +19,7 @@ import { summaryOf } from "./function-summary.ts";
  */
 export async function guardGraphAbove(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   top: RunRow,
   repair: Repair,
 ): Promise<void> {
@@ -28,7 +28,7 @@ export async function guardGraphAbove(
   const parent = await runFull(tx, top.namespace_id, parentId);
   if (parent === undefined || parent.outcome === "succeeded") return;
   const { reaction } =
-    (await planOfGraph(tx, parts, parent, { kind: "retried", isPlain: true })) ?? {};
+    (await planOfGraph(tx, dependencies, parent, { kind: "retried", isPlain: true })) ?? {};
   if (reaction === undefined) return;
   const text = `Its parent ${parentId} has reacted to the failure with the step ${reaction}, which may have reversed earlier effects.`;
   // The repair of an item continues its parent too.

@@ -30,12 +30,12 @@ import { guardGraphAbove, hasReactionAbove } from "./plan-parents.ts";
  */
 export async function planRelatives(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   top: RunRow,
   given: Repair,
 ): Promise<{ readonly questions: readonly PlannedStep[]; readonly repair: Repair }> {
   const isGraph = top.state.function === undefined;
-  await guardGraphAbove(tx, parts, top, given);
+  await guardGraphAbove(tx, dependencies, top, given);
   if (!(await continuesWork(tx, top, given))) return { questions: [], repair: given };
   // A child cannot pause before the next step of its parent.
   const repair =
@@ -58,7 +58,7 @@ export async function planRelatives(
       questions: [],
       repair: { ...repair, hasOuterReaction: canAnswer && child !== undefined },
     };
-  const graphs = await graphsBelow(tx, parts, top, repair);
+  const graphs = await graphsBelow(tx, dependencies, top, repair);
   const ofFunctions = await planChildFunctions(
     tx,
     runs,
@@ -102,7 +102,7 @@ async function continuesWork(
 
 function graphsBelow(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   top: RunRow,
   repair: Repair,
 ): Promise<ChildGraphs> {
@@ -113,5 +113,5 @@ function graphsBelow(
       ? ["failed", "cancelled"].includes(states.get(unpackStep(step).step))
       : (await (own ??= summaryOf(tx, top, repair))).calls.get(callId) === true;
   const retry = repair.kind === "retried" ? repair : ({ kind: "retried", isPlain: true } as const);
-  return planChildGraphs(tx, parts, top, { retry, isContinued });
+  return planChildGraphs(tx, dependencies, top, { retry, isContinued });
 }

@@ -96,16 +96,18 @@ async function repairIn(
   repairOf: (locked: LockedRun) => Repair | Command,
   by?: Approver,
 ): Promise<Effects> {
-  const { parts, namespaceId, runId } = run;
+  const { dependencies, namespaceId, runId } = run;
   const { program, repair, ...admitted } = await admitRepair(tx, run, repairOf, by);
-  const row = admitted.startsAgain ? await readmitTick(tx, parts, admitted.row) : admitted.row;
+  const row = admitted.startsAgain
+    ? await readmitTick(tx, dependencies, admitted.row)
+    : admitted.row;
   const { repairWarningCount: warnedCount } = row.state;
   const { questions = [], repair: planned = repair } =
-    repair.kind === "commanded" ? {} : await planRelatives(tx, parts, row, repair);
+    repair.kind === "commanded" ? {} : await planRelatives(tx, dependencies, row, repair);
   if (questions.length > 0) throw new UndecidedRepair(questions);
   const failedSteps = failedStepsOf(row.state, program);
   await runCommandInsert(tx, [runId], commandOf(repair, by));
-  const effects = await advanceRuns(tx, parts, [row], () => [planned]);
+  const effects = await advanceRuns(tx, dependencies, [row], () => [planned]);
   const { state: after = {} } = (await runFull(tx, namespaceId, runId)) ?? {};
   if ((after.repairWarningCount ?? 0) > (warnedCount ?? 0))
     await incidentNote(tx, { kind: "repair_warned", namespaceId, subjects: [runId] });
@@ -123,12 +125,12 @@ async function admitRepair(
   repairOf: (locked: LockedRun) => Repair | Command,
   by: Approver | undefined,
 ): Promise<LockedRun & { readonly repair: Repair | Command; readonly startsAgain: boolean }> {
-  const { parts, runId } = run;
+  const { dependencies, runId } = run;
   const isSuperseded = await runIsSuperseded(tx, runId);
   const { row, wasOver } = await lockRevived(tx, run);
-  const program = await parts.programs.get(tx, row.program_id);
+  const program = await dependencies.programs.get(tx, row.program_id);
   const repair = repairOf({ row, program });
-  const guard = { tx, programs: parts.programs, row, by };
+  const guard = { tx, programs: dependencies.programs, row, by };
   const { decisions = [] } = repair.kind === "commanded" ? {} : repair;
   // A command or a decision can do as much as a restart with another input.
   await (repair.kind === "commanded" || decisions.length > 0
@@ -139,14 +141,14 @@ async function admitRepair(
     requireIndependent(row, program);
     // A rerun asks for the repetition, and Conductor allows it.
     const mayRepeat =
-      repair.kind === "rerun" || deciderOf(row.state, program).reopensParent(parts, program);
+      repair.kind === "rerun" || deciderOf(row.state, program).reopensParent(dependencies, program);
     if (isSuperseded && !mayRepeat)
       throw new RefusedChange(
         `Run ${runId} is superseded: its parent ${row.parent_id}, or a run above it, has repeated or skipped its work. To do that work again, rerun a step or restart the run.`,
       );
-    await resumeEventsOrRefuse(tx, parts, { row, program });
+    await resumeEventsOrRefuse(tx, dependencies, { row, program });
     await reclaimUniqueKey(tx, row);
-    if (wasOver) await requireOwnRoom(tx, parts, row);
+    if (wasOver) await requireOwnRoom(tx, dependencies, row);
     if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
   }
   return { row, program, repair, startsAgain: wasOver && !hasLeftovers(row.state) };
@@ -164,7 +166,7 @@ export async function planRepair(
   repairOf: (locked: LockedRun) => Repair,
   by: Approver,
 ): Promise<DryRun> {
-  const { parts } = run;
+  const { dependencies } = run;
   let found: DryRun = { plan: [], warnings: [] };
   await refusable(run, async (tx) => {
     const { row, program } = await admitRepair(tx, run, repairOf, by);
@@ -172,11 +174,11 @@ export async function planRepair(
     const repair = repairOf({ row, program });
     // A redrive takes no decisions. A list of questions would suggest that it does, so its dry run is refused as it is.
     const isDryRun = repair.kind !== "redriven";
-    const below = await planRelatives(tx, parts, row, { ...repair, isDryRun });
+    const below = await planRelatives(tx, dependencies, row, { ...repair, isDryRun });
     if (!isDryRun && below.questions.length > 0) throw new UndecidedRepair(below.questions);
     const { plan, state } = await decideRun(
       tx,
-      parts,
+      dependencies,
       { row, program },
       [below.repair],
       batchBudget(),
@@ -200,7 +202,7 @@ export function resolveStep(
   by: string,
   listed?: ListedStep,
 ): Promise<Effects> {
-  const { parts, namespaceId, runId } = run;
+  const { dependencies, namespaceId, runId } = run;
   const { name, action } = resolved;
   return refusable(run, async (tx) => {
     let endedAt: Date | undefined;
@@ -219,7 +221,7 @@ export function resolveStep(
       throw new RefusedChange(`Step ${name} has changed since it was listed.`);
     const kind = action === "undo" ? "undone" : "dismissed";
     await runCommandInsert(tx, [runId], { kind, by, reason: storableText(name), endedAt });
-    return advanceRuns(tx, parts, [row], () => [resolved]);
+    return advanceRuns(tx, dependencies, [row], () => [resolved]);
   });
 }
 
@@ -276,11 +278,11 @@ export async function reopenParent(
   row: store.RunRow,
   by: Approver | undefined,
 ): Promise<Effects> {
-  const { parts, namespaceId } = run;
+  const { dependencies, namespaceId } = run;
   const { parent_id: parentId, parent_step: step } = row;
   if (parentId === null || step === null || !row.is_parent_told) return NO_EFFECTS;
-  const program = await parts.programs.get(tx, row.program_id);
-  if (!isItem(row) && !deciderOf(row.state, program).reopensParent(parts, program))
+  const program = await dependencies.programs.get(tx, row.program_id);
+  if (!isItem(row) && !deciderOf(row.state, program).reopensParent(dependencies, program))
     return NO_EFFECTS;
   const branch = row.parent_branch ?? undefined;
   const [end] = await store.runEndRead(tx, [row.id]);
@@ -323,7 +325,7 @@ export async function lockRevived(
   });
   await timerDeleteTimeouts(tx, runId);
   if (wasOver)
-    await subscribeRuns(tx, run.parts, [
+    await subscribeRuns(tx, run.dependencies, [
       { id: runId, programId: row.program_id, taken: row.state.taken },
     ]);
   return { row, wasOver };

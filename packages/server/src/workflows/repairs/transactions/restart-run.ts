@@ -41,26 +41,26 @@ export function restartRun(
   run: ChangedRun,
   { input: given, isLatest = false, correlationId, by }: Restart,
 ): Promise<Effects> {
-  const { db, parts, namespaceId, runId } = run;
+  const { db, dependencies, namespaceId, runId } = run;
   return db.transaction(async (tx) => {
     const isLive = isLatest && (await store.runLock(tx, [runId])).length > 0;
     if (isLive) throw new AppError("change_refused", `Run ${runId} has not ended.`, { runId });
     const { row, wasOver } = await lockRevived(tx, run);
     await guardRestart(
-      { tx, programs: parts.programs, row, by },
+      { tx, programs: dependencies.programs, row, by },
       given !== undefined || isLatest,
     ).catch((error: unknown) => unlessRefused(error, runId));
     await reclaimUniqueKey(tx, row);
     const before = { ...row, input: await store.runInput(tx, row) };
     const latest = isLatest ? await workflowFind(tx, namespaceId, row.workflow) : undefined;
     const { program_id: programId } = latest ?? row;
-    const program = await parts.programs.get(tx, programId);
+    const program = await dependencies.programs.get(tx, programId);
     requireIndependent(row, program);
     const inputs =
       given === undefined
         ? []
         : [{ workflow: row.workflow, schema: impliedSchemaOf(program), input: given }];
-    const [checked] = await parts.checkInputs(namespaceId, inputs);
+    const [checked] = await dependencies.checkInputs(namespaceId, inputs);
     const input = opaqueRefusal(program, row.workflow, given ?? "") ?? checked;
     if (input instanceof AppError) throw input;
     await store.runRestart(tx, runId, { input, correlationId });
@@ -80,17 +80,17 @@ export function restartRun(
       const { version } = latest;
       await store.runProgramSet(tx, runId, { programId, version, state: writeState(state) });
     }
-    await resubscribeRuns(tx, parts, [runId]);
-    await resumeEventsOrRefuse(tx, parts, { row, program });
+    await resubscribeRuns(tx, dependencies, [runId]);
+    await resumeEventsOrRefuse(tx, dependencies, { row, program });
     const [read = row] = await store.runLock(tx, [runId]);
-    const restarted = wasOver ? await readmitTick(tx, parts, read) : read;
-    const moved = await withNewLimit(tx, parts, before, {
+    const restarted = wasOver ? await readmitTick(tx, dependencies, read) : read;
+    const moved = await withNewLimit(tx, dependencies, before, {
       ...restarted,
       input: input ?? before.input,
     });
-    if (moved !== undefined) return restartWithLimit(tx, parts, row, moved, isLatest);
-    if (wasOver) await requireOwnRoom(tx, parts, row);
-    const effects = await advanceRuns(tx, parts, [restarted], () => [
+    if (moved !== undefined) return restartWithLimit(tx, dependencies, row, moved, isLatest);
+    if (wasOver) await requireOwnRoom(tx, dependencies, row);
+    const effects = await advanceRuns(tx, dependencies, [restarted], () => [
       { kind: "restarted", isLatest },
     ]);
     return mergeEffects([effects, await reopenParent(tx, run, row, by)]);
@@ -102,11 +102,11 @@ type RowWithInput = store.RunRow & { readonly input: string };
 /** The restarted run with the limit that follows from its input and its program. @returns undefined when it keeps its limit */
 async function withNewLimit(
   tx: Db,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   before: RowWithInput,
   after: RowWithInput,
 ): Promise<store.RunRow | undefined> {
-  const programs = await parts.programs.read(tx, [before.program_id, after.program_id]);
+  const programs = await dependencies.programs.read(tx, [before.program_id, after.program_id]);
   const limitOf = ({ program_id: programId, workflow, input }: RowWithInput) => {
     const limit = limitOfRun(programOf(programs, programId), workflow, input)?.limit;
     return { limit_key: limit?.key ?? null, limit_count: limit?.count ?? null };
@@ -121,16 +121,16 @@ async function withNewLimit(
 /** Moves a run to its new limit, and leaves its room in the old one to the next run. */
 async function restartWithLimit(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   before: store.RunRow,
   after: store.RunRow,
   isLatest: boolean,
 ): Promise<Effects> {
-  await lockForEnds(tx, parts.owners, [before, after]);
-  await requireOwnRoom(tx, parts, after);
+  await lockForEnds(tx, dependencies.owners, [before, after]);
+  await requireOwnRoom(tx, dependencies, after);
   await store.runLimitSet(tx, after);
   const hasNext = await wakeWaiting(tx, [before]);
   const kind = hasStarted(before.state) ? "restarted" : "started";
-  const effects = await advanceRuns(tx, parts, [after], () => [{ kind, isLatest }]);
+  const effects = await advanceRuns(tx, dependencies, [after], () => [{ kind, isLatest }]);
   return mergeEffects([effects, { timerInMs: hasNext ? 0 : undefined }]);
 }

@@ -78,7 +78,7 @@ export function isBatchable({ start, keys }: KeyedRun): boolean {
  */
 export async function startKeyedRuns(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   runs: readonly KeyedRun[],
   {
     isRepeat,
@@ -94,7 +94,7 @@ export async function startKeyedRuns(
     const id = replaced.holderIds.get(start.id);
     return id === undefined ? [] : { ...start, id, taken: replaced.rows?.get(id)?.state.taken };
   });
-  await subscribeRuns(tx, parts, renewed);
+  await subscribeRuns(tx, dependencies, renewed);
   const holderIds = await uniqueHolders(tx, runs, claimed, isRepeat);
   const started = claimed.map((answer) => {
     const runId = replaced.holderIds.get(answer.runId) ?? holderIds.get(answer.runId);
@@ -106,7 +106,7 @@ export async function startKeyedRuns(
   }));
   const effects = mergeEffects([
     replaced.effects,
-    await startLimitedRuns(tx, parts, await newRuns(tx, delayed, started, isRepeat)),
+    await startLimitedRuns(tx, dependencies, await newRuns(tx, delayed, started, isRepeat)),
   ]);
   const namespaceId = runs[0]?.start.namespaceId;
   if (requestId !== undefined && namespaceId !== undefined)
@@ -124,7 +124,7 @@ export async function startKeyedRuns(
  */
 export function startSingleRuns(
   database: Database,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   calls: readonly SingleStart[],
   isRepeat: boolean,
 ): Promise<{
@@ -151,7 +151,7 @@ export function startSingleRuns(
     });
     await receiptInsert(tx.unawaited(), receipts, isRepeat);
     const starts = (await newRuns(tx, runs, answers, isRepeat)).map(({ start }) => start);
-    const effects = await startRuns(tx, parts, starts, factsOf);
+    const effects = await startRuns(tx, dependencies, starts, factsOf);
     return { answers: new Map(runs.map((run, index) => [run, answers[index]])), effects };
   });
 }

@@ -29,7 +29,7 @@ export interface LimitedStart {
  */
 export async function startLimitedRuns(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   runs: readonly LimitedStart[],
 ): Promise<Effects> {
   const keys = new Map<string, LimitKey>();
@@ -42,8 +42,8 @@ export async function startLimitedRuns(
     limited.push({ id, key: nameOf(key), count: limit.count, whenFull });
   }
   const starts = runs.map(({ start }) => start);
-  if (limited.length === 0) return startRuns(tx, parts, starts);
-  await lockSchedules(tx, parts, starts);
+  if (limited.length === 0) return startRuns(tx, dependencies, starts);
+  await lockSchedules(tx, dependencies, starts);
   await lockLimits(tx, [...keys.values()]);
   const found = await runLimited(tx, [...keys.values()], liveRunsNeeded(limited));
   const live = new Map([...keys.keys()].map((name, n) => [name, found[n] ?? []]));
@@ -55,12 +55,12 @@ export async function startLimitedRuns(
   // First: one that starts and ends at once wakes the next.
   await insertWaiting(
     tx,
-    parts,
+    dependencies,
     starts.filter(({ id }) => waitingIds.has(id)),
   );
   const started = await startRuns(
     tx,
-    parts,
+    dependencies,
     starts.filter(({ id }) => !waitingIds.has(id)),
   );
   if (cancelledIds.size === 0) return started;
@@ -87,11 +87,11 @@ async function lockSchedules(
 
 async function insertWaiting(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   starts: readonly RunStart[],
 ): Promise<void> {
   if (starts.length === 0) return;
-  const programs = await parts.programs.read(
+  const programs = await dependencies.programs.read(
     tx,
     starts.map(({ programId }) => programId),
   );
@@ -102,5 +102,5 @@ async function insertWaiting(
       return { ...ROOT, ...start, depth: start.depth ?? 0, state, isWaiting: true };
     }),
   );
-  await subscribeRuns(tx, parts, starts);
+  await subscribeRuns(tx, dependencies, starts);
 }

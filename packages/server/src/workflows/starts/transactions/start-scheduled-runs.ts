@@ -17,22 +17,22 @@ import { runMapping } from "../../../engine/deployments/domain/templates.ts";
  * Inserts the jobs of ticks, and starts runs in place of those whose task is a workflow. When a run is refused it throws the
  * AppError, which the ledger then tells as the reason why the tick was skipped.
  */
-export function withScheduledRuns(parts: RunDependencies): OwnedWork {
-  const { insertJobs } = parts;
+export function withScheduledRuns(dependencies: RunDependencies): OwnedWork {
+  const { insertJobs } = dependencies;
   return {
     insertJobs: async (tx, jobs) => {
       if (jobs.every(({ spec }) => workflowOf(spec) === undefined)) return insertJobs(tx, jobs);
       const plain = jobs.filter(({ spec }) => workflowOf(spec) === undefined);
-      const runs = [...(await runsOf(tx, parts, jobs)).values()].map((run) => {
+      const runs = [...(await runsOf(tx, dependencies, jobs)).values()].map((run) => {
         if (run instanceof AppError) throw run;
         return run;
       });
-      const started = await startLimitedRuns(tx, parts, runs);
+      const started = await startLimitedRuns(tx, dependencies, runs);
       if (plain.length === 0) return started;
       return mergeEffects([started, await insertJobs(tx, plain)]);
     },
     refusals: async (tx, jobs) => {
-      const runs = [...(await runsOf(tx, parts, jobs))];
+      const runs = [...(await runsOf(tx, dependencies, jobs))];
       return new Map(
         runs.flatMap(([id, run]) => (run instanceof AppError ? [[id, run.message]] : [])),
       );
@@ -50,7 +50,7 @@ export function withScheduledRuns(parts: RunDependencies): OwnedWork {
 /** By id, the runs of the jobs whose task is a workflow: checked, or refused. */
 async function runsOf(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   jobs: readonly OwnedJob[],
 ): Promise<ReadonlyMap<string, LimitedStart | AppError>> {
   const runs = new Map<string, LimitedStart | AppError>();
@@ -63,9 +63,11 @@ async function runsOf(
     if (start instanceof AppError) runs.set(job.id, start);
     else starts.push(start);
   }
-  const programs = await parts.programs.read(tx, [...new Set(starts.map((s) => s.programId))]);
+  const programs = await dependencies.programs.read(tx, [
+    ...new Set(starts.map((s) => s.programId)),
+  ]);
   for (const [namespaceId, own] of Map.groupBy(starts, (start) => start.namespaceId)) {
-    const inputs = await parts.checkInputs(
+    const inputs = await dependencies.checkInputs(
       namespaceId,
       own.map((start) => ({ ...start, schema: impliedSchemaOf(programs.get(start.programId)) })),
     );

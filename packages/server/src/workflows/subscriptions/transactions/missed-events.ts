@@ -17,27 +17,27 @@ import type { EventRule } from "../../definitions/domain/program.ts";
 /** Lets events reach a run that goes on, beginning with the signals that it has missed. @returns why it must not go on */
 export async function resumeEvents(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   { row, program }: LockedRun,
 ): Promise<string | undefined> {
   // First under the rules that it had: the events before a deployment have left their keys only for those.
-  const reason = await resumeUnder(tx, parts, row, [
+  const reason = await resumeUnder(tx, dependencies, row, [
     ...(program.eventRules ?? []),
     ...(row.state.taken?.rules ?? []),
   ]);
   if (reason !== undefined || program.isFunction !== true) return reason;
   const name = { namespaceId: row.namespace_id, workflow: row.workflow };
-  const { changed } = await takeRules(tx, parts, name, [{ runId: row.id, afterNumber: 0 }]);
+  const { changed } = await takeRules(tx, dependencies, name, [{ runId: row.id, afterNumber: 0 }]);
   const taken = changed[0]?.state.taken;
   if (taken === undefined) return undefined;
   // The caller's decision writes the state that it has read.
   row.state.taken = taken;
-  return resumeUnder(tx, parts, row, taken.rules);
+  return resumeUnder(tx, dependencies, row, taken.rules);
 }
 
 async function resumeUnder(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: LockedRun["row"],
   eventRules: readonly EventRule[],
 ): Promise<string | undefined> {
@@ -57,16 +57,16 @@ async function resumeUnder(
     return `The app event ${show(cancel.name)} with the id ${show(cancel.id)} cancels run ${row.id}, which had stopped before it. To continue the run anyway, give that event up: ${dismiss}`;
   }
   await runSubscriptionSetEnded(tx, [row.id], false);
-  if (await missedSignalsQueue(tx, row.id)) tx.onCommit(parts.wakeDeliveries);
+  if (await missedSignalsQueue(tx, row.id)) tx.onCommit(dependencies.wakeDeliveries);
   return undefined;
 }
 
 /** The same for a caller. @throws AppError change_refused */
 export async function resumeEventsOrRefuse(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   run: LockedRun,
 ): Promise<void> {
-  const reason = await resumeEvents(tx, parts, run);
+  const reason = await resumeEvents(tx, dependencies, run);
   if (reason !== undefined) throw new AppError("change_refused", reason, { runId: run.row.id });
 }

@@ -14,10 +14,10 @@ import type { RunState } from "../../runs/domain/run-state.ts";
 /** Sends no statement for runs without rules. @param runs that this transaction has written */
 export async function subscribeRuns(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   runs: readonly ((Pick<RunStart, "id" | "programId"> & Pick<RunState, "taken">) | RunStart)[],
 ): Promise<void> {
-  const programs = await parts.programs.read(
+  const programs = await dependencies.programs.read(
     tx,
     runs.map(({ programId }) => programId),
   );
@@ -27,7 +27,7 @@ export async function subscribeRuns(
   if (own.length > 0)
     await resubscribeRuns(
       tx,
-      parts,
+      dependencies,
       own.map(({ id }) => id),
     );
   const overtaken = own.flatMap((run) =>
@@ -38,18 +38,18 @@ export async function subscribeRuns(
     // An emit shares this lock, so it either commits before the search, or finds the run itself.
     await nameLock(tx, namespaceId, [...new Set(rules.map(({ event }) => event))]);
     for (const { id, eventsAfterMs = Infinity } of some)
-      if (await passedEventsQueue(tx, id, eventsAfterMs)) tx.onCommit(parts.wakeDeliveries);
+      if (await passedEventsQueue(tx, id, eventsAfterMs)) tx.onCommit(dependencies.wakeDeliveries);
   }
 }
 
 /** Replaces the keys of locked runs, whatever their programs are and were. */
 export async function resubscribeRuns(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   ids: readonly string[],
 ): Promise<void> {
   const runs = await store.runInputList(tx, ids);
-  const programs = await parts.programs.read(
+  const programs = await dependencies.programs.read(
     tx,
     runs.map((run) => run.program_id),
   );

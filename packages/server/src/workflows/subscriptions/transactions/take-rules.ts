@@ -86,7 +86,7 @@ export async function rulesOfWorkers(
 /** One batch. @returns false if nothing was left */
 export function spreadRules(
   db: Database,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   name: store.FunctionName,
 ): Promise<boolean> {
   return db.transaction(async (tx) => {
@@ -94,8 +94,8 @@ export function spreadRules(
     await nameLock(tx, name.namespaceId, await store.ruleEvents(tx, name));
     const changes = await store.ruleChangeTake(tx, name, BATCH_RUNS_MAX);
     if (changes === undefined) return false;
-    for (const [runId, ruleIds] of (await takeRules(tx, parts, name, changes)).missed)
-      if (await missedEventsQueue(tx, runId, ruleIds)) tx.onCommit(parts.wakeDeliveries);
+    for (const [runId, ruleIds] of (await takeRules(tx, dependencies, name, changes)).missed)
+      if (await missedEventsQueue(tx, runId, ruleIds)) tx.onCommit(dependencies.wakeDeliveries);
     return true;
   });
 }
@@ -109,7 +109,7 @@ interface Taken {
 
 export async function takeRules(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   name: store.FunctionName,
   changes: readonly store.RuleChange[],
 ): Promise<Taken> {
@@ -123,7 +123,7 @@ export async function takeRules(
       : pinnedRules(tx, name, pin));
     for (const row of some) {
       const { id: runId, state } = row;
-      const next = code && (await rulesFor(tx, parts, row, code));
+      const next = code && (await rulesFor(tx, dependencies, row, code));
       if (next === undefined) continue;
       changed.push({ id: runId, state: { ...state, taken: next.taken } });
       for (const one of next.keys)
@@ -149,9 +149,9 @@ export async function takeRules(
 }
 
 /** @returns undefined if the run keeps what it has */
-async function rulesFor(tx: Db, parts: RunDependencies, row: RunRow, code: store.CodeRules) {
+async function rulesFor(tx: Db, dependencies: RunDependencies, row: RunRow, code: store.CodeRules) {
   const name = { namespaceId: row.namespace_id, workflow: row.workflow };
-  const program = await parts.programs.get(tx, row.program_id);
+  const program = await dependencies.programs.get(tx, row.program_id);
   // A later version is an operator's.
   if (program.isFunction !== true || (row.workflow_version ?? Infinity) > code.version)
     return undefined;
@@ -167,7 +167,7 @@ async function rulesFor(tx: Db, parts: RunDependencies, row: RunRow, code: store
   const fit = mapping && fitOf(mapping, code.templates[mapping.kind] ?? []);
   const text =
     mapping && typeof fit === "object"
-      ? await parts
+      ? await dependencies
           .mapInput(tx, mapping, fit.text)
           .catch(ignoring("invalid_argument"))
           .catch(ignoring("payload_too_large"))

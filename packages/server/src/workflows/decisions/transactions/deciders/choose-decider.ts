@@ -27,14 +27,14 @@ export function deciderOf(state: Partial<RunState>, program?: Program): Decider 
  */
 export async function chooseDecider(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   { row, program }: LockedRun,
 ): Promise<Decider> {
   const decider = deciderOf(row.state, program);
   if (program.dialect === undefined) return decider;
-  if (parts.interpreter?.canRun(program) !== true) return GRAPH_DECIDER;
+  if (dependencies.interpreter?.canRun(program) !== true) return GRAPH_DECIDER;
   if (decider === INTERPRETER_DECIDER || row.state.isStarted === true) return decider;
-  const hasSteps = (await hasServerOf010(tx)) || (await hasTranslatedParent(tx, parts, row));
+  const hasSteps = (await hasServerOf010(tx)) || (await hasTranslatedParent(tx, dependencies, row));
   return hasSteps ? GRAPH_DECIDER : INTERPRETER_DECIDER;
 }
 

@@ -36,7 +36,7 @@ export interface Decider extends StepReader {
    */
   decide(
     tx: Transaction,
-    parts: RunDependencies,
+    dependencies: RunDependencies,
     run: LockedRun,
     happenings: readonly RunEvent[],
     budget: BatchBudget,
@@ -44,12 +44,12 @@ export interface Decider extends StepReader {
   /** For a run that ends without a decision. @returns undefined if it has no effects to account for */
   breakOff(
     tx: Transaction,
-    parts: RunDependencies,
+    dependencies: RunDependencies,
     run: LockedRun,
     error: JobError,
   ): Promise<Pick<DecidedRun, "state" | "end"> | undefined>;
   /** Whether a run that is retried by hand continues its parent, and may repeat superseded work. */
-  reopensParent(parts: RunDependencies, program: Program): boolean;
+  reopensParent(dependencies: RunDependencies, program: Program): boolean;
   /** The steps that may have live work, as by `packStep`. Absent: only the jobs and child runs tell. */
   openSteps?(state: RunState): readonly number[];
   /** A reset of the parent's step applies to all steps of the run, whatever its input. */

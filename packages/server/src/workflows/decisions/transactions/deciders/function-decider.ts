@@ -64,7 +64,7 @@ export const FUNCTION_DECIDER: Decider = {
   canReply: true,
   reopensParent: () => false,
 
-  async decide(tx, parts, { row, program }, happenings) {
+  async decide(tx, dependencies, { row, program }, happenings) {
     const stored = happenings.some((one) => needsHistory(row.state.function, one))
       ? await recordListForDecider(tx, row.id)
       : undefined;
@@ -72,7 +72,7 @@ export const FUNCTION_DECIDER: Decider = {
       ? row.state.function?.jobId
       : undefined;
     const run = draftOf(
-      parts,
+      dependencies,
       { row, program },
       {
         steps: stepsOf(stored ?? []),
@@ -87,10 +87,10 @@ export const FUNCTION_DECIDER: Decider = {
       if (run.state.mailbox?.count && happening.kind === "checkpointed")
         await offerMessages(tx, row, run, happening.records);
       if (run.own.awaitsPin && happening.kind === "checkpointed" && happening.records.length > 0)
-        await pinToWorker(tx, parts, row, run);
+        await pinToWorker(tx, dependencies, row, run);
       takeEvent(run, happening);
     }
-    if (run.runs.length > 0) await callWorkflows(tx, parts, row, run, children);
+    if (run.runs.length > 0) await callWorkflows(tx, dependencies, row, run, children);
     if (run.own.hasLimits === true && happenings.some(({ kind }) => kind === "woken"))
       wakeLimitedSteps(run, await claimTakeDue(tx, row.id, row.now_ms));
     // Any worker may deliver news. A signal that wins a race would otherwise wait for ever behind a step that never fits.
@@ -108,11 +108,11 @@ export const FUNCTION_DECIDER: Decider = {
     if (run.closing !== undefined) account(run, stored ?? (await recordListForDecider(tx, row.id)));
     await writeAtOnce(tx, row, run);
     if (run.anew?.input !== undefined)
-      await subscribeRuns(tx, parts, [
+      await subscribeRuns(tx, dependencies, [
         { id: row.id, programId: row.program_id, taken: row.state.taken },
       ]);
     await writePin(tx, row, run);
-    let effects = run.state.mailbox && (await settleMessages(tx, parts, row, run));
+    let effects = run.state.mailbox && (await settleMessages(tx, dependencies, row, run));
     for (const [id, request] of run.outgoing) {
       await outgoingInsert(tx.unawaited(), row, id, request);
       effects = { ...effects, dueInMs: 0 };
@@ -128,7 +128,7 @@ export const FUNCTION_DECIDER: Decider = {
     const { state, end, jobs, timers, stopped, withdrawn, records, plan } = run;
     if (timers.length > 0) state.hasTimers = true;
     if (end !== undefined && !run.isEndedAgain)
-      await startFollower(tx, parts, row, program, end, children);
+      await startFollower(tx, dependencies, row, program, end, children);
     const decided = [{ jobs, timers, stopped, withdrawn, values: [], changes: [], awaited: [] }];
     const isContinuedAsNew = run.anew?.input !== undefined;
     return {
@@ -145,14 +145,14 @@ export const FUNCTION_DECIDER: Decider = {
     };
   },
 
-  async breakOff(tx, parts, locked, error) {
+  async breakOff(tx, dependencies, locked, error) {
     const unread = {
       steps: stepsOf([]),
       resets: resetsOf([]),
       leftoverChildId: undefined,
       isMismatched: false,
     };
-    const run = draftOf(parts, locked, unread);
+    const run = draftOf(dependencies, locked, unread);
     Object.assign(run.own, { job: undefined, waits: {}, undoing: undefined });
     close(run, { state: "failed", output: undefined, error });
     account(run, await recordListForDecider(tx, locked.row.id));
@@ -203,12 +203,12 @@ async function leftoverChild(tx: Transaction, id: string): Promise<string | unde
 
 async function callWorkflows(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: RunRow,
   run: FunctionDraft,
   children: Children,
 ): Promise<void> {
-  const ends = await startChildren(tx, parts, row, run.runs, children);
+  const ends = await startChildren(tx, dependencies, row, run.runs, children);
   const started = children.started.map(({ id, parent }) => ({ id, step: parent?.step ?? 0 }));
   for (const { id, step } of [...started, ...children.adopted]) {
     const wait = run.own.waits[step];

@@ -28,14 +28,14 @@ export const GRAPH_DECIDER: Decider = {
   openSteps: ({ open }) =>
     Object.entries(open).map(([step, execution]) => packStep({ step: Number(step), execution })),
 
-  async decide(tx, parts, { row, program }, happenings, budget) {
+  async decide(tx, dependencies, { row, program }, happenings, budget) {
     let sinceMs = 0;
-    const facts = factsOf(parts, row, {
-      dialect: parts.dialectOf(program),
+    const facts = factsOf(dependencies, row, {
+      dialect: dependencies.dialectOf(program),
       budget,
       isOutOfTime: () => performance.now() - sinceMs > budget.ms,
     });
-    let values = new ValueReader(row, parts.values);
+    let values = new ValueReader(row, dependencies.values);
     const decided: Writes[] = [];
     const children: Children = { started: [], adopted: [], timers: [] };
     let state = readState(row.state, program);
@@ -59,7 +59,9 @@ export const GRAPH_DECIDER: Decider = {
       budget.changes -= answer.spent.changes;
       budget.ms -= tookMs;
       next =
-        answer.runs.length === 0 ? [] : await startChildren(tx, parts, row, answer.runs, children);
+        answer.runs.length === 0
+          ? []
+          : await startChildren(tx, dependencies, row, answer.runs, children);
       if (next.length === 0 && end === undefined && state.mailbox?.count)
         next = await messageForGraph(tx, row, program, state);
       if (next.length === 0 || answer.values.length === 0) {
@@ -71,20 +73,21 @@ export const GRAPH_DECIDER: Decider = {
         tx,
         answer.values.map((value) => ({ ...value, runId: row.id })),
       );
-      values = new ValueReader(row, parts.values);
+      values = new ValueReader(row, dependencies.values);
       decided.push({ ...answer, values: [] });
     }
-    if (end !== undefined && !hadEnded) await startFollower(tx, parts, row, program, end, children);
+    if (end !== undefined && !hadEnded)
+      await startFollower(tx, dependencies, row, program, end, children);
     return { row, program, decided, children, state, end, plan: plan ?? [] };
   },
 
-  async breakOff(tx, parts, { row, program }, error) {
+  async breakOff(tx, dependencies, { row, program }, error) {
     if (program.steps.every(({ compensates }) => compensates === undefined)) return undefined;
-    const facts = factsOf(parts, row, {
-      dialect: parts.dialectOf(program),
+    const facts = factsOf(dependencies, row, {
+      dialect: dependencies.dialectOf(program),
       budget: RUN_BUDGET_MIN,
     });
-    const values = new ValueReader(row, parts.values);
+    const values = new ValueReader(row, dependencies.values);
     for (;;) {
       const answer = decideBroken(
         program,
@@ -100,7 +103,7 @@ export const GRAPH_DECIDER: Decider = {
 };
 
 function factsOf(
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: DecidedRun["row"],
   { dialect, budget, isOutOfTime }: Pick<DialectFacts, "dialect" | "budget" | "isOutOfTime">,
 ): DialectFacts {
@@ -112,14 +115,15 @@ function factsOf(
     nowMs: row.now_ms,
     isPaused: row.is_paused,
     isWaiting: row.is_waiting,
-    payloadBytesMax: parts.payloadBytesMax,
+    payloadBytesMax: dependencies.payloadBytesMax,
     dialect,
     budget,
     isOutOfTime,
-    isAtMostOnce: (task) => isAtMostOnce(parts.knownTask(row.namespace_id, task)),
-    accepts: (problem) => parts.untidy.accepts(`Workflow ${JSON.stringify(row.workflow)}`, problem),
+    isAtMostOnce: (task) => isAtMostOnce(dependencies.knownTask(row.namespace_id, task)),
+    accepts: (problem) =>
+      dependencies.untidy.accepts(`Workflow ${JSON.stringify(row.workflow)}`, problem),
     approvalUrl: (step, executions) =>
-      parts.links.placeholder(
+      dependencies.links.placeholder(
         { runId: row.id, step, executions, generation: row.generation },
         row.now_ms,
       ),

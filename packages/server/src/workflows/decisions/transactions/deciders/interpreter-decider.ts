@@ -30,24 +30,24 @@ export const INTERPRETER_DECIDER: Decider = {
   reopensParent: () => true,
   breakOff: async () => undefined,
 
-  async decide(tx, parts, { row, program }, happenings, budget) {
-    assert(parts.interpreter !== undefined);
+  async decide(tx, dependencies, { row, program }, happenings, budget) {
+    assert(dependencies.interpreter !== undefined);
     const { ending: _ending, isClosing: _isClosing, ...stored } = readState(row.state, program);
     const state: RunState = { ...stored, isStarted: hasStarted(stored) };
-    const journal = await parts.journals.take(tx, row);
+    const journal = await dependencies.journals.take(tx, row);
     const untilMs = performance.now() + budget.ms;
     const spend = (changes: number): boolean => {
       budget.changes -= changes;
       return budget.changes <= 0 || performance.now() > untilMs;
     };
-    const host = new LockedRunHost(tx, parts, { row, program, state, journal, spend });
+    const host = new LockedRunHost(tx, dependencies, { row, program, state, journal, spend });
     const timers: StartedTimer[] = [];
     const { started_ms: startedMs, now_ms: nowMs, is_waiting: isWaiting } = row;
     const facts = { startedMs, nowMs, isWaiting, isPaused: row.is_paused };
     const applying = happenings.filter(
       (happening) => state.isStarted === true || begin({ state, facts, timers }, happening),
     );
-    const end: RunEnd | undefined = await parts.interpreter.decide(
+    const end: RunEnd | undefined = await dependencies.interpreter.decide(
       host,
       applying.map(withoutOpaque),
     );
@@ -57,7 +57,7 @@ export const INTERPRETER_DECIDER: Decider = {
     const setMs = isRevived ? undefined : row.state.journal?.wakeMs;
     const wakeMs = end === undefined ? host.setTimer(setMs) : undefined;
     const written = { runId: row.id, ...journal.takeChanges() };
-    const stamp = parts.journals.keep(host.row, program, journal, end !== undefined);
+    const stamp = dependencies.journals.keep(host.row, program, journal, end !== undefined);
     return {
       row: host.row,
       program,

@@ -17,7 +17,7 @@ import type { RunDependencies } from "../../../runs/transactions/run-dependencie
 /** For a checkpoint with records, whose job is locked. That job changes its lane too: its next attempt must have the same version. */
 export async function pinToWorker(
   tx: Transaction,
-  parts: RunDependencies,
+  dependencies: RunDependencies,
   row: RunRow,
   { own, state, program }: FunctionDraft,
 ): Promise<void> {
@@ -34,8 +34,11 @@ export async function pinToWorker(
     );
   own.pin = { version, queue };
   const requires = withCodeVersions(action.job.requires, { [row.workflow]: version });
-  const wants = selectorText({ ...action.job, requires }, parts.knownTask(row.namespace_id, task));
-  const lane = await parts.ensureLane(row.namespace_id, queue, task, isLimited, wants);
+  const wants = selectorText(
+    { ...action.job, requires },
+    dependencies.knownTask(row.namespace_id, task),
+  );
+  const lane = await dependencies.ensureLane(row.namespace_id, queue, task, isLimited, wants);
   await jobLaneSet(tx.unawaited(), { jobId, attempt }, lane.id);
 }
 

@@ -67,7 +67,7 @@ export class LockedRunHost implements RunHost {
   wakeMs = Number.POSITIVE_INFINITY;
 
   readonly #tx: Transaction;
-  readonly #parts: RunDependencies;
+  readonly #dependencies: RunDependencies;
   #row: RunRow;
   #readBytes = 0;
   #input: Promise<string> | undefined;
@@ -75,11 +75,11 @@ export class LockedRunHost implements RunHost {
 
   constructor(
     tx: Transaction,
-    parts: RunDependencies,
+    dependencies: RunDependencies,
     { row, program, state, journal, spend }: HostedRun,
   ) {
     this.#tx = tx;
-    this.#parts = parts;
+    this.#dependencies = dependencies;
     this.#row = row;
     this.program = program;
     this.state = state;
@@ -87,7 +87,8 @@ export class LockedRunHost implements RunHost {
     this.memo = state.journal?.memo;
     this.spend = spend;
     this.nowMs = row.now_ms;
-    this.payloadBytesMax = parts.interpreter?.payloadBytesMax ?? parts.payloadBytesMax;
+    this.payloadBytesMax =
+      dependencies.interpreter?.payloadBytesMax ?? dependencies.payloadBytesMax;
     this.steps = new StepStates(state.steps);
     this.run = {
       id: row.id,
@@ -101,7 +102,7 @@ export class LockedRunHost implements RunHost {
   }
 
   get epoch(): number | undefined {
-    return this.#parts.epoch;
+    return this.#dependencies.epoch;
   }
 
   /** With what `replaceStart` has changed. */
@@ -127,7 +128,7 @@ export class LockedRunHost implements RunHost {
 
   async taskDefinition(name: string): Promise<TaskDefinition | undefined> {
     const { namespace_id: namespaceId } = this.#row;
-    const known = this.#parts.knownTask(namespaceId, name);
+    const known = this.#dependencies.knownTask(namespaceId, name);
     if (known !== undefined) return known;
     const found = lookups.get(this.#tx) ?? new Map<string, TaskDefinition | undefined>();
     lookups.set(this.#tx, found);
@@ -141,7 +142,7 @@ export class LockedRunHost implements RunHost {
   }
 
   environment(): Promise<ReadonlyMap<string, unknown>> {
-    return (this.#environment ??= this.#parts
+    return (this.#environment ??= this.#dependencies
       .readEnvironment(this.#tx, this.#row.namespace_id)
       .then((records) => new Map(records.map(({ name, value }) => [name, value]))));
   }
@@ -177,7 +178,7 @@ export class LockedRunHost implements RunHost {
   }
 
   hasTranslatedParent(): Promise<boolean> {
-    return hasTranslatedParent(this.#tx, this.#parts, this.#row);
+    return hasTranslatedParent(this.#tx, this.#dependencies, this.#row);
   }
 
   async replaceStart(start: Parameters<RunHost["replaceStart"]>[0]): Promise<void> {
@@ -249,7 +250,7 @@ export class LockedRunHost implements RunHost {
   }
 
   #startChild(run: Parameters<typeof startChildren>[3][number]): Promise<readonly Ended[]> {
-    return startChildren(this.#tx, this.#parts, this.#row, [run], this.children);
+    return startChildren(this.#tx, this.#dependencies, this.#row, [run], this.children);
   }
 
   #packed({ entry, step, branch }: WorkAddress): { step: number; branch: number | undefined } {
