@@ -200,7 +200,10 @@ describe("a retry without decisions", () => {
       `select result::json -> 'accept' ->> 'step' as step from baton.job_finished where run_id = $1`,
       [id],
     );
-    assert.match(pause?.reason ?? "", new RegExp(`: baton runs retry ${id} --happened alert$`));
+    assert.match(
+      pause?.reason ?? "",
+      new RegExp(`: baton runs retry ${id} --happened alert --repair-count 1$`),
+    );
     assert.ok(rows.some(({ step }) => step === "alert"));
   });
 

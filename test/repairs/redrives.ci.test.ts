@@ -110,7 +110,13 @@ describe("the redrive of a job", () => {
 
     const plan = await client.planRedrive(dead.id);
 
-    assert.deepEqual(plan, { steps: [], stepCount: 0, isKnown: true, warnings: [] });
+    assert.deepEqual(plan, {
+      steps: [],
+      stepCount: 0,
+      isKnown: true,
+      warnings: [],
+      repairCount: 0,
+    });
     const holder = await client.enqueue(failing, "No.", { uniqueKey: "one", delayMs: 3_600_000 });
     await assert.rejects(client.planRedrive(dead.id), { code: "unique_conflict" });
     await assert.rejects(client.planRedrive(holder.id), { code: "job_not_dead" });

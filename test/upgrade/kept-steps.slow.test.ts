@@ -11,7 +11,7 @@ import { aStage } from "../stage.ts";
 import { Release, TODAY, WAIT } from "./release.ts";
 
 describe("a rollback of servers to 0.4", { skip: await missingHistory(TODAY, "60945079") }, () => {
-  it("starts no step behind a kept one early, and the run goes on after the upgrade", async (t) => {
+  it("starts no step behind a kept one early, and the run goes on by itself after the upgrade", async (t) => {
     const stage = aStage(t);
     const release = await Release.build(stage, "60945079");
     const settings = {
@@ -70,7 +70,7 @@ describe("a rollback of servers to 0.4", { skip: await missingHistory(TODAY, "60
     await until(async () => (await stepOf("charge"))?.state === "succeeded");
     assert.match((await stepOf("label"))?.error?.message ?? "", /baton runs resume/);
     await server.replace(TODAY);
-    await runs.resume(id);
+    await until(async () => (await runs.get(id)).state !== "running");
     assert.equal((await runs.wait(id)).state, "succeeded");
     assert.deepEqual(effects, ["charge", "label", "refund", "charge", "ship label-1"]);
   });

@@ -47,6 +47,7 @@ import type { Calendars, Schedules } from "./schedules/schedules.ts";
 import type { Durations } from "./time/duration.ts";
 import type { ConnectionOptions } from "./transport/connection.ts";
 import type { RunTokens } from "./workflows/run-tokens.ts";
+import type { RedriveOptions } from "./workflows/step-decisions.ts";
 import type { RetryPlan } from "./workflows/run-triage.ts";
 import type { Runs } from "./workflows/runs.ts";
 import type { Workflows } from "./workflows/workflows.ts";
@@ -176,10 +177,11 @@ export interface Client {
   watch(filter?: JobFilter, options?: WatchOptions): AsyncIterable<JobEvent>;
   /** Cancels up to `limit` unfinished jobs that match. */
   cancelMany(filter: JobFilter, options?: CancelManyOptions): Promise<CancelManyResult>;
-  /** Puts a dead job back to its queue with fresh attempts. @throws BatonError job_not_found, job_not_dead */
+  /** Puts a dead job back to its queue with fresh attempts. @throws BatonError job_not_found, job_not_dead; change_refused if its run refuses */
   redrive(id: string): Promise<void>;
+  redrive(id: string, options: RedriveOptions): Promise<void>;
   /** What `redrive` would run now in the job's run, and its warnings. It changes nothing. @throws BatonError the errors of `redrive` */
-  planRedrive(id: string): Promise<RetryPlan>;
+  planRedrive(id: string, options?: RedriveOptions): Promise<RetryPlan>;
   /** Puts up to `limit` dead jobs that match back to their queues. */
   redriveMany(filter: JobFilter, options?: LimitOption): Promise<RedriveManyResult>;
   readonly bulkChanges: BulkChanges;

@@ -4,7 +4,7 @@ import { makeKeys, makeRoles, toIdentity, type IdentityView } from "./access/acc
 import { makeAudit } from "./access/audit.ts";
 import { makeAppEvents, makeEmit } from "./app-events/app-events.ts";
 import { checkedUnder, checkingUnder, defaultsOf, withDefaults } from "./base/defaults.ts";
-import { lacksDefinition } from "./base/errors.ts";
+import { BatonError, lacksDefinition } from "./base/errors.ts";
 import {
   CALL_TIMEOUT_MS_DEFAULT,
   CONNECT_TIMEOUT_MS_DEFAULT,
@@ -107,6 +107,7 @@ import { resolveConnection } from "./transport/connection.ts";
 import { openServices, type Calls, type Services } from "./transport/services.ts";
 import { callUnary, type UnaryMethod, type UnaryOptions } from "./transport/unary.ts";
 import { makeRunTokens } from "./workflows/run-tokens.ts";
+import { toRedriveChecks, type RedriveOptions } from "./workflows/step-decisions.ts";
 import type { RetryPlan } from "./workflows/run-triage.ts";
 import { makeRuns, makeWorkflows } from "./workflows/workflows.ts";
 import { makeStreams } from "./streams/streams.ts";
@@ -498,13 +499,25 @@ export class BatonClient implements Client {
     return this.#call(this.#services.jobs.cancel, request, this.#once);
   }
 
-  async redrive(id: string): Promise<void> {
-    const request = { jobId: id, filter: undefined, limit: undefined };
-    await this.#call(this.#services.jobs.redrive, request, this.#once);
+  async redrive(id: string, options?: RedriveOptions): Promise<void> {
+    const { jobs } = this.#services;
+    const checks = toRedriveChecks(this.#services, options);
+    const request = { jobId: id, filter: undefined, limit: undefined, ...checks };
+    if ((checks.requireDecisions ?? checks.repairCount) !== undefined) {
+      try {
+        return void (await this.#call(jobs.redriveChecked, request, this.#once));
+      } catch (error) {
+        // A server of 0.4 cannot make the checks. A job without a run needs none, so that server may still redrive it.
+        const isOldServer = error instanceof BatonError && error.code === "route_not_found";
+        if (!isOldServer || (await this.getJob(id)).runId !== undefined) throw error;
+      }
+    }
+    await this.#call(jobs.redrive, request, this.#once);
   }
 
-  async planRedrive(id: string): Promise<RetryPlan> {
-    return toView(await this.#ask(this.#services.runs.planRedrive, { jobId: id }));
+  async planRedrive(id: string, options?: RedriveOptions): Promise<RetryPlan> {
+    const request = { jobId: id, ...toRedriveChecks(this.#services, options) };
+    return toView(await this.#ask(this.#services.runs.planRedrive, request));
   }
 
   async redriveMany(filter: JobFilter, options: LimitOption = {}): Promise<RedriveManyResult> {

@@ -270,7 +270,7 @@ export type {
   RunTriage,
   WaitingApproval,
 } from "./workflows/run-triage.ts";
-export type { RetryOptions, RetryDecision } from "./workflows/step-decisions.ts";
+export type { RedriveOptions, RetryOptions, RetryDecision } from "./workflows/step-decisions.ts";
 export type { RunToken, RunTokenOptions, RunTokens, TokenKey } from "./workflows/run-tokens.ts";
 export type { RunFilter } from "./workflows/run-filter.ts";
 export type { FunctionCheck } from "./workflows/workflow-views.ts";

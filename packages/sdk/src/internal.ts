@@ -47,7 +47,7 @@ export {
   owedCompensations,
   unresolvedSteps,
 } from "./portable/step-effects.ts";
-export { RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";
+export { COUNTED_REPAIRS, RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";
 export { issueText } from "./base/issue-text.ts";
 export { BatonError } from "./base/errors.ts";
 export { DEFAULTS, defaultsOf, versioned, withDefaults } from "./base/defaults.ts";

@@ -9,6 +9,7 @@ import type {
   JobWithAttempts,
   Limit,
   LogLine,
+  RetryPlan,
   Home,
   Namespace,
   Pause,
@@ -304,7 +305,12 @@ const post = (path: string, body: object = {}) =>
 
 export const cancelJob = (id: string, reason: string | undefined) =>
   post(`jobs/${encodeURIComponent(id)}/cancel`, { reason });
-export const redriveJob = (id: string) => post(`jobs/${encodeURIComponent(id)}/redrive`);
+/** The redrive of a run's job is refused if a retry would need decisions, or if another repair follows its plan. */
+export async function redriveJob(id: string): Promise<string> {
+  const path = `jobs/${encodeURIComponent(id)}/redrive`;
+  const { repairCount } = await get<RetryPlan>(`${path}-plan`);
+  return post(path, { requireDecisions: true, repairCount });
+}
 export const skipJob = (id: string) => post(`jobs/${encodeURIComponent(id)}/skip`);
 
 /** Everything that is paused. */

@@ -167,7 +167,7 @@ export type RunChange =
       readonly force?: true | undefined;
     }
   | { readonly kind: "resume" }
-  | (Repair & { readonly decisions?: Decisions })
+  | (Repair & { readonly decisions?: Decisions; readonly repairCount: number })
   | { readonly kind: "restart"; readonly input: string | undefined }
   | { readonly kind: "undo" | "dismiss"; readonly step: string }
   | {
@@ -189,14 +189,20 @@ export function changeRun(id: string, change: RunChange): Promise<string> {
     case "resume":
       return post(change.kind);
     case "retry":
-      return post(change.kind, bodyWithDecisions({}, change.decisions));
+      return post(
+        change.kind,
+        bodyWithDecisions({ repairCount: change.repairCount }, change.decisions),
+      );
     case "restart":
       return post("restart", inputBody(change.input));
     case "rerun":
     case "skip":
       return post(
         `steps/${encodeURIComponent(change.step)}/${change.kind}`,
-        withInput(bodyWithDecisions({}, change.decisions), change.input),
+        withInput(
+          bodyWithDecisions({ repairCount: change.repairCount }, change.decisions),
+          change.input,
+        ),
       );
     case "undo":
     case "dismiss":

@@ -968,7 +968,7 @@ export type RetryPlan = {
     /** Its effect was undone, so it takes effect again. */
     readonly isNewKey: boolean;
     /** Why it needs a decision. */
-    readonly danger: "in_doubt" | "outdated" | "numbered" | "reaction" | "maybe_reversed" | null;
+    readonly danger: "in_doubt" | "outdated" | "numbered" | "reaction" | "maybe_reversed" | "running" | null;
     /** Of a step that needs a decision. false: it is in doubt. */
     readonly hasSucceeded: boolean | null;
   })[];
@@ -978,6 +978,8 @@ export type RetryPlan = {
   readonly isKnown: boolean;
   /** Dangers that need no decision. The retry adds them to the run. */
   readonly warnings: readonly (string)[];
+  /** How many repairs the run has accepted. Send it with the repair, so that the repair applies at most once. */
+  readonly repairCount: number;
 };
 
 /** Work of one kind that needs a person. */

@@ -3,7 +3,14 @@
 export const ANSWERS = ["happened", "not_happened", "again"] as const;
 export type Answer = (typeof ANSWERS)[number];
 
-export const DANGERS = ["in_doubt", "outdated", "numbered", "reaction", "maybe_reversed"] as const;
+export const DANGERS = [
+  "in_doubt",
+  "outdated",
+  "numbered",
+  "reaction",
+  "maybe_reversed",
+  "running",
+] as const;
 export type Danger = (typeof DANGERS)[number];
 
 export const DANGER_TEXTS: Readonly<
@@ -32,5 +39,10 @@ export const DANGER_TEXTS: Readonly<
     fact: "A step that ran after the failure, such as a refund, may have reversed it.",
     advice:
       'Answer "happened" only if its effect still holds. If it was released or refunded, answer "not happened": the step then runs again.',
+  },
+  running: {
+    fact: "It is running, and may take effect even if it is stopped.",
+    advice:
+      'Wait for its end if you can. Otherwise look it up at its service. A rerun takes the answer "again" or "not happened", and a skip takes "happened" or "not happened".',
   },
 };

@@ -8,7 +8,7 @@ import { refuseEmpty } from "../jobs/filter.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import { toWireRunFilter, type RunFilter } from "./run-filter.ts";
-import { toWireDecisions, type RetryOptions } from "./step-decisions.ts";
+import { repairCountOf, toWireDecisions, type RetryOptions } from "./step-decisions.ts";
 import { toStepDetails } from "./workflow-message.ts";
 import type { StepDetails } from "./workflow-views.ts";
 
@@ -101,10 +101,13 @@ export function makeRunTriage({
     return allChanges((cursor) => once(runs.moveMany, { filter, to, isDryRun, cursor }));
   };
   const planning =
-    (kind: "rerun" | "skip") =>
+    (kind: "retry" | "rerun" | "skip") =>
     async (runId: string, step: string, options?: RetryOptions): Promise<RetryPlan> => {
       const decisions = await toWireDecisions(services, options);
-      return toView(await ask(runs.planRepair, { runId, kind, step, input: "", decisions }));
+      const repairCount = repairCountOf(options);
+      return toView(
+        await ask(runs.planRepair, { runId, kind, step, input: "", decisions, repairCount }),
+      );
     };
   return {
     count: async (filter = {}) => toView(await ask(runs.count, { filter: strictFilter(filter) })),
@@ -115,9 +118,14 @@ export function makeRunTriage({
     history: async (runId) => toView(await ask(runs.getHistory, { runId })),
     step: async (runId, step) => toStepDetails(await ask(runs.getStep, { runId, step }), parseJson),
     planRetry: async (runId, options) =>
-      toView(
-        await ask(runs.planRetry, { runId, decisions: await toWireDecisions(services, options) }),
-      ),
+      repairCountOf(options) !== undefined
+        ? planning("retry")(runId, "", options)
+        : toView(
+            await ask(runs.planRetry, {
+              runId,
+              decisions: await toWireDecisions(services, options),
+            }),
+          ),
     planRerun: planning("rerun"),
     planSkip: planning("skip"),
     undo: async (runId, step) => void (await once(runs.undo, { runId, step })),

@@ -17,9 +17,36 @@ export interface RetryDecision {
   readonly result?: unknown;
 }
 
-export interface RetryOptions {
+export interface RedriveOptions {
+  /** The `repairCount` of a plan. The call is refused if the run has accepted another repair since, so a repeated call cannot apply twice. */
+  readonly repairCount?: number | undefined;
+}
+
+export interface RetryOptions extends RedriveOptions {
   /** About the steps whose effects the retry could repeat or lose. Without them, it is refused, or in some cases warns: see docs/troubleshooting.md#retry. */
   readonly decisions?: readonly RetryDecision[] | undefined;
+}
+
+/** The largest number of the wire's `int32`. */
+const REPAIR_COUNT_MAX = 2 ** 31 - 1;
+
+/** @throws BatonError invalid_argument */
+export function repairCountOf(options: RedriveOptions | undefined): number | undefined {
+  const count = options?.repairCount;
+  if (count !== undefined && !(Number.isInteger(count) && count >= 0 && count <= REPAIR_COUNT_MAX))
+    refuse(`repairCount must be the repairCount of a plan, got ${shown(count)}`);
+  return count;
+}
+
+/** What a redrive asks the job's run to check. @throws BatonError invalid_argument */
+export function toRedriveChecks(
+  { connection }: Pick<Services, "connection">,
+  options: RedriveOptions | undefined,
+): Omit<wire.PlanRedriveRequest, "jobId"> {
+  // `ids.map(client.redrive)` passes an index.
+  if (typeof options === "object" && options !== null) checkOptionNames(options, ["repairCount"]);
+  const requireDecisions = defaultsOf(connection).asksBeforeRetry || undefined;
+  return { requireDecisions, repairCount: repairCountOf(options) };
 }
 
 /** Their results are sealed as other payloads are. @throws BatonError invalid_argument */
@@ -31,7 +58,7 @@ export async function toWireDecisions(
   const none = defaultsOf(connection).asksBeforeRetry ? { items: [] } : undefined;
   // `ids.map(runs.retry)` passes an index.
   if (typeof options !== "object") return none;
-  checkOptionNames(options, ["decisions"]);
+  checkOptionNames(options, ["decisions", "repairCount"]);
   const { decisions = [] } = options;
   if (!Array.isArray(decisions)) refuse(`decisions must be a list, got ${shown(decisions)}`);
   const items = await Promise.all(

@@ -45,7 +45,7 @@ import {
   type WaitOptions,
 } from "./run-handle.ts";
 import { makeRunTriage } from "./run-triage.ts";
-import { toWireDecisions, type RetryOptions } from "./step-decisions.ts";
+import { repairCountOf, toWireDecisions, type RetryOptions } from "./step-decisions.ts";
 import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import { validatedInput } from "./workflow-input.ts";
@@ -347,23 +347,26 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     },
     retry: async (runId: string, options?: RetryOptions) => {
       const decisions = await toWireDecisions(services, options);
-      await once(decisions === undefined ? runs.retry : runs.retryDecided, { runId, decisions });
+      const repairCount = repairCountOf(options);
+      // An older server lacks the method for the fields that it would ignore.
+      const unchecked = decisions === undefined ? runs.retry : runs.retryDecided;
+      const method = repairCount === undefined ? unchecked : runs.retryChecked;
+      await once(method, { runId, decisions, repairCount });
     },
     rerun: async (runId, step, input, options) => {
       const text = input === undefined ? "" : jsonText("input", input);
       const decisions = await toWireDecisions(services, options);
-      const method = decisions === undefined ? runs.rerun : runs.rerunDecided;
-      await values.sendOne({ runId, step, input: text, decisions }, (sealed) =>
+      const repairCount = repairCountOf(options);
+      const method = (decisions ?? repairCount) === undefined ? runs.rerun : runs.rerunDecided;
+      await values.sendOne({ runId, step, input: text, decisions, repairCount }, (sealed) =>
         once(method, sealed),
       );
     },
     skip: async (runId, step, options) => {
       const decisions = await toWireDecisions(services, options);
-      await once(decisions === undefined ? runs.skip : runs.skipDecided, {
-        runId,
-        step,
-        decisions,
-      });
+      const repairCount = repairCountOf(options);
+      const method = (decisions ?? repairCount) === undefined ? runs.skip : runs.skipDecided;
+      await once(method, { runId, step, decisions, repairCount });
     },
     approvalLink: async (runId, step) => (await ask(runs.getApprovalLink, { runId, step })).url,
   };

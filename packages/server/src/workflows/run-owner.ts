@@ -43,9 +43,13 @@ export function runOwner(dependencies: RunDependencies): JobOwner {
         ended.flatMap((job) => toHappening(job, doubts)),
       );
     },
-    redrive: (db, namespaceId, owner, by) => {
+    redrive: (db, namespaceId, owner, by, checks) => {
       assert(owner.kind === "run");
-      return redriveStep({ db, dependencies, namespaceId, runId: owner.id }, owner, by);
+      return redriveStep(
+        { db, dependencies, namespaceId, runId: owner.id },
+        { ...owner, ...checks },
+        by,
+      );
     },
   };
 }

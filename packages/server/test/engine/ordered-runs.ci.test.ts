@@ -68,7 +68,10 @@ describe("an ordered key whose job of a run has died", () => {
         },
         (ctx) => call(ctx, "fee"),
       );
-      assert.equal((await account.holdOfStranger())?.command, `baton runs retry ${id}`);
+      assert.equal(
+        (await account.holdOfStranger())?.command,
+        `baton runs retry ${id} --repair-count 0`,
+      );
       account.isFunded = true;
 
       await baton.client.runs.retry(id);

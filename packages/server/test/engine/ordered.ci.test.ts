@@ -154,7 +154,7 @@ describe("an ordered limit", () => {
     await work(played, 1);
     assert.equal(
       (await holdOf(later))?.command,
-      `baton runs retry ${runId} --namespace ${namespace}`,
+      `baton runs retry ${runId} --repair-count 0 --namespace ${namespace}`,
     );
     await operations.runRetry(runId);
     assert.equal((await work(played, 3))[2], later);

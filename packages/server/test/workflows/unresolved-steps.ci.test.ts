@@ -239,6 +239,7 @@ describe("the retry of a Conductor execution", () => {
       steps: [],
       stepCount: 0,
       isKnown: false,
+      repairCount: 0,
       warnings: [],
     });
 

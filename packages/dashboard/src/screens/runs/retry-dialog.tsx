@@ -32,7 +32,10 @@ export function RetryDialog({ runId, repair, onClose }: RetryDialogProps) {
   const [decisions, setDecisions] = useState<Decisions>(new Map());
   const retry = useChangeRun(runId);
   // It stays open after a refusal, so that the answers are not lost.
-  const confirm = () => retry.mutate({ ...repair, decisions }, { onSuccess: onClose });
+  const confirm = () => {
+    if (data !== undefined)
+      retry.mutate({ ...repair, decisions, repairCount: data.repairCount }, { onSuccess: onClose });
+  };
   const questions = data?.steps.filter(({ action }) => action === "decide") ?? [];
   return (
     <Dialog

@@ -31,10 +31,10 @@ export function StepActions({ run, step }: { readonly run: Run; readonly step: R
   // Most repairs need no decision, and go ahead without a second dialog.
   const check = useMutation({
     mutationFn: async (repair: Repair) => {
-      const { steps, warnings } = await queries.query(repairPlan(runId, repair));
+      const { steps, warnings, repairCount } = await queries.query(repairPlan(runId, repair));
       if (mayRepeatUndone || warnings.length > 0 || steps.some(({ action }) => action === "decide"))
         setDoubted(repair);
-      else mutate(repair);
+      else mutate({ ...repair, repairCount });
     },
   });
   const fault = check.error ?? error;

@@ -33,6 +33,11 @@ const DANGER_LABELS: Readonly<Partial<Record<Danger, Partial<typeof LABELS>>>> =
     not_happened: "Not happened: it had no effect, so run it if the run comes to it",
     again: "Again: run it if the run comes to it, as after another failure",
   },
+  running: {
+    happened: "Happened: stop it and skip it (only for a skip)",
+    not_happened: "Not happened: it has had no effect, so stop it",
+    again: "Again: run it, even if that repeats its effect (only for a rerun)",
+  },
 };
 
 function choicesFor(danger: Danger): readonly (readonly [string, string])[] {

@@ -71,9 +71,10 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
   const newInput = (input: string): string | undefined =>
     input === "" ? undefined : checkedJson("input", input, payloadBytesMax).text;
   const rerun = (
-    { runId, step, input, decisions }: RerunStepRequest,
+    { runId, step, input, decisions, repairCount }: RerunStepRequest,
     operations: Operations,
-  ): Promise<void> => operations.runRerun(runId, step, newInput(input), decisionsOf(decisions));
+  ): Promise<void> =>
+    operations.runRerun(runId, step, newInput(input), decisionsOf(decisions), repairCount);
   const startMany = async (
     { runs }: StartRunsRequest,
     operations: Operations,
@@ -172,6 +173,7 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       },
       retry,
       retryDecided: retry,
+      retryChecked: retry,
       planRetry: ({ runId, decisions }, operations) =>
         operations.runRetryPlan(runId, decisionsOf(decisions)),
       undo: ({ runId, step }, operations) => operations.runUndo(runId, step),
@@ -180,12 +182,12 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       rerunDecided: rerun,
       skip,
       skipDecided: skip,
-      planRepair: ({ runId, kind, step, input, decisions }, operations) =>
+      planRepair: ({ runId, kind, step, input, decisions, repairCount }, operations) =>
         operations.runRepairPlan(runId, {
-          ...{ kind: memberOf(REPAIR_KINDS, kind), step },
+          ...{ kind: memberOf(REPAIR_KINDS, kind), step, repairCount },
           ...{ input: newInput(input), decisions: decisionsOf(decisions) },
         }),
-      planRedrive: ({ jobId }, operations) => operations.redrivePlan(jobId),
+      planRedrive: ({ jobId, ...checks }, operations) => operations.redrivePlan(jobId, checks),
       listApprovals: (request, operations) => operations.approvalList(request),
       listRecords: async ({ runId, revision, code }, operations) => {
         const page = await operations.stepRecordList(runId, revision, code?.templates);
@@ -216,12 +218,18 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
   );
 }
 
-function retry({ runId, decisions }: RetryRunRequest, operations: Operations): Promise<void> {
-  return operations.runRetry(runId, decisionsOf(decisions));
+function retry(
+  { runId, decisions, repairCount }: RetryRunRequest,
+  operations: Operations,
+): Promise<void> {
+  return operations.runRetry(runId, decisionsOf(decisions), repairCount);
 }
 
-function skip({ runId, step, decisions }: SkipStepRequest, operations: Operations): Promise<void> {
-  return operations.runSkip(runId, step, decisionsOf(decisions));
+function skip(
+  { runId, step, decisions, repairCount }: SkipStepRequest,
+  operations: Operations,
+): Promise<void> {
+  return operations.runSkip(runId, step, decisionsOf(decisions), repairCount);
 }
 
 function decisionsOf(given: RetryRunRequest["decisions"]): readonly GivenDecision[] | undefined {

@@ -298,6 +298,7 @@ function fullOperations(): Operations {
       steps: [{ step: "a", action: "run", isNewKey: false }],
       stepCount: 1,
       isKnown: true,
+      repairCount: 0,
       warnings: [],
     }),
     runGet: async () => aRunView(),

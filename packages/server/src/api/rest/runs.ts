@@ -37,7 +37,7 @@ import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 import { runJson } from "./run-json.ts";
 import { REPAIR_KINDS } from "../../workflows/runs/domain/retry-plan.ts";
-import { decisions, decisionsOf } from "./repairs/decisions.ts";
+import { decisions, decisionsOf, repairCount } from "./repairs/decisions.ts";
 
 const Started = Type.Object({
   runId: Type.String({ format: "uuid" }),
@@ -283,10 +283,15 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     operationId: "retryRun",
     summary: "Retries a run's failed and cancelled steps and their downstream steps",
     calls: ["runRetry"],
-    body: closed({ decisions }),
+    body: closed({ decisions, repairCount }),
     isBodyOptional: true,
     response: done,
-    handler: (request) => request.operations.runRetry(request.params.id, decisionsOf(request)),
+    handler: (request) =>
+      request.operations.runRetry(
+        request.params.id,
+        decisionsOf(request),
+        request.body.repairCount,
+      ),
   });
 
   route("GET /runs/:id/retry-plan", {
@@ -308,6 +313,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       step: optional(Type.String({ description: "Of a rerun or a skip." })),
       input: Type.Optional(Type.Unknown({ description: "Of a rerun." })),
       decisions,
+      repairCount,
     }),
     response: { 200: viewOf(RetryPlan), ...refusals(400, 404, 409) },
     handler: (request) =>
@@ -316,6 +322,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         step: request.body.step ?? undefined,
         input: memberText(request, "input"),
         decisions: decisionsOf(request),
+        repairCount: request.body.repairCount,
       }),
   });
 
@@ -375,6 +382,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     body: closed({
       input: Type.Optional(Type.Unknown({ description: "Overrides the step's input." })),
       decisions,
+      repairCount,
     }),
     isBodyOptional: true,
     response: done,
@@ -384,6 +392,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         request.params.step,
         memberText(request, "input"),
         decisionsOf(request),
+        request.body.repairCount,
       ),
   });
 
@@ -403,11 +412,16 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     operationId: "skipStep",
     summary: "Skips a step, as if it had succeeded without an output",
     calls: ["runSkip"],
-    body: closed({ decisions }),
+    body: closed({ decisions, repairCount }),
     isBodyOptional: true,
     response: done,
     handler: (request) =>
-      request.operations.runSkip(request.params.id, request.params.step, decisionsOf(request)),
+      request.operations.runSkip(
+        request.params.id,
+        request.params.step,
+        decisionsOf(request),
+        request.body.repairCount,
+      ),
   });
 }
 

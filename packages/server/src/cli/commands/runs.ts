@@ -5,7 +5,13 @@ import { Command } from "commander";
 
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { onlyApproval } from "../find-approval.ts";
-import { decisionsOf, withDecisionOptions, type DecisionFlags } from "../input/decision-options.ts";
+import {
+  decisionsOf,
+  withDecisionOptions,
+  withRepairCount,
+  type DecisionFlags,
+  type RepairCountFlags,
+} from "../input/decision-options.ts";
 import { readText, STDIN } from "../input/input.ts";
 import { optionsOfFlags, withOptionFlags } from "../input/option-flags.ts";
 import { parseDuration, parseInteger } from "../input/option-values.ts";
@@ -263,12 +269,12 @@ function approvalLinkCommand(): Command {
     });
 }
 
-interface RepairFlags extends ClientFlags, DecisionFlags {
+interface RepairFlags extends ClientFlags, DecisionFlags, RepairCountFlags {
   readonly dryRun?: true;
 }
 
 function withRepair(command: string, description: string): Command {
-  return withDecisionOptions(withRun(command, description)).option(
+  return withRepairCount(withDecisionOptions(withRun(command, description))).option(
     "--dry-run",
     "show what would run, under which keys, and which steps need a decision",
   );
@@ -279,7 +285,7 @@ function retryCommand(): Command {
     "retry",
     "Retries a run's failed and cancelled steps and their downstream steps.",
   ).action((run: string, flags: RepairFlags) => {
-    const options = { decisions: decisionsOf(flags) };
+    const options = { decisions: decisionsOf(flags), repairCount: flags.repairCount };
     return flags.dryRun
       ? showPlan("retry", flags, (client) => client.runs.planRetry(run, options))
       : repair("retry", run, undefined, flags, (client) => client.runs.retry(run, options));
@@ -328,7 +334,7 @@ function rerunCommand(): Command {
     .argument("[input]", "JSON that replaces the step's input")
     .action((run: string, step: string, text: string | undefined, flags: RepairFlags) => {
       const input = text === undefined ? undefined : parseJsonText(text, "the input");
-      const options = { decisions: decisionsOf(flags) };
+      const options = { decisions: decisionsOf(flags), repairCount: flags.repairCount };
       return flags.dryRun
         ? showPlan("rerun", flags, (client) => client.runs.planRerun(run, step, options))
         : repair("rerun", run, step, flags, (client) =>
@@ -341,7 +347,7 @@ function skipCommand(): Command {
   return withRepair("skip", "Skips a step, as if it had succeeded without an output.")
     .argument("<step>", "name of the step")
     .action((run: string, step: string, flags: RepairFlags) => {
-      const options = { decisions: decisionsOf(flags) };
+      const options = { decisions: decisionsOf(flags), repairCount: flags.repairCount };
       return flags.dryRun
         ? showPlan("skip", flags, (client) => client.runs.planSkip(run, step, options))
         : repair("skip", run, step, flags, (client) => client.runs.skip(run, step, options));

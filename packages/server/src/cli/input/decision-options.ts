@@ -2,6 +2,7 @@
 import type { RetryDecision } from "@baton/sdk";
 import type { Command } from "commander";
 
+import { parseInteger } from "./option-values.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { CliError } from "../../base/shell/cli-error.ts";
 
@@ -27,6 +28,19 @@ export function withDecisionOptions(command: Command): Command {
     .option("--not-happened <step>", "it has no effect, or no longer, so it runs", collect)
     .option("--again <step>", "it runs, even if that repeats its effect", collect)
     .option("--require-decisions", "refuse a repair that would only warn of undecided steps");
+}
+
+export interface RepairCountFlags {
+  readonly repairCount?: number;
+}
+
+/** For the repair of one run. */
+export function withRepairCount(command: Command): Command {
+  return command.option(
+    "--repair-count <n>",
+    "as the dry run prints it; refused if the run has accepted another repair since",
+    parseInteger(0, 2 ** 31 - 1),
+  );
 }
 
 export function decisionsOf({

@@ -37,13 +37,14 @@ interface Target {
   /** The first ones of its retry. */
   readonly steps?: readonly object[];
   readonly warnings?: readonly string[];
+  readonly repairCount?: number;
 }
 
 interface Action {
   /** Those that it applies to. */
   readonly states: readonly string[];
   readonly read: (client: Client, id: string) => Promise<Target>;
-  readonly apply: (client: Client, id: string) => Promise<unknown>;
+  readonly apply: (client: Client, id: string, planned: Target) => Promise<unknown>;
 }
 
 interface Plan {
@@ -85,11 +86,13 @@ function retrying(given: z.infer<typeof Decisions>): Action {
       return {
         ...run,
         steps,
+        repairCount: plan.repairCount,
         ...(plan.warnings.length > 0 && { warnings: plan.warnings }),
         ...(steps.some(({ action }) => action === "decide") && { refusal }),
       };
     },
-    apply: (client, id) => client.runs.retry(id, { decisions: decisionsOf(id) }),
+    apply: (client, id, { repairCount }) =>
+      client.runs.retry(id, { decisions: decisionsOf(id), repairCount }),
   };
 }
 
@@ -158,7 +161,7 @@ async function change(
   if (now.finishedAt !== planned.finishedAt)
     return { ...now, refusal: "It has run again since the plan." };
   signal.throwIfAborted();
-  return action.apply(client, now.id).then(
+  return action.apply(client, now.id, planned).then(
     () => now,
     (error: unknown) => refused(now.id, error),
   );

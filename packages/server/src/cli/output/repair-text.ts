@@ -35,21 +35,22 @@ const PLAN_COLUMNS: readonly Column<PlannedStep>[] = [
 
 /** @param command retry, rerun, skip or redrive */
 export function retryPlanText(
-  { steps, stepCount, isKnown, warnings }: RetryPlan,
+  { steps, stepCount, isKnown, warnings, repairCount }: RetryPlan,
   command = "retry",
 ): string {
+  const hint = `Add --repair-count ${repairCount} to the ${command}. It is then refused if the run accepts another repair first, or if you send it twice.`;
   if (!isKnown)
-    return `A ${command} would be accepted. Executions of Conductor do not list its steps.`;
+    return `A ${command} would be accepted. Executions of Conductor do not list its steps.\n\n${hint}`;
   const plan =
     stepCount === 0
       ? `A ${command} would repeat no step.`
       : partText(PLAN_COLUMNS, steps, stepCount) + dangersText(steps, command);
-  return [plan, ...warnings.map((text) => `Warning: ${printable(text)}`)].join("\n\n");
+  return [plan, ...warnings.map((text) => `Warning: ${printable(text)}`), hint].join("\n\n");
 }
 
 function actionText({ action, isNewKey, danger, hasSucceeded }: PlannedStep): string {
   if (danger === undefined) return isNewKey ? `${action}, new key` : action;
-  return `${action}: ${danger}${hasSucceeded === true || danger === "in_doubt" ? "" : ", in doubt"}`;
+  return `${action}: ${danger}${hasSucceeded === true || danger === "in_doubt" || danger === "running" ? "" : ", in doubt"}`;
 }
 
 function dangersText(steps: readonly PlannedStep[], command: string): string {

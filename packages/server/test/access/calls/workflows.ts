@@ -367,6 +367,7 @@ export const WORKFLOW_CASES = {
       rest("POST /api/v1/runs/{id}/retry", inRun("failed")),
       rpc(RunServiceService.retry, ofRun("failed", {})),
       rpc(RunServiceService.retryDecided, ofRun("failed", {})),
+      rpc(RunServiceService.retryChecked, ofRun("failed", {})),
     ],
     renew: another("failed"),
   },

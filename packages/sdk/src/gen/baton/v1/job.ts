@@ -599,7 +599,15 @@ export interface RedriveRequest {
     | JobFilter
     | undefined;
   /** For a filter: 1 to 10,000, default 1,000. */
-  limit?: number | undefined;
+  limit?:
+    | number
+    | undefined;
+  /** For one job of a run: refuse the redrive if a retry of the run would need decisions. */
+  requireDecisions?:
+    | boolean
+    | undefined;
+  /** For one job of a run, from a plan. The redrive is refused if the run has accepted another repair since. */
+  repairCount?: number | undefined;
 }
 
 export interface RedriveResponse {
@@ -5065,7 +5073,7 @@ export const CancelResponse: MessageFns<CancelResponse> = {
 };
 
 function createBaseRedriveRequest(): RedriveRequest {
-  return { jobId: "", filter: undefined, limit: undefined };
+  return { jobId: "", filter: undefined, limit: undefined, requireDecisions: undefined, repairCount: undefined };
 }
 
 export const RedriveRequest: MessageFns<RedriveRequest> = {
@@ -5078,6 +5086,12 @@ export const RedriveRequest: MessageFns<RedriveRequest> = {
     }
     if (message.limit !== undefined) {
       writer.uint32(24).int32(message.limit);
+    }
+    if (message.requireDecisions !== undefined) {
+      writer.uint32(32).bool(message.requireDecisions);
+    }
+    if (message.repairCount !== undefined) {
+      writer.uint32(40).int32(message.repairCount);
     }
     return writer;
   },
@@ -5119,6 +5133,22 @@ export const RedriveRequest: MessageFns<RedriveRequest> = {
             message.limit = reader.int32();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.requireDecisions = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.repairCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5141,6 +5171,8 @@ export const RedriveRequest: MessageFns<RedriveRequest> = {
       ? JobFilter.fromPartial(object.filter)
       : undefined;
     message.limit = object.limit ?? undefined;
+    message.requireDecisions = object.requireDecisions ?? undefined;
+    message.repairCount = object.repairCount ?? undefined;
     return message;
   },
 };
@@ -5808,6 +5840,15 @@ export const JobServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** Redrive with `require_decisions` or `repair_count`. A server that would ignore them refuses it. */
+    redriveChecked: {
+      name: "RedriveChecked",
+      requestType: RedriveRequest as typeof RedriveRequest,
+      requestStream: false,
+      responseType: RedriveResponse as typeof RedriveResponse,
+      responseStream: false,
+      options: {},
+    },
     /**
      * One job: its present shape at once, again after each change, and the end of the stream after its final state.
      * A filter: each change of state of a matching job from now on, or from `after_sequence` on.
@@ -5998,6 +6039,16 @@ export const JobServiceService = {
     responseSerialize: (value: RedriveResponse): Buffer => Buffer.from(RedriveResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RedriveResponse => RedriveResponse.decode(value),
   },
+  /** Redrive with `require_decisions` or `repair_count`. A server that would ignore them refuses it. */
+  redriveChecked: {
+    path: "/baton.v1.JobService/RedriveChecked" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RedriveRequest): Buffer => Buffer.from(RedriveRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RedriveRequest => RedriveRequest.decode(value),
+    responseSerialize: (value: RedriveResponse): Buffer => Buffer.from(RedriveResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RedriveResponse => RedriveResponse.decode(value),
+  },
   /**
    * One job: its present shape at once, again after each change, and the end of the stream after its final state.
    * A filter: each change of state of a matching job from now on, or from `after_sequence` on.
@@ -6068,6 +6119,8 @@ export interface JobServiceServer extends UntypedServiceImplementation {
   cancel: handleUnaryCall<CancelRequest, CancelResponse>;
   /** Puts one dead job or, by filter, up to `limit` dead jobs back to their queues. */
   redrive: handleUnaryCall<RedriveRequest, RedriveResponse>;
+  /** Redrive with `require_decisions` or `repair_count`. A server that would ignore them refuses it. */
+  redriveChecked: handleUnaryCall<RedriveRequest, RedriveResponse>;
   /**
    * One job: its present shape at once, again after each change, and the end of the stream after its final state.
    * A filter: each change of state of a matching job from now on, or from `after_sequence` on.
@@ -6308,6 +6361,22 @@ export interface JobServiceClient extends Client {
     callback: (error: ServiceError | null, response: RedriveResponse) => void,
   ): ClientUnaryCall;
   redrive(
+    request: RedriveRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RedriveResponse) => void,
+  ): ClientUnaryCall;
+  /** Redrive with `require_decisions` or `repair_count`. A server that would ignore them refuses it. */
+  redriveChecked(
+    request: RedriveRequest,
+    callback: (error: ServiceError | null, response: RedriveResponse) => void,
+  ): ClientUnaryCall;
+  redriveChecked(
+    request: RedriveRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RedriveResponse) => void,
+  ): ClientUnaryCall;
+  redriveChecked(
     request: RedriveRequest,
     metadata: Metadata,
     options: Partial<CallOptions>,

@@ -502,7 +502,11 @@ export interface SignalRunResponse {
 
 export interface RetryRunRequest {
   runId: string;
-  decisions?: RetryDecisions | undefined;
+  decisions?:
+    | RetryDecisions
+    | undefined;
+  /** From a plan. The call is refused if the run has accepted another repair since. */
+  repairCount?: number | undefined;
 }
 
 export interface RetryDecisions {
@@ -535,6 +539,8 @@ export interface RetryPlan {
   isKnown: boolean;
   /** Dangers that need no decision. The retry adds them to the run. */
   warnings: string[];
+  /** How many repairs the run has accepted. Send it with the repair, so that the repair applies at most once. */
+  repairCount: number;
 }
 
 export interface PlannedStep {
@@ -549,7 +555,7 @@ export interface PlannedStep {
     | undefined;
   /** Its effect was undone, so it takes effect again. */
   isNewKey: boolean;
-  /** Why it needs a decision: in_doubt, outdated, numbered, reaction, maybe_reversed. */
+  /** Why it needs a decision: in_doubt, outdated, numbered, reaction, maybe_reversed, running. */
   danger?:
     | string
     | undefined;
@@ -636,7 +642,11 @@ export interface RerunStepRequest {
   step: string;
   /** JSON: a template in place of the step's own. Empty: its own. */
   input: string;
-  decisions?: RetryDecisions | undefined;
+  decisions?:
+    | RetryDecisions
+    | undefined;
+  /** From a plan. The call is refused if the run has accepted another repair since. */
+  repairCount?: number | undefined;
 }
 
 export interface PlanRepairRequest {
@@ -647,11 +657,18 @@ export interface PlanRepairRequest {
   step: string;
   /** Of a rerun. */
   input: string;
-  decisions?: RetryDecisions | undefined;
+  decisions?:
+    | RetryDecisions
+    | undefined;
+  /** From a plan. The call is refused if the run has accepted another repair since. */
+  repairCount?: number | undefined;
 }
 
 export interface PlanRedriveRequest {
   jobId: string;
+  /** As in RedriveRequest. */
+  requireDecisions?: boolean | undefined;
+  repairCount?: number | undefined;
 }
 
 export interface RerunStepResponse {
@@ -660,7 +677,11 @@ export interface RerunStepResponse {
 export interface SkipStepRequest {
   runId: string;
   step: string;
-  decisions?: RetryDecisions | undefined;
+  decisions?:
+    | RetryDecisions
+    | undefined;
+  /** From a plan. The call is refused if the run has accepted another repair since. */
+  repairCount?: number | undefined;
 }
 
 export interface SkipStepResponse {
@@ -5014,7 +5035,7 @@ export const SignalRunResponse: MessageFns<SignalRunResponse> = {
 };
 
 function createBaseRetryRunRequest(): RetryRunRequest {
-  return { runId: "", decisions: undefined };
+  return { runId: "", decisions: undefined, repairCount: undefined };
 }
 
 export const RetryRunRequest: MessageFns<RetryRunRequest> = {
@@ -5024,6 +5045,9 @@ export const RetryRunRequest: MessageFns<RetryRunRequest> = {
     }
     if (message.decisions !== undefined) {
       RetryDecisions.encode(message.decisions, writer.uint32(18).fork()).join();
+    }
+    if (message.repairCount !== undefined) {
+      writer.uint32(24).int32(message.repairCount);
     }
     return writer;
   },
@@ -5057,6 +5081,14 @@ export const RetryRunRequest: MessageFns<RetryRunRequest> = {
             message.decisions = RetryDecisions.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.repairCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5078,6 +5110,7 @@ export const RetryRunRequest: MessageFns<RetryRunRequest> = {
     message.decisions = (object.decisions !== undefined && object.decisions !== null)
       ? RetryDecisions.fromPartial(object.decisions)
       : undefined;
+    message.repairCount = object.repairCount ?? undefined;
     return message;
   },
 };
@@ -5329,7 +5362,7 @@ export const PlanRetryRequest: MessageFns<PlanRetryRequest> = {
 };
 
 function createBaseRetryPlan(): RetryPlan {
-  return { steps: [], stepCount: 0, isKnown: false, warnings: [] };
+  return { steps: [], stepCount: 0, isKnown: false, warnings: [], repairCount: 0 };
 }
 
 export const RetryPlan: MessageFns<RetryPlan> = {
@@ -5345,6 +5378,9 @@ export const RetryPlan: MessageFns<RetryPlan> = {
     }
     for (const v of message.warnings ?? []) {
       writer.uint32(34).string(v!);
+    }
+    if (message.repairCount !== 0) {
+      writer.uint32(40).int32(message.repairCount);
     }
     return writer;
   },
@@ -5394,6 +5430,14 @@ export const RetryPlan: MessageFns<RetryPlan> = {
             message.warnings.push(reader.string());
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.repairCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5415,6 +5459,7 @@ export const RetryPlan: MessageFns<RetryPlan> = {
     message.stepCount = object.stepCount ?? 0;
     message.isKnown = object.isKnown ?? false;
     message.warnings = object.warnings?.map((e) => e) || [];
+    message.repairCount = object.repairCount ?? 0;
     return message;
   },
 };
@@ -6336,7 +6381,7 @@ export const RestartRunResponse: MessageFns<RestartRunResponse> = {
 };
 
 function createBaseRerunStepRequest(): RerunStepRequest {
-  return { runId: "", step: "", input: "", decisions: undefined };
+  return { runId: "", step: "", input: "", decisions: undefined, repairCount: undefined };
 }
 
 export const RerunStepRequest: MessageFns<RerunStepRequest> = {
@@ -6352,6 +6397,9 @@ export const RerunStepRequest: MessageFns<RerunStepRequest> = {
     }
     if (message.decisions !== undefined) {
       RetryDecisions.encode(message.decisions, writer.uint32(34).fork()).join();
+    }
+    if (message.repairCount !== undefined) {
+      writer.uint32(40).int32(message.repairCount);
     }
     return writer;
   },
@@ -6401,6 +6449,14 @@ export const RerunStepRequest: MessageFns<RerunStepRequest> = {
             message.decisions = RetryDecisions.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.repairCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6424,12 +6480,13 @@ export const RerunStepRequest: MessageFns<RerunStepRequest> = {
     message.decisions = (object.decisions !== undefined && object.decisions !== null)
       ? RetryDecisions.fromPartial(object.decisions)
       : undefined;
+    message.repairCount = object.repairCount ?? undefined;
     return message;
   },
 };
 
 function createBasePlanRepairRequest(): PlanRepairRequest {
-  return { runId: "", kind: "", step: "", input: "", decisions: undefined };
+  return { runId: "", kind: "", step: "", input: "", decisions: undefined, repairCount: undefined };
 }
 
 export const PlanRepairRequest: MessageFns<PlanRepairRequest> = {
@@ -6448,6 +6505,9 @@ export const PlanRepairRequest: MessageFns<PlanRepairRequest> = {
     }
     if (message.decisions !== undefined) {
       RetryDecisions.encode(message.decisions, writer.uint32(42).fork()).join();
+    }
+    if (message.repairCount !== undefined) {
+      writer.uint32(48).int32(message.repairCount);
     }
     return writer;
   },
@@ -6505,6 +6565,14 @@ export const PlanRepairRequest: MessageFns<PlanRepairRequest> = {
             message.decisions = RetryDecisions.decode(reader, reader.uint32());
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.repairCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6529,18 +6597,25 @@ export const PlanRepairRequest: MessageFns<PlanRepairRequest> = {
     message.decisions = (object.decisions !== undefined && object.decisions !== null)
       ? RetryDecisions.fromPartial(object.decisions)
       : undefined;
+    message.repairCount = object.repairCount ?? undefined;
     return message;
   },
 };
 
 function createBasePlanRedriveRequest(): PlanRedriveRequest {
-  return { jobId: "" };
+  return { jobId: "", requireDecisions: undefined, repairCount: undefined };
 }
 
 export const PlanRedriveRequest: MessageFns<PlanRedriveRequest> = {
   encode(message: PlanRedriveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.jobId !== "") {
       writer.uint32(10).string(message.jobId);
+    }
+    if (message.requireDecisions !== undefined) {
+      writer.uint32(16).bool(message.requireDecisions);
+    }
+    if (message.repairCount !== undefined) {
+      writer.uint32(24).int32(message.repairCount);
     }
     return writer;
   },
@@ -6566,6 +6641,22 @@ export const PlanRedriveRequest: MessageFns<PlanRedriveRequest> = {
             message.jobId = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.requireDecisions = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.repairCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6584,6 +6675,8 @@ export const PlanRedriveRequest: MessageFns<PlanRedriveRequest> = {
   fromPartial<I extends Exact<DeepPartial<PlanRedriveRequest>, I>>(object: I): PlanRedriveRequest {
     const message = createBasePlanRedriveRequest();
     message.jobId = object.jobId ?? "";
+    message.requireDecisions = object.requireDecisions ?? undefined;
+    message.repairCount = object.repairCount ?? undefined;
     return message;
   },
 };
@@ -6632,7 +6725,7 @@ export const RerunStepResponse: MessageFns<RerunStepResponse> = {
 };
 
 function createBaseSkipStepRequest(): SkipStepRequest {
-  return { runId: "", step: "", decisions: undefined };
+  return { runId: "", step: "", decisions: undefined, repairCount: undefined };
 }
 
 export const SkipStepRequest: MessageFns<SkipStepRequest> = {
@@ -6645,6 +6738,9 @@ export const SkipStepRequest: MessageFns<SkipStepRequest> = {
     }
     if (message.decisions !== undefined) {
       RetryDecisions.encode(message.decisions, writer.uint32(26).fork()).join();
+    }
+    if (message.repairCount !== undefined) {
+      writer.uint32(32).int32(message.repairCount);
     }
     return writer;
   },
@@ -6686,6 +6782,14 @@ export const SkipStepRequest: MessageFns<SkipStepRequest> = {
             message.decisions = RetryDecisions.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.repairCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6708,6 +6812,7 @@ export const SkipStepRequest: MessageFns<SkipStepRequest> = {
     message.decisions = (object.decisions !== undefined && object.decisions !== null)
       ? RetryDecisions.fromPartial(object.decisions)
       : undefined;
+    message.repairCount = object.repairCount ?? undefined;
     return message;
   },
 };
@@ -10210,6 +10315,15 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** Retry with a repair count. A server that would ignore the count refuses it. */
+    retryChecked: {
+      name: "RetryChecked",
+      requestType: RetryRunRequest as typeof RetryRunRequest,
+      requestStream: false,
+      responseType: RetryRunResponse as typeof RetryRunResponse,
+      responseStream: false,
+      options: {},
+    },
     /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
     planRetry: {
       name: "PlanRetry",
@@ -10264,7 +10378,7 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Rerun and Skip with decisions. A server that would ignore the decisions refuses these calls. */
+    /** Rerun and Skip with decisions or a repair count. A server that would ignore them refuses these calls. */
     rerunDecided: {
       name: "RerunDecided",
       requestType: RerunStepRequest as typeof RerunStepRequest,
@@ -10611,6 +10725,16 @@ export const RunServiceService = {
     responseSerialize: (value: RetryRunResponse): Buffer => Buffer.from(RetryRunResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RetryRunResponse => RetryRunResponse.decode(value),
   },
+  /** Retry with a repair count. A server that would ignore the count refuses it. */
+  retryChecked: {
+    path: "/baton.v1.RunService/RetryChecked" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RetryRunRequest): Buffer => Buffer.from(RetryRunRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RetryRunRequest => RetryRunRequest.decode(value),
+    responseSerialize: (value: RetryRunResponse): Buffer => Buffer.from(RetryRunResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RetryRunResponse => RetryRunResponse.decode(value),
+  },
   /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
   planRetry: {
     path: "/baton.v1.RunService/PlanRetry" as const,
@@ -10671,7 +10795,7 @@ export const RunServiceService = {
     responseSerialize: (value: SkipStepResponse): Buffer => Buffer.from(SkipStepResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SkipStepResponse => SkipStepResponse.decode(value),
   },
-  /** Rerun and Skip with decisions. A server that would ignore the decisions refuses these calls. */
+  /** Rerun and Skip with decisions or a repair count. A server that would ignore them refuses these calls. */
   rerunDecided: {
     path: "/baton.v1.RunService/RerunDecided" as const,
     requestStream: false as const,
@@ -10879,6 +11003,8 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   retry: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
   /** Retry with decisions. A server that would ignore them refuses it. */
   retryDecided: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
+  /** Retry with a repair count. A server that would ignore the count refuses it. */
+  retryChecked: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
   /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
   planRetry: handleUnaryCall<PlanRetryRequest, RetryPlan>;
   /** Compensates an unresolved step. A run that has ended runs until that is done, and ends again. */
@@ -10891,7 +11017,7 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   rerun: handleUnaryCall<RerunStepRequest, RerunStepResponse>;
   /** Goes on as if a step had succeeded without an output. */
   skip: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
-  /** Rerun and Skip with decisions. A server that would ignore the decisions refuses these calls. */
+  /** Rerun and Skip with decisions or a repair count. A server that would ignore them refuses these calls. */
   rerunDecided: handleUnaryCall<RerunStepRequest, RerunStepResponse>;
   skipDecided: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
   /** As PlanRetry, for a retry, a rerun or a skip. */
@@ -11228,6 +11354,22 @@ export interface RunServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RetryRunResponse) => void,
   ): ClientUnaryCall;
+  /** Retry with a repair count. A server that would ignore the count refuses it. */
+  retryChecked(
+    request: RetryRunRequest,
+    callback: (error: ServiceError | null, response: RetryRunResponse) => void,
+  ): ClientUnaryCall;
+  retryChecked(
+    request: RetryRunRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RetryRunResponse) => void,
+  ): ClientUnaryCall;
+  retryChecked(
+    request: RetryRunRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RetryRunResponse) => void,
+  ): ClientUnaryCall;
   /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
   planRetry(
     request: PlanRetryRequest,
@@ -11324,7 +11466,7 @@ export interface RunServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SkipStepResponse) => void,
   ): ClientUnaryCall;
-  /** Rerun and Skip with decisions. A server that would ignore the decisions refuses these calls. */
+  /** Rerun and Skip with decisions or a repair count. A server that would ignore them refuses these calls. */
   rerunDecided(
     request: RerunStepRequest,
     callback: (error: ServiceError | null, response: RerunStepResponse) => void,

@@ -117,6 +117,7 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
         }),
       cancel,
       redrive,
+      redriveChecked: redrive,
       listLogs: async ({ attempt, cursor, ...options }, operations) => {
         const page = await operations.logList({
           ...options,
@@ -189,9 +190,10 @@ async function cancel(request: CancelRequest, operations: Operations): Promise<C
 
 async function redrive(request: RedriveRequest, operations: Operations): Promise<RedriveResponse> {
   const target = targetFromMessage(request);
+  const { requireDecisions, repairCount } = request;
   switch (target.kind) {
     case "job":
-      await operations.redrive(target.jobId);
+      await operations.redrive(target.jobId, { requireDecisions, repairCount });
       return { redrivenCount: 1, hasMore: false };
     case "filter":
       return operations.redriveMany(target.filter, request.limit);

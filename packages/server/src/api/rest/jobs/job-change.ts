@@ -10,6 +10,7 @@ import { RetryPlan } from "../../../workflows/runs/domain/run-schemas.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { viewOf } from "../../http/view-json.ts";
 import { refusals } from "../refusals.ts";
+import { repairCount } from "../repairs/decisions.ts";
 import { closed, routesOf } from "../route.ts";
 import { FilterBody, filterOfBody } from "./job-filter.ts";
 import { JobParams } from "./jobs.ts";
@@ -25,6 +26,14 @@ const limit = optional(
   }),
 );
 const hasMore = Type.Boolean({ description: "The filter matched more than limit: call again." });
+const redriveChecks = {
+  requireDecisions: Type.Optional(
+    Type.Boolean({
+      description: "Refuses the redrive of a run's job if a retry of the run would need decisions.",
+    }),
+  ),
+  repairCount,
+};
 
 export function jobChangeRoutes(app: HttpApp): void {
   const route = routesOf(app, "jobs");
@@ -81,13 +90,13 @@ export function jobChangeRoutes(app: HttpApp): void {
     summary: "Redrives a dead job",
     params: JobParams,
     calls: ["redrive"],
-    body: closed({}),
+    body: closed(redriveChecks),
     isBodyOptional: true,
     response: {
       204: Type.Null({ description: "The job is queued again." }),
       ...refusals(400, 404, 409),
     },
-    handler: (request) => request.operations.redrive(request.params.id),
+    handler: (request) => request.operations.redrive(request.params.id, request.body),
   });
 
   route("GET /jobs/:id/redrive-plan", {
@@ -97,8 +106,9 @@ export function jobChangeRoutes(app: HttpApp): void {
       "It changes nothing, and is refused when the redrive would be. The plan of a job that belongs to no run has no steps.",
     params: JobParams,
     calls: ["redrivePlan"],
+    query: redriveChecks,
     response: { 200: viewOf(RetryPlan), ...refusals(400, 404, 409) },
-    handler: (request) => request.operations.redrivePlan(request.params.id),
+    handler: (request) => request.operations.redrivePlan(request.params.id, request.query),
   });
 
   route("POST /jobs/:id/skip", {

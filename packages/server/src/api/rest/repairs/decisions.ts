@@ -21,6 +21,13 @@ export const decisions = Type.Optional(
   }),
 );
 
+export const repairCount = Type.Optional(
+  Type.Integer({
+    minimum: 0,
+    description: "From the plan. The call is refused if the run has accepted another repair since.",
+  }),
+);
+
 /** Their results keep their exact numbers. */
 export function decisionsOf(
   request: WithPayloads & {

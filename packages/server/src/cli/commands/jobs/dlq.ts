@@ -9,6 +9,7 @@ import {
   withFilterOptions,
   type FilterFlags,
 } from "../../input/filter-options.ts";
+import { withRepairCount, type RepairCountFlags } from "../../input/decision-options.ts";
 import { parseInteger } from "../../input/option-values.ts";
 import { countText } from "../../../base/count-text.ts";
 import { hintText } from "../../output/hint-text.ts";
@@ -77,18 +78,27 @@ function errorsCommand(): Command {
 const GROUPS_DEFAULT = 50;
 const GROUPS_MAX = 1_000;
 
-type RedriveFlags = ClientFlags & FilterFlags & ManyFlags & { readonly dryRun?: true };
+type RedriveFlags = ClientFlags &
+  FilterFlags &
+  ManyFlags &
+  RepairCountFlags & { readonly dryRun?: true };
 
 function redriveCommand(): Command {
   const command = new Command("redrive")
     .description("Requeues a dead job, or all dead jobs that match a filter, with new attempts.")
     .argument("[job]", "id of the job")
-    .option("--dry-run", "show what the redrive of one job would run in its run, and its warnings");
-  withClientOptions(withManyOptions(withFilterOptions(command, [])));
+    .option("--dry-run", "show what the redrive of one job would run in its run, and its warnings")
+    .option(
+      "--require-decisions",
+      "refuse the redrive of a run's job if a retry of the run would need decisions",
+    );
+  withClientOptions(withManyOptions(withFilterOptions(withRepairCount(command), [])));
   return command.action(async (id: string | undefined, flags: RedriveFlags) => {
     if (id !== undefined && (flags.all || isFiltered(flags))) {
       throw usageError("Expected either the id of a job, or a filter or --all, got both.");
     }
+    if (id === undefined && flags.repairCount !== undefined)
+      throw usageError("Expected the id of a job with --repair-count.");
     if (flags.dryRun) return showPlan(id, flags);
     await useClient(flags, (client) =>
       id === undefined ? redriveMany(client, flags) : redriveOne(client, id, flags),
@@ -101,7 +111,9 @@ async function showPlan(id: string | undefined, flags: RedriveFlags): Promise<vo
     throw usageError(
       `Expected the id of a job with --dry-run. A redrive by filter leaves out the jobs of runs. For a dry run that repairs many runs, use "${hintText({ name: "runs change retry" }, flags)}".`,
     );
-  const plan = await useClient(flags, (client) => client.planRedrive(id));
+  const plan = await useClient(flags, (client) =>
+    client.planRedrive(id, { repairCount: flags.repairCount }),
+  );
   if (flags.json) return writeView(plan);
   const isPlain = plan.isKnown && plan.stepCount === 0 && plan.warnings.length === 0;
   await writeLine(isPlain ? `Job ${id} can be redriven.` : retryPlanText(plan, "redrive"));
@@ -113,7 +125,7 @@ async function redriveOne(client: Client, id: string, flags: RedriveFlags): Prom
   const warnings = async (): Promise<ReadonlySet<string>> =>
     new Set(runId ? (await client.runs.get(runId).catch(() => undefined))?.warnings : []);
   const before = await warnings();
-  await client.redrive(id);
+  await client.redrive(id, { repairCount: flags.repairCount });
   for (const text of (await warnings()).difference(before)) note(`warning: ${printable(text)}`);
   await (flags.json
     ? writeJson({ redrivenCount: 1, hasMore: false })

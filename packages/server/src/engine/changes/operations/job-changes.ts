@@ -12,6 +12,7 @@ import { queueOf } from "../../jobs/domain/new-job.ts";
 import type { JobFilter } from "../../jobs/domain/job-filter.ts";
 import { jobOwner } from "../../jobs/store/job-change.ts";
 import { jobHolders } from "../../submit/store/job-enqueue.ts";
+import type { RedriveChecks } from "../../jobs/transactions/job-owner.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
 import { cancelJob, cancelJobs, redriveJob, redriveJobs } from "../transactions/change-jobs.ts";
 import { readmittingTicks } from "../transactions/readmit-ticks.ts";
@@ -166,13 +167,15 @@ export const JOB_CHANGES = {
     ...OF_JOB,
     permission: "jobs:redrive",
     payloads: "none",
-    run: async (context: EngineContext, jobId: string): Promise<void> => {
+    run: async (context: EngineContext, jobId: string, checks?: RedriveChecks): Promise<void> => {
       const { db, owners, lanes, namespaceId, announce } = context;
       const owner = await repeatingOwner(context, jobId);
       const repeat = owner && owners[owner.kind]?.redrive;
       if (owner !== undefined && repeat !== undefined) {
         return announce(
-          await withConflictRetry(db, () => repeat(db, namespaceId, owner, context.caller)),
+          await withConflictRetry(db, () =>
+            repeat(db, namespaceId, owner, context.caller, checks ?? {}),
+          ),
         );
       }
       const laneIds = await withConflictRetry(db, () =>

@@ -11,6 +11,7 @@ export interface Blocker {
   /** Of a dead job: the run that its failure has reached. It has no state if it is deleted. */
   readonly runId?: string | null;
   readonly runState?: string | null;
+  readonly repairCount?: number;
   /** The app event whose quarantined delivery would make the job. */
   readonly event?: { readonly name: string; readonly id: string } | null;
 }
@@ -22,6 +23,7 @@ export function blockerRepairs({
   errorCode,
   runId,
   runState,
+  repairCount,
   event,
 }: Blocker): readonly [again: Repair, skip: Repair] | readonly [skip: Repair] {
   if (event) return eventRepairs(event.name, event.id);
@@ -31,7 +33,14 @@ export function blockerRepairs({
     ? "Only if you have checked that it had no effect, run it again"
     : "Once the cause is fixed, run it again";
   return [
-    { summary, name: runId ? "runs retry" : "dlq redrive", operands: [runId ?? jobId] },
+    runId
+      ? {
+          summary,
+          name: "runs retry",
+          operands: [runId],
+          flags: { "repair-count": repairCount?.toString() },
+        }
+      : { summary, name: "dlq redrive", operands: [jobId] },
     skip,
   ];
 }

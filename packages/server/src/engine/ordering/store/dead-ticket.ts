@@ -6,6 +6,7 @@ import { sql, type Statement } from "../../../db/sql.ts";
 import type { Blocker } from "../domain/blocker.ts";
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { expiryOf } from "../../jobs/store/event.ts";
+import { repairCountOf } from "../../jobs/store/repair-count.ts";
 import { errorMember } from "../../jobs/store/error-fingerprint.ts";
 import {
   isAsked,
@@ -236,7 +237,7 @@ function blockerJson(id: Statement, condition: Statement): Statement {
     select json_build_object(
              'jobId', first.id, 'state', coalesce(live.state, dead.state), 'errorCode', ${errorMember(sql`dead.error`, "code")},
              'task', (select task from baton.lane where id = coalesce(live.lane_id, dead.lane_id)),
-             'runId', dead.holder_id,
+             'runId', dead.holder_id, 'repairCount', ${repairCountOf(sql`dead.holder_id`)},
              'runState', coalesce((select 'running' from baton.run where id = dead.holder_id),
                                   (select outcome::text from baton.run_finished where id = dead.holder_id limit 1)),
              'event', case when coalesce(live.state, dead.state) is null then (

@@ -114,13 +114,17 @@ export function repair(run: RunDraft, command: Repair, decided: ReadonlySet<numb
   if (refusal !== undefined) throw new RefusedChange(refusal);
   if (isUnchanged(run, command)) throw new UnchangedRun();
   run.limitTime();
-  const step = stepOf(command);
-  const isLast = step !== undefined && run.isFinally(step) && !isCompensation(run, command);
-  const isLate = isEnding(run) && run.runningSteps().length > 0 && !isLast;
-  if (!isLate && !waitsForFork(run, command)) return apply(run, command);
+  if (!waitsForEnd(run, command) && !waitsForFork(run, command)) return apply(run, command);
   if ((state.deferred ??= []).push(command) > DEFERRED_MAX) {
     throw new RefusedChange(`${DEFERRED_MAX} commands are already waiting for the run to stop.`);
   }
+}
+
+/** Whether a repair is deferred because the run is ending and still has running steps. The repair of a step in `finally` applies at once. */
+export function waitsForEnd(run: GraphRun, command: Repair): boolean {
+  const step = stepOf(command);
+  const isLast = step !== undefined && run.isFinally(step) && !isCompensation(run, command);
+  return isEnding(run) && run.runningSteps().length > 0 && !isLast;
 }
 
 /** Applies the first deferred command, unless the run has overtaken it. @returns whether there was one */

@@ -11,12 +11,18 @@ import {
   reversalText,
   warnOfRepair,
 } from "../../repair-rules/domain/dangers.ts";
-import { decisionsOf, namesOwnStep, UndecidedRepair } from "../../repair-rules/domain/decisions.ts";
+import {
+  canAnswer,
+  decisionsOf,
+  namesOwnStep,
+  UndecidedRepair,
+} from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";
 import { hasLeftovers } from "./compensate.ts";
 import { effectsOf, type GraphEffect } from "./graph-effects.ts";
+import { interruptionOf, NO_INTERRUPTION } from "./interrupted-steps.ts";
 import { keyOf, stepAddressOf, renew } from "./keys.ts";
 import { planRetry } from "./plan-retry.ts";
 import { refusalOf } from "./refusals.ts";
@@ -57,15 +63,23 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
     const decision = decisionFor({ name, isAsked: true, hasSucceeded });
     return [{ ...effect, name, danger, decision }];
   });
-  const isPlain = command.isPlain === true || command.kind === "redriven";
+  const isPlain = !canAnswer(command);
   const questions = isPlain ? [] : all;
-  if (childId === undefined) requireAsked(command, questions);
+  const interruption = isExempt ? NO_INTERRUPTION : interruptionOf(run, command);
+  if (childId === undefined)
+    requireAsked(command, [...questions.map(({ name }) => name), ...interruption.askedNames]);
   requireConsistent(run, questions);
   return {
     reaction: reaction && nameOf(reaction),
     questions,
-    undecided: questions.flatMap((one) => (one.decision ? [] : plannedQuestion(run, one))),
-    warnings: isPlain ? warningsOf(all, reaction && nameOf(reaction)) : [],
+    undecided: [
+      ...interruption.undecided,
+      ...questions.flatMap((one) => (one.decision ? [] : plannedQuestion(run, one))),
+    ],
+    warnings: [
+      ...interruption.warnings,
+      ...(isPlain ? warningsOf(all, reaction && nameOf(reaction)) : []),
+    ],
   };
 }
 
@@ -160,13 +174,11 @@ function carryOut(run: RunDraft, questions: readonly Question[]): void {
 }
 
 /** @throws RefusedChange */
-function requireAsked({ decisions = [], isBulk }: Repair, questions: readonly Question[]): void {
-  const unasked = decisions.find(
-    ({ step }) => namesOwnStep(step) && !questions.some(({ name }) => name === step),
-  );
+function requireAsked({ decisions = [], isBulk }: Repair, askedNames: readonly string[]): void {
+  const unasked = decisions.find(({ step }) => namesOwnStep(step) && !askedNames.includes(step));
   if (unasked !== undefined && isBulk !== true)
     throw new RefusedChange(
-      `This repair needs no decision about ${JSON.stringify(unasked.step)}. Rerun or skip that step instead.`,
+      `This repair needs no decision about ${JSON.stringify(unasked.step)}. An earlier repair may have carried it out already. Read the run's history, and make a new dry run.`,
     );
 }
 

@@ -2,10 +2,11 @@
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import type { Effect } from "../../repair-rules/domain/dangers.ts";
+import { canAnswer } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
 import { keyOf, stepAddressOf } from "./keys.ts";
-import { isEnding } from "./refusals.ts";
+import { isEnding, stepOf } from "./refusals.ts";
 import type { GraphRun } from "./graph-run.ts";
 import { isKeySpent } from "./spent-keys.ts";
 
@@ -20,7 +21,8 @@ export interface GraphEffect extends Effect {
 /** Call it before the repair changes the run. */
 export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[] {
   const { isFinally, reset, continued } = scopeOf(run, command);
-  const named = command.kind === "rerun" || command.kind === "skipped" ? command.step : undefined;
+  // A redrive that requires decisions names its step as a rerun does. Otherwise the redrive of a job in doubt would always be refused.
+  const named = command.kind === "redriven" && !canAnswer(command) ? undefined : stepOf(command);
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
   const discarded = new Set([
     ...continued,

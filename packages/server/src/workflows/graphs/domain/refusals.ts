@@ -122,7 +122,7 @@ export function stepOf(command: Repair): number | undefined {
   return command.kind === "redriven" ? unpackStep(command.step).step : command.step;
 }
 
-export function isCompensation(run: RunDraft, command: Repair): boolean {
+export function isCompensation(run: GraphRun, command: Repair): boolean {
   const step = stepOf(command);
   return step !== undefined && run.stepAt(step).compensates !== undefined;
 }

@@ -4,6 +4,7 @@ import { ANSWERS, DANGER_TEXTS, type Answer } from "@baton/sdk/internal";
 import { refuse } from "../../../base/pages.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import type { PlannedStep, RepairOptions, RetryDecision } from "../../runs/domain/retry-plan.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
 import { stepsText } from "../../runs/domain/unresolved.ts";
 
 /** A child run keeps them in its state until its parent comes back to it. */
@@ -13,14 +14,43 @@ const CHARACTERS_MAX = 256 * 1024;
 /** A decision as it was sent. */
 export type GivenDecision = Omit<RetryDecision, "answer"> & { readonly answer: string };
 
+/** Whether the caller of a repair gets questions. Otherwise the repair is plain, and only warns of some dangers. */
+export function canAnswer(repair: Repair): boolean {
+  return repair.kind === "redriven" ? repair.requiresDecisions === true : repair.isPlain !== true;
+}
+
 /** A repair is refused until an operator has decided about these steps. */
 export class UndecidedRepair extends RefusedChange {
   readonly steps: readonly PlannedStep[];
+  /** The run's repair count, which the answers should name. The deciders do not know it, so the repair's transaction adds it. */
+  readonly repairCount: number | undefined;
 
-  constructor(steps: readonly PlannedStep[]) {
-    super(undecidedText(steps));
+  constructor(steps: readonly PlannedStep[], repairCount?: number) {
+    const advice =
+      repairCount === undefined
+        ? ""
+        : ` Send the repair count ${repairCount} with the decisions (--repair-count ${repairCount}), so that they cannot apply to a later failure.`;
+    super(undecidedText(steps) + advice);
     this.steps = steps;
+    this.repairCount = repairCount;
   }
+}
+
+/**
+ * Refuses a repair that was planned before another repair. Its decisions are about a failure that the run has left behind.
+ *
+ * @param accepted the number of repairs that the run has accepted
+ * @throws RefusedChange
+ */
+export function requireRepairCount({ repairCount }: RepairOptions, accepted: number): void {
+  if (repairCount === undefined || repairCount === accepted) return;
+  const why =
+    repairCount < accepted
+      ? "It has accepted another repair since this one was planned, perhaps this same one."
+      : "That count is not from a plan of this run.";
+  throw new RefusedChange(
+    `The run's repair count is ${accepted}, not ${repairCount}. ${why} Read the run's history, and make a new dry run.`,
+  );
 }
 
 /** @param advice what the caller should do */

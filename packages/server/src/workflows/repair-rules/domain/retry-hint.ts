@@ -19,13 +19,20 @@ export function readPause(reason: string, accept: unknown, prefix: string): Paus
 }
 
 /** The reason as it is stored, with a command that is ready for a shell. */
-export function pauseReason(pause: Pause, runId: string, namespace: string): string {
+export function pauseReason(
+  pause: Pause,
+  {
+    runId,
+    namespace,
+    repairCount,
+  }: { readonly runId: string; readonly namespace: string; readonly repairCount: number },
+): string {
   // Cut first: a part of a command could name another step.
   const reason = cutText(pause.reason, REASON_CHARACTERS_MAX);
   const accept = pause.accept ?? acceptInReleasedWords(reason);
   // No step has a longer name, and the stored reason must stay bounded.
   if (accept === undefined || accept.step.length > REASON_CHARACTERS_MAX) return reason;
-  const flags = { happened: accept.step };
+  const flags = { happened: accept.step, "repair-count": String(repairCount) };
   const command = commandText({ name: "runs retry", operands: [runId], flags }, namespace);
   return `${cutText(accept.text, REASON_CHARACTERS_MAX).trimEnd()} ${command}`;
 }

@@ -12,6 +12,7 @@ import { repeatingOwner } from "../../../engine/changes/operations/job-changes.t
 import { OF_JOB } from "../../../engine/jobs/operations/job-policy.ts";
 import { checkRedrive } from "../../../engine/changes/transactions/change-jobs.ts";
 import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
+import type { RedriveChecks } from "../../../engine/jobs/transactions/job-owner.ts";
 import { withRequestId } from "../../../engine/submit/transactions/request-ids.ts";
 import { requireValues } from "../../../engine/jobs/dispatch/require-values.ts";
 import { decisionText } from "../../approvals/domain/approvers.ts";
@@ -72,6 +73,8 @@ export interface GivenRepair {
   readonly input?: string | undefined;
   /** Absent: the caller cannot answer questions. */
   readonly decisions?: readonly GivenDecision[] | undefined;
+  /** From a plan. Absent: the repair applies whatever repairs came before it. */
+  readonly repairCount?: number | undefined;
 }
 
 const PLANNED_STEPS_MAX = 1_000;
@@ -151,8 +154,12 @@ export const RUN_CHANGES = {
   /** Continues failed and cancelled steps, and resets what depends on them. @throws AppError change_refused, step_not_found */
   runRetry: operation({
     ...CHANGES_RUN,
-    run: async (context: WorkflowContext, runId: string, decisions?: readonly GivenDecision[]) =>
-      retryRun(context, runId, await retryOf(context, decisions)),
+    run: async (
+      context: WorkflowContext,
+      runId: string,
+      decisions?: readonly GivenDecision[],
+      repairCount?: number,
+    ) => retryRun(context, runId, { ...(await retryOf(context, decisions)), repairCount }),
   }),
   /** What a retry would do now. It locks the run as a retry does, so it needs the same permission. @throws what runRetry throws, but lists undecided steps */
   runRetryPlan: operation({
@@ -174,15 +181,19 @@ export const RUN_CHANGES = {
     permission: "jobs:redrive",
     isChange: false,
     payloads: "none",
-    run: async (context: WorkflowContext, jobId: string): Promise<RetryPlanView> => {
+    run: async (
+      context: WorkflowContext,
+      jobId: string,
+      checks?: RedriveChecks,
+    ): Promise<RetryPlanView> => {
       const { db, runs: dependencies, namespaceId, caller } = context;
       const owner = await repeatingOwner(context, jobId);
       if (owner?.kind !== "run") {
         await withRetry(db, () => checkRedrive(db, namespaceId, jobId, caller.tasks));
-        return planView({ plan: [], warnings: [] });
+        return planView({ plan: [], warnings: [], repairCount: 0 });
       }
       const run = { db, dependencies, namespaceId, runId: owner.id };
-      return planView(await withRetry(db, () => planRedrive(run, owner, caller)));
+      return planView(await withRetry(db, () => planRedrive(run, { ...owner, ...checks }, caller)));
     },
   }),
   /** Compensates an unresolved step. @throws AppError step_not_found, change_refused */
@@ -198,8 +209,15 @@ export const RUN_CHANGES = {
       step: string,
       input: string | undefined,
       decisions?: readonly GivenDecision[],
+      repairCount?: number,
     ) => {
-      const repair = await repairOf(context, { kind: "rerun", step, input, decisions });
+      const repair = await repairOf(context, {
+        kind: "rerun",
+        step,
+        input,
+        decisions,
+        repairCount,
+      });
       return apply(context, runId, repairRun, repair, context.caller);
     },
   }),
@@ -211,8 +229,9 @@ export const RUN_CHANGES = {
       runId: string,
       step: string,
       decisions?: readonly GivenDecision[],
+      repairCount?: number,
     ) => {
-      const repair = await repairOf(context, { kind: "skip", step, decisions });
+      const repair = await repairOf(context, { kind: "skip", step, decisions, repairCount });
       return apply(context, runId, repairRun, repair, context.caller);
     },
   }),
@@ -262,9 +281,9 @@ export async function retryOf(
 /** @throws AppError invalid_argument, value_not_found */
 async function repairOf(
   context: WorkflowContext,
-  { kind, step = "", input, decisions }: GivenRepair,
+  { kind, step = "", input, decisions, repairCount }: GivenRepair,
 ): Promise<(locked: LockedRun) => Repair> {
-  const options = await optionsOf(context, decisions);
+  const options = { ...(await optionsOf(context, decisions)), repairCount };
   if (kind === "retry") return () => ({ kind: "retried", ...options });
   await requireValues(context.db, context, [input ?? ""]);
   return ({ row, program }) => {
@@ -304,13 +323,14 @@ export async function planOf(
   );
 }
 
-function planView({ plan, warnings }: DryRun): RetryPlanView {
+function planView({ plan, warnings, repairCount }: DryRun): RetryPlanView {
   const steps = plan ?? [];
   return {
     steps: steps.slice(0, PLANNED_STEPS_MAX),
     stepCount: steps.length,
     isKnown: plan !== undefined,
     warnings: [...warnings],
+    repairCount,
   };
 }
 

@@ -3,6 +3,7 @@ import type { Transaction } from "../../../db/transaction.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
+import { canAnswer } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import type { RunRow } from "../../runs/store/run.ts";
@@ -32,7 +33,7 @@ export async function guardGraphAbove(
   if (reaction === undefined) return;
   const text = `Its parent ${parentId} has reacted to the failure with the step ${reaction}, which may have reversed earlier effects.`;
   // The repair of an item continues its parent too.
-  if (repair.isPlain !== true && repair.kind !== "redriven" && isItem(top))
+  if (canAnswer(repair) && isItem(top))
     throw new RefusedChange(`${text} Retry the parent instead.`);
   warnOfRepair(top.state, text);
 }

@@ -9,7 +9,7 @@ import { hasLeftovers } from "../../graphs/domain/compensate.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import { compensationOf } from "../../functions/domain/history.ts";
 import { leftoversOf } from "../../functions/domain/repairs.ts";
-import { namesOwnStep } from "../../repair-rules/domain/decisions.ts";
+import { canAnswer, namesOwnStep } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, Retry } from "../../runs/domain/retry-plan.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
@@ -47,8 +47,8 @@ export async function planRelatives(
   const reacted = [...runs.values()].filter((one) => one.hasReaction);
   const aboveReaction = new Set(reacted.flatMap((one) => one.callerIds));
   const child = reacted.find(({ row }) => row.id !== top.id);
-  const canAnswer = repair.isPlain !== true && repair.kind !== "redriven";
-  if (child !== undefined && !canAnswer && (isGraph || repair.kind === "rerun"))
+  const isAsking = canAnswer(repair);
+  if (child !== undefined && !isAsking && (isGraph || repair.kind === "rerun"))
     warnOfRepair(
       top.state,
       `The child run ${child.row.id} has reacted to its failure. If it has reversed a step that is kept, this run goes on without that effect.`,
@@ -56,7 +56,7 @@ export async function planRelatives(
   if (repair.kind === "rerun")
     return {
       questions: [],
-      repair: { ...repair, hasOuterReaction: canAnswer && child !== undefined },
+      repair: { ...repair, hasOuterReaction: isAsking && child !== undefined },
     };
   const graphs = await graphsBelow(tx, dependencies, top, repair);
   const ofFunctions = await planChildFunctions(
@@ -68,8 +68,8 @@ export async function planRelatives(
   if (repair.kind === "retried") requireTaken(repair, [graphs, ...runs.values()]);
   // Released programs have had no refusal because of a graph, or of a graph's children. Those that cannot answer are only warned.
   const isExposed =
-    ((!isGraph || canAnswer) && (isBelowReaction || aboveReaction.has(top.id))) ||
-    (canAnswer && graphs.hasReaction);
+    ((!isGraph || isAsking) && (isBelowReaction || aboveReaction.has(top.id))) ||
+    (isAsking && graphs.hasReaction);
   return {
     questions: [...graphs.questions, ...ofFunctions],
     repair: isExposed ? { ...repair, hasOuterReaction: true } : repair,

@@ -3,33 +3,35 @@ import { AppError } from "../../../base/errors.ts";
 import { commandText } from "../../../base/shell/command-line.ts";
 import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
 import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
+import type { RedriveChecks } from "../../../engine/jobs/transactions/job-owner.ts";
 import type { Approver } from "../../approvals/domain/approvers.ts";
 import { UndecidedRepair, undecidedText } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import type { ChangedRun } from "../../decisions/transactions/change-runs.ts";
 import { planRepair, repairRun, type DryRun } from "./repair-run.ts";
 
-/** Where the job belongs in its run. */
-type Place = Pick<Extract<Repair, { readonly kind: "redriven" }>, "step" | "branch">;
+/** The job's step in its run, and what the caller wants checked. */
+type Redrive = Pick<Extract<Repair, { readonly kind: "redriven" }>, "step" | "branch"> &
+  RedriveChecks;
 
 /** @throws AppError run_not_found, change_refused */
-export function redriveStep(run: ChangedRun, place: Place, by: Approver): Promise<Effects> {
+export function redriveStep(run: ChangedRun, redrive: Redrive, by: Approver): Promise<Effects> {
   return namingRetry(
     run,
-    repairRun(run, () => redriveOf(place), by),
+    repairRun(run, () => redriveOf(redrive), by),
   );
 }
 
 /** The dry run of {@link redriveStep}. @throws the same errors */
-export function planRedrive(run: ChangedRun, place: Place, by: Approver): Promise<DryRun> {
+export function planRedrive(run: ChangedRun, redrive: Redrive, by: Approver): Promise<DryRun> {
   return namingRetry(
     run,
-    planRepair(run, () => redriveOf(place), by),
+    planRepair(run, () => redriveOf(redrive), by),
   );
 }
 
-function redriveOf({ step, branch }: Place): Repair {
-  return { kind: "redriven", step, branch };
+function redriveOf({ step, branch, requireDecisions, repairCount }: Redrive): Repair {
+  return { kind: "redriven", step, branch, requiresDecisions: requireDecisions, repairCount };
 }
 
 /** The caller of a redrive knows only the job. If decisions are needed, the refusal names the command of the run that takes them. */
@@ -42,7 +44,11 @@ async function namingRetry<Result>(
   } catch (error) {
     if (!(error instanceof AppError && error.cause instanceof UndecidedRepair)) throw error;
     const [namespace = ""] = (await namespaceNames(db, [namespaceId])).values();
-    const flags = { "require-decisions": true, "dry-run": true };
+    const flags = {
+      "require-decisions": true,
+      "repair-count": error.cause.repairCount?.toString(),
+      "dry-run": true,
+    };
     const command = commandText({ name: "runs retry", operands: [runId], flags }, namespace);
     const advice = `A redrive takes no decisions, so retry the run with --happened, --not-happened or --again for each of these steps. Start with the dry run, which explains them: ${command}`;
     const message = undecidedText(error.cause.steps, advice);

@@ -12,6 +12,7 @@ import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
+import { repairCountRead } from "../../../engine/jobs/store/repair-count.ts";
 import { incidentNote } from "../../../engine/risks/store/risk.ts";
 import {
   mergeEffects,
@@ -32,7 +33,11 @@ import {
 } from "../../runs/domain/decision.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { StepStates, type Repair } from "../../runs/domain/run-state.ts";
-import { decisionsText, UndecidedRepair } from "../../repair-rules/domain/decisions.ts";
+import {
+  decisionsText,
+  requireRepairCount,
+  UndecidedRepair,
+} from "../../repair-rules/domain/decisions.ts";
 import { isAsListed, type ListedStep } from "../../runs/domain/dismissal.ts";
 import { runsEndedWith } from "../../runs/store/run-tree.ts";
 import * as store from "../../runs/store/run.ts";
@@ -102,12 +107,16 @@ async function repairIn(
     ? await readmitTick(tx, dependencies, admitted.row)
     : admitted.row;
   const { repairWarningCount: warnedCount } = row.state;
+  // A bulk retry takes no repair count, so its refusal must not suggest one.
+  const repairCount = repair.kind === "retried" && repair.isBulk ? undefined : admitted.repairCount;
   const { questions = [], repair: planned = repair } =
     repair.kind === "commanded" ? {} : await planRelatives(tx, dependencies, row, repair);
-  if (questions.length > 0) throw new UndecidedRepair(questions);
+  if (questions.length > 0) throw new UndecidedRepair(questions, repairCount);
   const failedSteps = failedStepsOf(row.state, program);
   await runCommandInsert(tx, [runId], commandOf(repair, by));
-  const effects = await advanceRuns(tx, dependencies, [row], () => [planned]);
+  const effects = await advanceRuns(tx, dependencies, [row], () => [planned]).catch(
+    addingCount(repairCount),
+  );
   const { state: after = {} } = (await runFull(tx, namespaceId, runId)) ?? {};
   if ((after.repairWarningCount ?? 0) > (warnedCount ?? 0))
     await incidentNote(tx, { kind: "repair_warned", namespaceId, subjects: [runId] });
@@ -118,18 +127,34 @@ async function repairIn(
   return mergeEffects([effects, await reopenParent(tx, run, row, by)]);
 }
 
+/** Adds the run's repair count to a decider's refusal that lists questions. */
+function addingCount(repairCount: number | undefined): (error: unknown) => never {
+  return (error) => {
+    throw error instanceof UndecidedRepair ? new UndecidedRepair(error.steps, repairCount) : error;
+  };
+}
+
+interface AdmittedRepair extends LockedRun {
+  readonly repair: Repair | Command;
+  readonly startsAgain: boolean;
+  /** The number of repairs that the run has accepted before this one. */
+  readonly repairCount: number;
+}
+
 /** Locks and revives a run for a repair. @throws the refusals that do not come from its decider */
 async function admitRepair(
   tx: Transaction,
   run: ChangedRun,
   repairOf: (locked: LockedRun) => Repair | Command,
   by: Approver | undefined,
-): Promise<LockedRun & { readonly repair: Repair | Command; readonly startsAgain: boolean }> {
+): Promise<AdmittedRepair> {
   const { dependencies, runId } = run;
   const isSuperseded = await runIsSuperseded(tx, runId);
   const { row, wasOver } = await lockRevived(tx, run);
   const program = await dependencies.programs.get(tx, row.program_id);
   const repair = repairOf({ row, program });
+  const repairCount = await repairCountRead(tx, runId);
+  if (repair.kind !== "commanded") requireRepairCount(repair, repairCount);
   const guard = { tx, programs: dependencies.programs, row, by };
   const { decisions = [] } = repair.kind === "commanded" ? {} : repair;
   // A command or a decision can do as much as a restart with another input.
@@ -151,13 +176,14 @@ async function admitRepair(
     if (wasOver) await requireOwnRoom(tx, dependencies, row);
     if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
   }
-  return { row, program, repair, startsAgain: wasOver && !hasLeftovers(row.state) };
+  return { row, program, repair, repairCount, startsAgain: wasOver && !hasLeftovers(row.state) };
 }
 
 export interface DryRun {
   /** Absent: an interpreter decides about the run. */
   readonly plan: DecidedRun["plan"];
   readonly warnings: readonly string[];
+  readonly repairCount: number;
 }
 
 /** Decides about a repair, and rolls it back. */
@@ -167,23 +193,28 @@ export async function planRepair(
   by: Approver,
 ): Promise<DryRun> {
   const { dependencies } = run;
-  let found: DryRun = { plan: [], warnings: [] };
+  let found: DryRun = { plan: [], warnings: [], repairCount: 0 };
   await refusable(run, async (tx) => {
-    const { row, program } = await admitRepair(tx, run, repairOf, by);
+    const { row, program, repairCount } = await admitRepair(tx, run, repairOf, by);
     row.state.warnings = [];
     const repair = repairOf({ row, program });
     // A redrive takes no decisions. A list of questions would suggest that it does, so its dry run is refused as it is.
     const isDryRun = repair.kind !== "redriven";
     const below = await planRelatives(tx, dependencies, row, { ...repair, isDryRun });
-    if (!isDryRun && below.questions.length > 0) throw new UndecidedRepair(below.questions);
+    if (!isDryRun && below.questions.length > 0)
+      throw new UndecidedRepair(below.questions, repairCount);
     const { plan, state } = await decideRun(
       tx,
       dependencies,
       { row, program },
       [below.repair],
       batchBudget(),
-    );
-    found = { plan: plan && [...below.questions, ...plan], warnings: state.warnings ?? [] };
+    ).catch(addingCount(repairCount));
+    found = {
+      plan: plan && [...below.questions, ...plan],
+      warnings: state.warnings ?? [],
+      repairCount,
+    };
     throw new UnchangedRun();
   });
   return found;
@@ -306,7 +337,12 @@ export async function reopenParent(
 
 /** A transaction in which the run's decider may refuse the change, or find nothing to do. */
 function refusable(run: ChangedRun, work: (tx: Transaction) => Promise<Effects>): Promise<Effects> {
-  return run.db.transaction(work).catch((error: unknown) => unlessRefused(error, run.runId));
+  return run.db.transaction(work).catch((error: unknown) => {
+    if (!(error instanceof UndecidedRepair) || error.repairCount === undefined)
+      return unlessRefused(error, run.runId);
+    const details = { runId: run.runId, repairCount: error.repairCount };
+    throw new AppError("change_refused", error.message, details, { cause: error });
+  });
 }
 
 /**

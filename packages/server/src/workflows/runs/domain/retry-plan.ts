@@ -48,6 +48,8 @@ export interface RepairOptions {
   readonly canPause?: boolean | undefined;
   /** The decisions are for many runs, so they count only where a plan asks. Otherwise they could mark a declined charge as paid. */
   readonly isBulk?: boolean | undefined;
+  /** The repair is refused unless the run has accepted exactly this number of repairs. */
+  readonly repairCount?: number | undefined;
   /** It lists undecided steps in place of a refusal. The caller discards the changes. */
   readonly isDryRun?: boolean | undefined;
 }

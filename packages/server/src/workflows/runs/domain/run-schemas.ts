@@ -265,6 +265,10 @@ export const RetryPlan = resource(
     warnings: Type.Array(Type.String(), {
       description: "Dangers that need no decision. The retry adds them to the run.",
     }),
+    repairCount: Type.Integer({
+      description:
+        "How many repairs the run has accepted. Send it with the repair, so that the repair applies at most once.",
+    }),
   },
   { $id: "RetryPlan" },
 );

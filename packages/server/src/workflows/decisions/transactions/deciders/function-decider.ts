@@ -33,6 +33,7 @@ import {
   runIsMismatched,
   SELF,
 } from "../../../functions/store/function-record.ts";
+import { repairCountRead } from "../../../../engine/jobs/store/repair-count.ts";
 import { runCommandInsert } from "../../../runs/store/run-command.ts";
 import { outgoingInsert } from "../../../mailboxes/store/run-outgoing.ts";
 import { runDescendantsForget, runsEndedWith } from "../../../runs/store/run-tree.ts";
@@ -226,7 +227,8 @@ async function writeAtOnce(
   if (expired.length > 0 && end === undefined) await timerDeleteWaits(tx, id, expired);
   if (pause !== undefined) {
     const [namespace = ""] = (await namespaceNames(tx, [namespaceId])).values();
-    const reason = pauseReason(pause, id, namespace);
+    const repairCount = await repairCountRead(tx, id);
+    const reason = pauseReason(pause, { runId: id, namespace, repairCount });
     const paused = { by: SELF, reason: storableText(reason) };
     await Promise.all([
       runPause(tx, id, paused),

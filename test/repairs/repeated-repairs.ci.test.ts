@@ -1,0 +1,217 @@
+/** A repair arrives twice, as after a double click, or arrives while the step that it names is running. */
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+
+import { durable, Fatal, task, type BatonError } from "@baton/sdk";
+import { createClient } from "@baton/sdk/v2";
+
+import { runCli } from "../../packages/server/test/cli.ts";
+import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
+import { testCleanup } from "../../packages/server/test/suite.ts";
+import { until } from "../../packages/server/test/until.ts";
+
+const REFUSED = { code: "change_refused" };
+const STALE = { ...REFUSED, message: /repair count is 1, not 0/ };
+const CHARGE_AGAIN = [
+  { step: "charge", answer: "not_happened" },
+  { step: "refund", answer: "again" },
+] as const;
+
+describe("a repair that is sent again", () => {
+  const baton = new TestedBaton();
+  const cli = (t: TestContext, ...words: string[]) =>
+    runCli(testCleanup(t), [...words, "--address", baton.server.address]);
+  let count = 0;
+
+  /** An order that has charged, has failed to ship, and has refunded. */
+  async function aRefundedOrder(t: TestContext, form: "graph" | "function" = "graph") {
+    const name = `order-${(count += 1)}`;
+    const effects = new Array<string>();
+    const declined = new Set(["ship"]);
+    const blocked = new Set<string>();
+    const release = Promise.withResolvers<void>();
+    t.after(() => release.resolve());
+    const act = task({
+      name: `act-${count}`,
+      run: async (what: string) => {
+        if (declined.has(what)) throw new Fatal("Declined.");
+        effects.push(what);
+        if (blocked.has(what)) await release.promise;
+      },
+    });
+    const order = durable({
+      name,
+      run: async (_: null, ctx) => {
+        await ctx.call("charge", act, "charge");
+        await ctx.call("ship", act, "ship").catch(async (error: unknown) => {
+          await ctx.call("refund", act, "refund");
+          throw error;
+        });
+      },
+    });
+    await baton.worker({ tasks: [act], workflows: form === "function" ? [order] : [] });
+    const step = (input: string) => ({ task: act.name, input });
+    if (form === "graph")
+      await baton.client.workflows.put({
+        name,
+        steps: {
+          charge: step("charge"),
+          ship: { ...step("ship"), needs: ["charge"] },
+          refund: { ...step("refund"), needs: ["ship"], when: "failed" },
+        },
+      });
+    const { id } = await baton.client.runs.start(name, null);
+    const { steps } = await baton.client.runs.wait(id);
+    const jobId = steps.find((one) => one.name === "ship")?.jobId ?? "";
+    const v2 = createClient({ address: baton.server.address });
+    t.after(() => v2.close());
+    return { id, jobId, effects, declined, blocked, release: release.resolve, v2 };
+  }
+
+  /** The same order after a rerun of `charge`, while `running` has had its effect and has not returned. */
+  async function aRunningOrder(t: TestContext, running: "charge" | "ship") {
+    const order = await aRefundedOrder(t);
+    order.declined.clear();
+    order.blocked.add(running);
+    await order.v2.runs.rerun(order.id, "charge");
+    await until(() => order.effects.at(-1) === running);
+    return order;
+  }
+
+  for (const running of ["charge", "ship"] as const)
+    it(`asks before a rerun of a graph repeats ${running} while it is running`, async (t) => {
+      const { id, effects, release, v2 } = await aRunningOrder(t, running);
+
+      await assert.rejects(v2.runs.rerun(id, "charge"), { ...REFUSED, message: /is running/ });
+
+      const [asked] = (await v2.runs.planRerun(id, "charge")).steps;
+      assert.deepEqual([asked?.step, asked?.action, asked?.danger], [running, "decide", "running"]);
+      release();
+      await v2.runs.wait(id);
+      assert.deepEqual(effects, ["charge", "refund", "charge", "ship"]);
+    });
+
+  it("skips a running step of a graph only with a decision that names it and fits", async (t) => {
+    const { id, v2 } = await aRunningOrder(t, "charge");
+    const skip = (step: string, answer: "happened" | "again") =>
+      v2.runs.skip(id, "charge", { decisions: [{ step, answer }] });
+
+    await assert.rejects(v2.runs.skip(id, "charge"), REFUSED);
+    await assert.rejects(skip("*", "happened"), REFUSED);
+    await assert.rejects(skip("charge", "again"), REFUSED);
+    await skip("charge", "happened");
+
+    assert.equal((await v2.runs.get(id)).steps[0]?.state, "skipped");
+  });
+
+  it("reruns a running step without decisions, and leaves a warning and a risk", async (t) => {
+    const { id } = await aRunningOrder(t, "charge");
+
+    await baton.client.runs.rerun(id, "charge");
+
+    assert.match((await baton.client.runs.get(id)).warnings.join(), /were running.*charge/);
+    const { rows } = await baton.pool.query("select kind from baton.incident where subject = $1", [
+      id,
+    ]);
+    assert.ok(rows.some(({ kind }) => kind === "repair_warned"));
+  });
+
+  it("refuses a second rerun while the first waits for a cancelled run to stop", async (t) => {
+    const { id, v2 } = await aRunningOrder(t, "charge");
+    await v2.runs.cancel(id);
+    await v2.runs.rerun(id, "charge");
+
+    await assert.rejects(v2.runs.rerun(id, "charge"), { ...REFUSED, message: /already waiting/ });
+  });
+
+  for (const form of ["graph", "function"] as const)
+    it(`does not apply old decisions to the next failure of a ${form}`, async (t) => {
+      const { id, jobId, effects, declined, v2 } = await aRefundedOrder(t, form);
+      const { repairCount } = await v2.runs.planRetry(id);
+      const options = { decisions: CHARGE_AGAIN, repairCount };
+      declined.add("refund");
+      await v2.runs.retry(id, options);
+      await v2.runs.wait(id);
+
+      await assert.rejects(v2.runs.retry(id, options), STALE);
+
+      const { client } = baton;
+      await assert.rejects(client.runs.retry(id, { repairCount }), STALE);
+      await assert.rejects(client.runs.planRetry(id, { repairCount }), STALE);
+      await assert.rejects(client.runs.rerun(id, "ship", undefined, { repairCount }), STALE);
+      await assert.rejects(client.runs.skip(id, "ship", { repairCount }), STALE);
+      await assert.rejects(client.redrive(jobId, { repairCount }), STALE);
+      assert.deepEqual(effects, ["charge", "refund", "charge"]);
+    });
+
+  it("accepts one of two simultaneous repairs with the same repair count", async (t) => {
+    const { id, effects, declined, v2 } = await aRefundedOrder(t);
+    declined.clear();
+    const rerun = () => baton.client.runs.rerun(id, "charge", undefined, { repairCount: 0 });
+
+    const results = await Promise.allSettled([rerun(), rerun()]);
+
+    assert.deepEqual(results.map(({ status }) => status).toSorted(), ["fulfilled", "rejected"]);
+    await v2.runs.wait(id);
+    assert.deepEqual(effects, ["charge", "refund", "charge", "ship"]);
+  });
+
+  it("gets its repair count from the CLI's dry run, and from a refusal with questions", async (t) => {
+    const { id, v2 } = await aRefundedOrder(t);
+    const retry = ["runs", "retry", id, "--not-happened", "charge", "--again", "refund"];
+
+    const { stdout } = await cli(t, ...retry, "--dry-run");
+    const first = await cli(t, ...retry, "--repair-count", "0");
+    await v2.runs.wait(id);
+    const second = await cli(t, ...retry, "--repair-count", "0");
+
+    assert.match(stdout, /--repair-count 0/);
+    assert.equal(first.exitCode, 0);
+    assert.match(second.stderr, STALE.message);
+    await assert.rejects(v2.runs.retry(id), ({ details, message }: BatonError) => {
+      assert.equal(details["repairCount"], 1);
+      return message.includes("--repair-count 1");
+    });
+  });
+
+  it("does not advise a rerun when its decisions have been carried out already", async (t) => {
+    const { id, declined, v2 } = await aRefundedOrder(t);
+    declined.clear();
+    await v2.runs.retry(id, { decisions: CHARGE_AGAIN });
+    await v2.runs.wait(id);
+
+    await assert.rejects(v2.runs.retry(id, { decisions: CHARGE_AGAIN }), {
+      message: /no decision about "charge". An earlier repair may have/,
+    });
+  });
+
+  it("refuses a redrive after a refund, if its caller can answer questions", async (t) => {
+    const { id, jobId, effects, declined, v2 } = await aRefundedOrder(t);
+    declined.clear();
+    const message = new RegExp(`baton runs retry ${id} --require-decisions --repair-count 0`);
+
+    await assert.rejects(v2.redrive(jobId), { ...REFUSED, message });
+
+    await assert.rejects(v2.planRedrive(jobId), { ...REFUSED, message });
+    assert.match((await cli(t, "dlq", "redrive", jobId, "--require-decisions")).stderr, message);
+    assert.deepEqual(effects, ["charge", "refund"]);
+  });
+
+  it("lets such a caller redrive a step that no reaction has followed", async (t) => {
+    const { v2 } = await aRefundedOrder(t);
+    let attemptCount = 0;
+    const pay = task({
+      name: "pay-once",
+      idempotent: false,
+      run: (_: null) => ((attemptCount += 1) === 1 ? Promise.reject(new Error("Lost.")) : null),
+    });
+    await baton.worker({ tasks: [pay] });
+    await v2.workflows.put({ name: "payment", steps: { pay: { task: pay.name, input: null } } });
+    const { id } = await v2.runs.start("payment", null);
+    const { steps } = await v2.runs.wait(id);
+
+    await v2.redrive(steps[0]?.jobId ?? "");
+
+    assert.equal((await v2.runs.wait(id)).state, "succeeded");
+  });
+});
