@@ -68,7 +68,7 @@ describe("a rollback of servers to 0.4", { skip: await missingHistory(TODAY, "60
     assert.equal((await stepOf("ship"))?.state, "pending");
     await queues.resume("bank");
     await until(async () => (await stepOf("charge"))?.state === "succeeded");
-    assert.match((await stepOf("label"))?.error?.message ?? "", /baton runs resume/);
+    assert.match((await stepOf("label"))?.error?.message ?? "", /Upgrade it/);
     await server.replace(TODAY);
     await until(async () => (await runs.get(id)).state !== "running");
     assert.equal((await runs.wait(id)).state, "succeeded");

@@ -53,6 +53,7 @@ import { withScheduledRuns } from "./starts/transactions/start-scheduled-runs.ts
 import { runApart } from "../engine/background/dispatch/run-apart.ts";
 import { keyDeadlockSteps } from "./decisions/transactions/end-key-deadlocks.ts";
 import { wakeAfterRollout } from "./deployments/transactions/wake-for-code.ts";
+import { wakeKeptRuns } from "./repairs/transactions/wake-kept-runs.ts";
 import { clockMs } from "../db/clock.ts";
 import { Checkpoints } from "./decisions/dispatch/checkpoints.ts";
 import { FUNCTIONS } from "./functions/operations/functions.ts";
@@ -171,6 +172,7 @@ export async function workflowModule(
       take: (_most, among) => wakeAfterRollout(db, among),
     },
   );
+  let hasWokenKeptRuns = false;
   return {
     dependencies,
     deliveryHint,
@@ -179,6 +181,11 @@ export async function workflowModule(
     declares: { workflow: workflowSection({ ...engine, ...dependencies }) },
     loops: {
       end_rollouts: unlessIdle(ROLLOUT_POLL_MS, async () => lease.isLeader && rollouts.passOnce()),
+      // A server makes its first pass at once, because the leader may still be of the older release.
+      wake_kept_runs: unlessIdle(KEPT_RUNS_POLL_MS, async () => {
+        if (lease.isLeader || !hasWokenKeptRuns) announce(await wakeKeptRuns(db));
+        hasWokenKeptRuns = true;
+      }),
       end_key_deadlocks: unlessIdle(DEADLOCK_POLL_MS, async () => {
         if (lease.isLeader)
           await runApart(db, "end_key_deadlocks", await keyDeadlockSteps(db, runs, announce));
@@ -206,6 +213,9 @@ const ROLLOUT_POLL_MS = 5_000;
 
 /** The longest that runs wait for each other's ordered keys. */
 const DEADLOCK_POLL_MS = 5_000;
+
+/** The longest that a run waits behind a kept step after a rolling upgrade. Each pass reads all commands of runs. */
+const KEPT_RUNS_POLL_MS = 60_000;
 
 /** Each takes a transaction. */
 const RELAYED_BATCH_MAX = 50;

@@ -491,7 +491,7 @@ export function storedStepStates(stored: Partial<RunState>): StepStates {
 const KEPT_ERROR = {
   code: "change_refused",
   message:
-    "An operator has kept the result of this step, and later steps must wait for the steps before it. This server cannot continue from there. Upgrade it, and then call baton runs resume for this run.",
+    "An operator has kept the result of this step, and later steps must wait for the steps before it. This server cannot continue from there. Upgrade it, and the run goes on by itself.",
 };
 
 /**
