@@ -308,7 +308,7 @@ export const cancelJob = (id: string, reason: string | undefined) =>
 /** The redrive of a run's job is refused if a retry would need decisions, or if another repair follows its plan. */
 export async function redriveJob(id: string): Promise<string> {
   const path = `jobs/${encodeURIComponent(id)}/redrive`;
-  const { repairCount } = await get<RetryPlan>(`${path}-plan`);
+  const { repairCount } = await get<RetryPlan>(`${path}-plan`, {});
   return post(path, { requireDecisions: true, repairCount });
 }
 export const skipJob = (id: string) => post(`jobs/${encodeURIComponent(id)}/skip`);
