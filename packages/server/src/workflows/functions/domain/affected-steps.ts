@@ -1,4 +1,9 @@
-/** Which records of a durable function no longer hold when it is repaired, whatever their effects. */
+/**
+ * Finds the records of a durable function that no longer hold when it is repaired. The server does not know the function's code, so it
+ * infers `catch` and `finally` from the order of the records: each has a `number`, and its `after` is the number of the record that the
+ * step has followed. A reaction that is missed here, such as a refund, lets a retry ship unpaid. repair-plan.ts then judges the effects of
+ * these steps.
+ */
 import { ACCEPTED } from "@baton/sdk/internal";
 
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
@@ -23,15 +28,15 @@ import {
 type Steps = ReadonlyMap<string, RecordedStep>;
 
 export interface Affected {
-  /** They have ended the function, or its end has cut them off. */
+  /** The steps whose failures have ended the function, and those that its end has cut off. */
   readonly unfinished: Set<RecordedStep>;
-  /** They have started because of that, as in `catch` and `finally`. */
+  /** The steps that have started because of that failure or end, as in `catch` and `finally`. */
   readonly reactions: Set<RecordedStep>;
-  /** They have started after a step that runs again. */
+  /** The steps that have started after a step that runs again, and so may have used its old result. */
   readonly outdated: Set<RecordedStep>;
   /** The function has thrown an error of its own, at a point that the records do not show. */
   readonly hasThrown: boolean;
-  /** The three sets, compensations, and the markers of the end. */
+  /** The three sets above, the compensations, the markers of the end, and the steps that the repair itself names. */
   readonly all: Set<RecordedStep>;
 }
 
@@ -50,7 +55,10 @@ export function causesOf(steps: Steps): ReadonlySet<string> {
   ]);
 }
 
-/** The steps that were open at a stop and do not record their starts. They may have run, unless they had to wait for an effect ahead. */
+/**
+ * The steps that were open when the run was stopped, and that do not record their starts. They may have run, so they count as in doubt. A
+ * step is exempt if its worker had to defer it until the function came back to an effect from before an earlier repair.
+ */
 export function unrecordedStarts(
   steps: Steps,
   resets: ReadonlyMap<string, StepRecord>,
@@ -84,7 +92,12 @@ export function unrecordedStarts(
   );
 }
 
-/** @param followsRepeated whether it follows a step that takes effect again */
+/**
+ * Sorts the records in one pass, in their order, so that each step inherits from the step that it has followed.
+ *
+ * @param followsRepeated whether a step has started after one that takes effect again
+ * @param mustGo whether the repair discards a step for a reason of its own, such as a rerun or a decision
+ */
 export function affectedSteps(
   byName: Steps,
   followsRepeated: (step: RecordedStep) => boolean,
@@ -94,7 +107,8 @@ export function affectedSteps(
   const numberOf = (name: string): number => byName.get(name)?.number ?? Infinity;
   const stoppedAt = Math.min(numberOf(STOP), numberOf(UNWIND));
   const failedAt = Math.min(stoppedAt, ...[...causes].map(numberOf));
-  // A kept failure has an older record than the steps that ran again before it.
+  // `seenAt` is the record from which the code knew of the failure. If an earlier repair has kept that failure, its record is older than
+  // the steps that ran again before it, and those must not count as reactions.
   const isKeptCause = [...keptAhead].some(({ number }) => number === failedAt);
   const seenAt =
     (isKeptCause ? steps.find(({ after }) => after === failedAt)?.number : undefined) ?? failedAt;
@@ -124,7 +138,8 @@ export function affectedSteps(
     const { name, number, after = 0, state } = step;
     const isLapsed = name.startsWith(ACCEPTED) && step.target !== FAILURE;
     if (isMarker(name) && !MARKERS_OF_ENDS.has(name) && !isLapsed) continue;
-    // Promise.all hides the failures that follow its first one, and a stop hides all.
+    // `Promise.all` reports only its first failure, and a stop reports none. The code has not handled the other failures, so those steps
+    // are retried too.
     const isHiddenFailure =
       state === "failed" && (number > stoppedAt || (number > failedAt && !reactedTo.has(number)));
     // The loser of a race runs again with its winner.
@@ -133,7 +148,8 @@ export function affectedSteps(
       (state !== "succeeded" && numbers.has(lostAt.get(name) ?? -1));
     const isUnfinished =
       causes.has(name) || isHiddenFailure || isCutOff || step.isAborted === true || !isFinal(step);
-    // After `allSettled`, a reaction follows the branch that has ended last, just as the next step of that branch would.
+    // After `allSettled`, a reaction follows the branch that has ended last, just as the next step of that branch would. The records
+    // cannot tell them apart, so every effect that started after the failure counts as a reaction.
     const isLateEffect =
       after >= seenAt && isAction(step) && (isDone(step) || (isInDoubt(step) && !isUnfinished));
     const isReaction =
@@ -156,7 +172,7 @@ export function affectedSteps(
     numbers.add(number);
     if (isUnfinished) found.unfinished.add(step);
     if (isOutdated) found.outdated.add(step);
-    // The work that a cleanup has followed may run again without its lock.
+    // An outdated clean-up, such as an unlock, counts as a reaction. Otherwise the work before it could run again without its lock.
     if (isReaction || (isOutdated && step.isCleanUp === true)) found.reactions.add(step);
     // An error without a cause can stem from any failure that the function has caught.
     const mayBeCause = state === "failed" && found.hasThrown;

@@ -13,12 +13,16 @@ import type { Affected } from "./affected-steps.ts";
 import { isDone, isMarker, type RecordedStep } from "./history.ts";
 
 export interface PlainRetry {
-  /** See `Retry.canPause`. */
+  /** The run can pause before new work that would build on a reversed effect. See `RepairOptions.canPause`. */
   readonly canPause: boolean;
-  /** The older form does not pause for a step that its code will reach later, such as the unlock in `finally`. */
+  /**
+   * False for the older form of functions, which does not pause for a step that its code will reach later, such as the unlock in
+   * `finally`.
+   */
   readonly isDurable: boolean;
 }
 
+/** How a plain retry goes through in spite of dangers. */
 export interface Tolerance {
   /** The reactions that the function may pass by without a pause. */
   readonly accepted: readonly RecordedStep[];
@@ -27,7 +31,7 @@ export interface Tolerance {
 
 interface PlanFacts {
   readonly steps: readonly RecordedStep[];
-  /** Not empty. */
+  /** The steps that would need decisions. There is at least one. */
   readonly dangers: ReadonlyMap<RecordedStep, Danger>;
   readonly affected: Affected;
   /** An earlier pass had come further than the last one. Workers do not pause before steps that had begun then. */
@@ -36,9 +40,10 @@ interface PlanFacts {
   readonly hasLaterEffect: (step: RecordedStep) => boolean;
 }
 
-/** @returns undefined if the retry needs decisions */
+/** Decides whether a plain retry may go through with a warning. @returns undefined if it needs decisions */
 export function tolerate(plan: PlanFacts, retry: PlainRetry): Tolerance | undefined {
   const steps = [...plan.dangers.keys()];
+  // Running under the old key does not protect a step whose service ignores keys, or one whose key can go to other work.
   if (steps.some((one) => one.isIdempotent === false || plan.isNumbered(one))) return undefined;
   // A shorter list would give the keys of later steps to other items.
   if (steps.some((one) => mayBeList(one) && plan.hasLaterEffect(one))) return undefined;
@@ -50,6 +55,7 @@ export function tolerate(plan: PlanFacts, retry: PlainRetry): Tolerance | undefi
   };
 }
 
+/** The case in which the function has reacted to its failure, with a step that may be an alert or a refund. */
 function tolerateReactions(
   { steps, dangers, affected, hasUnreachedSteps }: PlanFacts,
   { canPause, isDurable }: PlainRetry,
@@ -57,6 +63,8 @@ function tolerateReactions(
   const { reactions = [], exposed = [] } = Object.groupBy(dangers.keys(), (one) =>
     dangers.get(one) === "reaction" ? "reactions" : "exposed",
   );
+  // The reaction may have refunded a step that has succeeded, and the retry would then ship unpaid. Only one exposed step is tolerated,
+  // and it must be in doubt.
   if (affected.hasThrown || exposed.some(isDone) || exposed.length > 1) return undefined;
   // A step that has only begun late, in a branch of its own, is ordinary work, and no release has repeated it.
   const discarded = new Set(affected.all.values().map(({ number }) => number));
@@ -67,7 +75,8 @@ function tolerateReactions(
   const hasCleanUp = reactions.some(({ isCleanUp }) => isCleanUp);
   if (exposed.length === 0 && !hasCleanUp) return { accepted: reactions, warning: kept };
 
-  // Workers pause only for a reaction that began after all other work had ended.
+  // The remaining cases are safe only if the run pauses before new work. Workers pause only for a reaction that began after all other work
+  // had ended.
   const { number: workEnd = 0 } =
     steps.findLast(
       (one) => !affected.reactions.has(one) && !isMarker(one.name) && !one.compensates,
@@ -80,7 +89,7 @@ function tolerateReactions(
   };
 }
 
-/** A result that is large or encrypted cannot be read here. */
+/** Whether a step's result may be a list. A large or encrypted result cannot be read here, so it counts as one. */
 function mayBeList({ output = "", outputStart = output }: RecordedStep): boolean {
   return /^\s*(?:\[|\{"\$baton)/.test(outputStart);
 }

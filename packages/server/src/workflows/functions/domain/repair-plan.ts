@@ -1,6 +1,7 @@
 /**
- * Applies the rule of repairs (repair-rules/domain/dangers.ts) to the records of a function: which records a repair discards, and about which steps
- * an operator must decide.
+ * Applies the rule of repairs (repair-rules/domain/dangers.ts) to the records of a function. A `RepairPlan` says which records a repair
+ * discards, which steps get new idempotency keys, and about which steps an operator must decide. It changes nothing; reset-steps.ts
+ * carries it out. A record that is wrongly kept loses an effect, and a key that is wrongly renewed repeats one.
  */
 import { baseOf, type Danger } from "@baton/sdk/internal";
 
@@ -34,30 +35,35 @@ import { tolerate, type PlainRetry, type Tolerance } from "./plain-retry.ts";
 import { ReplayOrder } from "./replay-order.ts";
 
 export interface RepairRequest {
-  /** It and its followers repeat their effects, without a question. */
+  /** The step of a rerun. It and the steps that started after it repeat their effects without a question. */
   readonly rerun?: RecordedStep | undefined;
   readonly skipped?: RecordedStep | undefined;
-  /** The run has another input. */
+  /** The run has another input, so none of its records holds. */
   readonly isAll?: boolean | undefined;
   /** A run above or below it has reacted to the failure. */
   readonly hasOuterReaction?: boolean | undefined;
   readonly hasSucceeded?: boolean;
   readonly hasLostSignal?: (step: RecordedStep) => boolean;
   readonly decisionFor: DecisionFor;
+  /** Present for a retry whose caller cannot answer questions. */
   readonly plain?: PlainRetry | undefined;
   /** The caller can answer questions about the steps that a rerun keeps. Otherwise the rerun only warns of them. */
   readonly canAnswer?: boolean | undefined;
-  /** The plan of one run lists even the questions that a plain retry would not ask: programs of 0.4 and the dashboard answer them. */
+  /**
+   * List even the questions that a plain retry would not ask. The dry run of one run does so, because programs of 0.4 and the dashboard
+   * answer them.
+   */
   readonly listsAll?: boolean | undefined;
 }
 
 export class RepairPlan {
-  /** By the numbers of their last records. */
+  /** All steps, in the order of their last records. */
   readonly steps: readonly RecordedStep[];
+  /** The steps whose compensations have finished. A dismissed step is not among them, because its effect stays. */
   readonly undone: ReadonlySet<RecordedStep>;
   readonly dangers = new Map<RecordedStep, Danger>();
   readonly decisions = new Map<RecordedStep, RetryDecision>();
-  /** Their records go, and they run if the function comes to them. */
+  /** The steps whose records are discarded. Each runs again if the function comes to it. */
   readonly discarded: ReadonlySet<RecordedStep>;
   /** Present if a plain retry goes through in spite of dangers. */
   readonly tolerance: Tolerance | undefined;
@@ -67,7 +73,7 @@ export class RepairPlan {
   readonly #request: RepairRequest;
   readonly #unrecorded: ReadonlySet<RecordedStep>;
   readonly #order: ReplayOrder;
-  /** The names in the code of the steps that have succeeded, and take effect again by a decision. */
+  /** The names, without a suffix such as `~2`, of the succeeded steps that a decision makes take effect again. */
   readonly #renewedNames = new Set<string>();
   readonly #affected: Affected;
 
@@ -81,7 +87,8 @@ export class RepairPlan {
         return undo !== undefined && isDone(undo) && undo.isDismissed !== true;
       }),
     );
-    // A step that runs again by a decision outdates its followers, which can be cleanups, which put earlier steps in question.
+    // One decision can raise further questions. A step that runs again outdates the steps after it. One of those can be a clean-up, such
+    // as an unlock, which puts the steps before it in question. So the search repeats until no new decision applies.
     let decidedCount: number;
     do {
       decidedCount = this.decisions.size;
@@ -123,12 +130,15 @@ export class RepairPlan {
       yield `Step ${source.name} may give another result, but ${keyed.name} keeps its key. If that result decides what ${keyed.name} does, its service may answer for the earlier work.`;
   }
 
+  /** Whether a step is the one that a rerun names, or has started after it. */
   isRerun(step: RecordedStep): boolean {
     const { rerun } = this.#request;
     return rerun !== undefined && (step === rerun || this.#order.follows(step, rerun));
   }
 
-  /** Whether a discarded step takes effect again. A provider would answer its old key as before. */
+  /**
+   * Whether a discarded step gets a new idempotency key. Under its old key, its service would return the old result without acting again.
+   */
   hasNewKey(step: RecordedStep): boolean {
     const { answer } = this.decisions.get(step) ?? {};
     if (this.undone.has(step) || step === this.#request.rerun) return true;
@@ -140,6 +150,7 @@ export class RepairPlan {
     return needsNewKey({ hasSucceeded: isDone(step), danger }, answer);
   }
 
+  /** Whether a step may still have had its effect. Only the answer `not_happened` ends that doubt. */
   staysInDoubt(step: RecordedStep): boolean {
     return this.#isInDoubt(step) && this.decisions.get(step)?.answer !== "not_happened";
   }
@@ -152,19 +163,21 @@ export class RepairPlan {
     return isAction(step) && !this.undone.has(step) && (isDone(step) || this.#isInDoubt(step));
   }
 
-  /** Whether the function is expected to come back to its effect. */
+  /** Whether a step's effect remains after the repair, so that the function is expected to come back to the step under the same key. */
   #stays(step: RecordedStep): boolean {
     const isGone = this.hasNewKey(step) || this.decisions.get(step)?.answer === "not_happened";
     return this.#hasEffect(step) && !isGone;
   }
 
+  /** Finds the records that no longer hold, given the decisions that are known so far. */
   #findAffected(): Affected {
     const { rerun, isAll, hasSucceeded, hasLostSignal } = this.#request;
     const isRepeated = (step: RecordedStep): boolean =>
       step === rerun ||
       (this.undone.has(step) && hasSucceeded !== true) ||
       (this.decisions.get(step)?.answer ?? "happened") !== "happened";
-    // What follows an unfinished step has reacted to it. Other branches do not depend on it.
+    // Every step that started after the first repeated step had ended may have used its result. A decision about an unfinished step does
+    // not count here: what follows that step has reacted to it, and other branches do not depend on it.
     const from = this.steps
       .filter((one) => isRepeated(one) && (isDone(one) || !this.decisions.has(one)))
       .reduce((least, one) => Math.min(least, this.#order.endOf(one)), Infinity);
@@ -179,12 +192,15 @@ export class RepairPlan {
     );
   }
 
+  /** Gives each effect its danger, and looks up the operator's decisions. A step keeps the first danger that it gets. */
   #ask(): void {
     const { all, reactions, outdated, hasThrown } = this.#affected;
     const { skipped, rerun, canAnswer, decisionFor } = this.#request;
     const effects = this.steps.filter(
       (one) => this.#hasEffect(one) && !this.isRerun(one) && one !== skipped,
     );
+    // If the function has thrown an error without a cause, the records do not show where its `catch` began. An outdated effect after
+    // another effect may then be a refund.
     this.hasReaction = effects.some(
       (one, index) => reactions.has(one) || (hasThrown && index > 0 && outdated.has(one)),
     );
@@ -220,6 +236,7 @@ export class RepairPlan {
     }
   }
 
+  /** Whether a plain retry may go through in spite of dangers. See plain-retry.ts. */
   #tolerate(): Tolerance | undefined {
     const { plain, hasOuterReaction, isAll } = this.#request;
     if (plain === undefined || this.dangers.size === 0 || hasOuterReaction || isAll)
@@ -239,19 +256,23 @@ export class RepairPlan {
     );
   }
 
-  /** Whether an operator has given its result, and no step has succeeded with it. */
+  /** Whether an operator has given this step's result, and no later step has succeeded with that result. */
   #isCorrectable(step: RecordedStep): boolean {
     const isBuiltOn = (one: RecordedStep): boolean =>
       isDone(one) && this.#stays(one) && this.#order.follows(one, step);
     return step.isDecided === true && !this.steps.some(isBuiltOn);
   }
 
+  /** Whether the function has used this step's name more than once, so that only a suffix such as `~2` tells the steps apart. */
   #isNumbered(step: RecordedStep): boolean {
     const { steps, resets } = this.#history;
     return steps.has(`${baseOf(step.name)}~2`) || resets.has(`${baseOf(step.name)}~2`);
   }
 
-  /** Gives the name of one of these effects that may depend on a step's result. Those that an earlier repair has left open count too. */
+  /**
+   * Returns a function that names an effect which may depend on a given step's result. Effects that remain from before an earlier repair
+   * count too.
+   */
   #followerAmong(effects: readonly RecordedStep[]): (step: RecordedStep) => string | undefined {
     const { steps, resets } = this.#history;
     const [open] = unreachedEffects(steps, resets);
@@ -260,7 +281,10 @@ export class RepairPlan {
     return (step) => (last !== undefined && order.follows(last, step) ? last : open)?.name;
   }
 
-  /** The results that an operator keeps, and the caught failures that have led to an effect: a card must not pay beside its fallback. */
+  /**
+   * The affected records that stay: the results that an operator keeps, and the caught failures that have led to a remaining effect.
+   * Suppose that a card was declined and a voucher paid instead. If the card were tried again, both could pay.
+   */
   #kept(): ReadonlySet<RecordedStep> {
     const { all, unfinished, reactions } = this.#affected;
     const kept = new Set<RecordedStep>();
@@ -282,7 +306,7 @@ export class RepairPlan {
     return kept;
   }
 
-  /** Call it before the plan is carried out. @throws RefusedChange */
+  /** Refuses decisions that contradict the records or each other. Call it before the plan is carried out. @throws RefusedChange */
   requireConsistent(): void {
     requireSameNumbers(this.steps, this.#affected);
     if (this.undecided.length > 0) return;
@@ -302,6 +326,7 @@ export class RepairPlan {
         throw new RefusedChange(
           `The compensation of ${name} needs its result. Give that, or null if it has none.`,
         );
+      // A second result, such as a shorter list, could shift the work of later steps, which would still use their old keys and results.
       const isRead = answer === "again" && hasResult(step) && !this.undone.has(step);
       const later = isRead && this.dangers.get(step) !== "reaction" ? laterEffect(step) : undefined;
       if (later !== undefined)

@@ -1,4 +1,9 @@
-/** What operators do to the steps of a durable function. docs/troubleshooting.md has the rules. */
+/**
+ * Carries out what operators do to the steps of a durable function: retry, rerun, skip, redrive, undo and dismiss. This file refuses the
+ * repairs that the run's state does not allow. repair-plan.ts then decides which records to discard and which steps need decisions, and
+ * reset-steps.ts writes that. The worker replays the function, and runs each step whose record is gone. docs/troubleshooting.md has the
+ * rules.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { RefusedChange, UnchangedRun } from "../../runs/domain/decision.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
@@ -35,11 +40,14 @@ import { accept, questionsOf, recordResult, reset, resetSteps } from "./reset-st
 import { hasForwardedMessage } from "./signals.ts";
 import { FUNCTION_NAME } from "../../definitions/domain/program.ts";
 
-/** Only a deployment cures these, and then a retry has nothing to repeat. */
+/**
+ * Error codes that point to a bug in the function's own code. After a deployment has fixed it, a retry is useful although it repeats no
+ * step.
+ */
 const CODES_OF_BUGS =
   /^(Type|Reference|Range|Syntax|Attribute|Name|UnboundLocal|Key|Index|Import|ModuleNotFound|Recursion)Error$|^(function_stalled|invalid_argument)$/;
 
-/** @throws RefusedChange, UnchangedRun; AppError step_not_found */
+/** Applies a retry, rerun, skip or redrive. @throws RefusedChange, UnchangedRun; AppError step_not_found */
 export function repair(run: FunctionDraft, command: Repair): void {
   const { state } = run;
   const undone = command.kind === "skipped" ? undoneByHand(run, command.name) : undefined;
@@ -57,6 +65,7 @@ export function repair(run: FunctionDraft, command: Repair): void {
   }
   const steps = inOrder(run.facts.steps);
   const isUndone = steps.some(({ compensates }) => compensates !== undefined);
+  // The operator has asked for one job, but going on would also repeat the undone steps, or overrule a cancel.
   if (command.kind === "redriven" && (isUndone || state.ending?.state === "cancelled"))
     throw new RefusedChange(
       `The run ${isUndone ? "has undone its steps" : "was cancelled"}. Retry it instead.`,
@@ -80,7 +89,12 @@ export function repair(run: FunctionDraft, command: Repair): void {
   run.tell({ name, kind, target, after, compensates, isUndoable, state: "skipped" });
 }
 
-/** @param named the step of a rerun or skip @param childId of a run below the repaired one */
+/**
+ * Translates a repair for the planner.
+ *
+ * @param named the step of a rerun or skip
+ * @param childId set if this run is below the repaired one
+ */
 export function requestOf(
   command: Repair,
   named: RecordedStep | undefined,
@@ -88,6 +102,7 @@ export function requestOf(
   childId?: string,
 ): RepairRequest {
   const retry: Omit<Retry, "kind"> = command.kind === "retried" ? command : {};
+  // A child cannot pause before the next step of its parent.
   const canPause = retry.canPause === true && childId === undefined;
   return {
     ...(command.kind === "rerun" ? { rerun: named } : { skipped: named }),
@@ -99,7 +114,12 @@ export function requestOf(
   };
 }
 
-/** Retries a run for its parent. One that cannot go on ends again as it did. @param isAll it has another input */
+/**
+ * Retries a child run because its parent was repaired, with the decisions that the parent's repair has stored in the child. No operator
+ * can be asked at this point, so a child that would refuse the retry ends with its old failure and a warning.
+ *
+ * @param isAll the parent has given it another input, so none of its records holds
+ */
 export function retryForParent(run: FunctionDraft, isAll: boolean): void {
   const { isClosed, ending } = run.state;
   run.own.isOutdated ||= isAll;
@@ -151,7 +171,7 @@ export function resolve(
     throw new RefusedChange(whyNoUndo(name, facts.steps.get(name)));
   if (action === "undo") requireRepeatable(facts.steps.get(compensationOf(name)));
   for (const step of facts.steps.values())
-    // The provider would answer the old key of a compensation as before.
+    // A compensation that had finished gets a new key, because its service would answer the old key without acting again.
     if (step.compensates === name && (!isDone(step) || isUnsettled(step)))
       reset(run, step, isDone(step));
   if (action === "undo") {
@@ -185,14 +205,17 @@ function whyNoUndo(name: string, step: RecordedStep | undefined): string {
     : `The records of ${name} were discarded. Undo it by hand, and dismiss it.`;
 }
 
-/** The unresolved step whose compensation has this name, unless the run must go on with further compensations. */
+/**
+ * Skipping `charge.compensate` says that the operator has refunded by hand. Returns the unresolved step that this settles, unless the run
+ * must go on with further compensations.
+ */
 function undoneByHand({ state, facts }: FunctionDraft, name = ""): string | undefined {
   const undo = facts.steps.get(name);
   if (undo !== undefined && !isUnsettled(undo) && facts.steps.has(FAILURE)) return undefined;
   return state.unresolved?.find(({ step }) => compensationOf(step) === name)?.step;
 }
 
-/** @throws RefusedChange */
+/** Plans the repair and carries it out. A dry run lists the open questions, where a real repair is refused. @throws RefusedChange */
 function planAndReset(run: FunctionDraft, request: RepairRequest, isDryRun = false): void {
   const hasLostSignal = (step: RecordedStep): boolean => hasForwardedMessage(run, step);
   const plan = new RepairPlan(run.facts, { ...request, hasLostSignal, isAll: run.own.isOutdated });
@@ -203,7 +226,7 @@ function planAndReset(run: FunctionDraft, request: RepairRequest, isDryRun = fal
   resetSteps(run, plan, request.rerun);
 }
 
-/** @throws AppError step_not_found */
+/** Refuses a decision whose step the run has not recorded, so that a misspelt name is not ignored. @throws AppError step_not_found */
 function requireNamedSteps({ facts }: FunctionDraft, { decisions = [], isBulk }: Repair): void {
   for (const { step: name } of isBulk === true ? [] : decisions) {
     const step = facts.steps.get(name);
@@ -216,6 +239,10 @@ function requireNamedSteps({ facts }: FunctionDraft, { decisions = [], isBulk }:
   }
 }
 
+/**
+ * Refuses to run steps again while a child's compensations are unfinished, while it is unknown whether a compensation has worked, or when
+ * the history is full.
+ */
 function requireRepairable({ facts, state, own }: FunctionDraft): void {
   if (facts.leftoverChildId !== undefined)
     throw new RefusedChange(
@@ -257,9 +284,12 @@ function namedStep({ facts }: FunctionDraft, command: Repair): RecordedStep | un
   });
 }
 
-/** The function may have reacted to every final record, so only a step that has not ended can change. */
+/**
+ * Repairs a function that has not ended. Its code may have acted on every final record, so only a step that has not ended can be skipped.
+ * A rerun is refused, because it would start a step a second time while the first execution runs.
+ */
 function repairLive(run: FunctionDraft, command: Repair, named: RecordedStep | undefined): void {
-  // Every repair deletes the timer of the run's timeout.
+  // The transaction of every repair deletes the timer of the run's timeout. A live run keeps its deadline, so the timer is set again.
   const { timeoutAtMs: dueMs, ending } = run.state;
   if (dueMs !== undefined) run.timers.push({ step: 0, what: "run_timeout", dueMs });
   if (command.kind === "retried" && ending === undefined) return continuePaused(run, command);
@@ -292,6 +322,7 @@ function continuePaused(run: FunctionDraft, { decisions = [] }: Retry): void {
   [run.own.probe, run.isResumed] = [undefined, true];
 }
 
+/** Corrects a result that an operator has given. Once a step has followed it, that step may have used the old result, so it is refused. */
 function replaceResult(run: FunctionDraft, name: string, result: string): void {
   const { steps } = run.facts;
   const step = steps.get(name);
@@ -304,7 +335,7 @@ function replaceResult(run: FunctionDraft, name: string, result: string): void {
   run.own.epoch += 1;
 }
 
-/** A compensation that is a task with `idempotent: false`. */
+/** Whether a compensation is a task with `idempotent: false` that is in doubt. Running it again could refund twice. */
 function mayHaveRunOnce(
   undo: RecordedStep | undefined,
 ): undo is RecordedStep & { readonly kind: "task" } {
@@ -337,7 +368,10 @@ export function leftoversOf(facts: Pick<FunctionFacts, "steps" | "resets">): rea
   return [...new Set(names)];
 }
 
-/** The function fails again as it did, and runs only the compensations that are left. */
+/**
+ * Repairs a run whose compensations are unfinished. The function fails again as it did, and runs only those compensations. No other step
+ * runs, because it could take effect again before its first effect is undone.
+ */
 function finishCompensations(
   run: FunctionDraft,
   leftovers: readonly string[],
@@ -358,6 +392,7 @@ function finishCompensations(
   const { steps, resets } = run.facts;
   for (const step of steps.values()) {
     if (named === undefined) requireRepeatable(step);
+    // A compensation that may have run and is not idempotent runs again only if the operator names it.
     const mayRun = step === named || !mayHaveRunOnce(step);
     if (step.compensates !== undefined && !isDone(step) && mayRun) reset(run, step, false);
   }

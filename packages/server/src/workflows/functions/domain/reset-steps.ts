@@ -1,4 +1,8 @@
-/** Carries out the plan of a repair: it discards records, and keeps their keys, jobs, child runs, signals and approvals. */
+/**
+ * Carries out the plan of a function's repair. The history only grows, so a step is discarded by appending a `reset` record. That record
+ * carries the step's round, from which its idempotency key is made: the same round gives the same key, and the next round a new one. A
+ * step that keeps its key also keeps its job, child run, signal or approval, so that the replay does not ask for them twice.
+ */
 import { ACCEPTED } from "@baton/sdk/internal";
 
 import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
@@ -39,7 +43,7 @@ export function questionsOf(
   }));
 }
 
-/** @throws RefusedChange */
+/** Discards the records that the plan names, and lists each step in `run.plan`. @throws RefusedChange */
 export function resetSteps(
   run: FunctionDraft,
   plan: RepairPlan,
@@ -47,10 +51,11 @@ export function resetSteps(
 ): void {
   const { steps, undone, discarded, decisions } = plan;
   const causes = causesOf(run.facts.steps);
-  const places = placesOf(steps, run.own.isDurable === true ? discarded : undefined);
+  const predecessors = predecessorsOf(steps, run.own.isDurable === true ? discarded : undefined);
   if (run.own.isOutdated && (run.own.isDurable || run.facts.steps.has(INPUT)))
     run.tell({ name: INPUT, kind: "step", state: "reset" });
-  // A value from which a step has started may be that step's key.
+  // A `ctx.uuid` or `ctx.random` directly before a step may be the key that the step sends to its service. If the step must take effect
+  // again, that value must change too.
   const spent = new Set(
     [...undone, ...decisions.keys()].flatMap((one) => (plan.hasNewKey(one) ? one.after : [])),
   );
@@ -59,6 +64,7 @@ export function resetSteps(
   keepEffects(run, plan);
   for (const step of discarded) {
     const { answer } = decisions.get(step) ?? {};
+    // A step that has happened keeps its record. An unanswered question gets here only in a dry run, which lists it as a question.
     if (answer === "happened" || (answer === undefined && plan.dangers.has(step))) continue;
     const isUndo = step.compensates !== undefined;
     const isNewKey =
@@ -66,8 +72,9 @@ export function resetSteps(
     const isRepeated = (plan.isRerun(step) || answer === "again") && !undone.has(step);
     if (isRepeated && (isNewKey || step.isIdempotent === false)) carryDoubt(run, step);
     const known = isUndo ? step : { ...step, isInDoubt: plan.staysInDoubt(step) };
-    reset(run, known, isNewKey, places.get(step.after ?? 0));
+    reset(run, known, isNewKey, predecessors.get(step.after ?? 0));
     if (isUndo || isMarker(step.name) || step.kind === "race") continue;
+    // An approval is not asked again, unless its step gets a new key or its rejection has ended the function.
     const isDecided = step.decision !== undefined && !isNewKey && !causes.has(step.name);
     if (step.decision)
       run.own.decisions &&= run.own.decisions.filter(({ name }) => name !== step.name);
@@ -84,7 +91,8 @@ export function resetSteps(
   }
   for (const { name } of plan.tolerance?.accepted ?? []) accept(run, name);
   for (const text of plan.warnings()) warnOfRepair(run.state, text);
-  // They were undone before the function came back to them.
+  // An earlier repair has discarded these steps, and they were undone before the function came back to them. They need new keys, or a
+  // refunded charge would be answered with its old success.
   for (const { name, compensates = "", state, isDismissed } of discarded) {
     const earlier = name === compensationOf(compensates) && run.facts.resets.get(compensates);
     if (earlier && isDone({ state }) && !isDismissed && !run.facts.steps.has(compensates))
@@ -113,7 +121,9 @@ function keepEffects(run: FunctionDraft, { decisions, dangers }: RepairPlan): vo
     run.tell({ name: FAILURE, kind: "failure", state: "reset" });
 }
 
-/** A reset must follow it. */
+/**
+ * Records a step as succeeded, with the result that an operator has given. The caller must append a reset after it, as `keepEffects` does.
+ */
 export function recordResult(
   run: FunctionDraft,
   step: RecordedStep,
@@ -137,38 +147,46 @@ export function recordResult(
   });
 }
 
-/** Lets the function go on without coming back to a step whose effect stays. @param target absent: only until the next repair */
+/**
+ * Lets the function go on without coming back to a step whose effect stays. Otherwise its worker would pause the run.
+ *
+ * @param target absent: the permission lasts only until the next repair
+ */
 export function accept(run: FunctionDraft, name: string, target?: typeof FAILURE): void {
   run.tell({ name: ACCEPTED + name, target, kind: "step", state: "succeeded" });
 }
 
 /**
- * By number, the names of the successes after which a retry is expected to go on as before. Timers and races can end otherwise.
- * Workers before 0.4 guard only these places.
+ * By record number, the names of the steps after which a retry is expected to go on as before. A reset names such a step, so that a worker
+ * notices if the code no longer comes to the effect that followed it. Timers and races are left out, because they can end differently.
+ * Workers before 0.4 check only these points.
  *
- * @param discarded under the rules of `durable`, where races follow no record of their own, and a kept failure counts too
+ * @param discarded given under the rules of `durable`, where races follow no record of their own, and a kept failure counts too
  */
-function placesOf(
+function predecessorsOf(
   steps: readonly RecordedStep[],
   discarded: ReadonlySet<RecordedStep> | undefined,
 ): ReadonlyMap<number, string> {
-  const places = new Map([[0, "(start)"]]);
+  const predecessors = new Map([[0, "(start)"]]);
   for (const step of steps) {
     const { name, number, kind, state } = step;
     if (MARKERS_OF_ENDS.has(name)) break;
     const isPlace = discarded
       ? state === "succeeded" || !discarded.has(step)
       : state === "succeeded" && kind !== "race" && kind !== "sleep";
-    if (isPlace) places.set(number, name);
+    if (isPlace) predecessors.set(number, name);
   }
-  return places;
+  return predecessors;
 }
 
 function isValue({ kind }: Pick<RecordedStep, "kind">): boolean {
   return kind === "random" || kind === "uuid";
 }
 
-/** A step in doubt that takes effect again leaves behind what it may have done. */
+/**
+ * A step in doubt is repeated, so its first execution may have left an effect that the run no longer tracks. With a compensation it is
+ * listed as unresolved under its old key. Without one, the run gets a warning if the step is not idempotent.
+ */
 function carryDoubt(run: FunctionDraft, step: RecordedStep): void {
   const { name, round = 0, isUndoable, error } = step;
   if (!isInDoubt(step) || run.facts.steps.has(compensationOf(name))) return;
@@ -189,12 +207,17 @@ function carryDoubt(run: FunctionDraft, step: RecordedStep): void {
   run.own.carried = run.state.unresolved;
 }
 
-/** @param isNewKey the step must repeat its effect @param place the step that it has followed */
+/**
+ * Appends the record that discards a step.
+ *
+ * @param isNewKey the step must repeat its effect, so it gets a new idempotency key
+ * @param predecessor the name of the step that it has followed
+ */
 export function reset(
   run: FunctionDraft,
   step: Omit<RecordedStep, "startedMs">,
   isNewKey: boolean,
-  place?: string,
+  predecessor?: string,
 ): void {
   const {
     name,
@@ -206,10 +229,12 @@ export function reset(
     compensates,
     round = 0,
   } = step;
+  // Under the same key, the step's effect may remain. The reset records that, so that the effect can be undone or reported if the function
+  // never comes back to it.
   const hasEffect = isAction(step) && !isNewKey && (state === "succeeded" || isInDoubt(step));
   run.tell({
     ...{ name, kind, state: "reset", round: isNewKey ? round + 1 : round },
-    ...(hasEffect && { isInDoubt: true, key: jobKeyOf(step), target: place }),
+    ...(hasEffect && { isInDoubt: true, key: jobKeyOf(step), target: predecessor }),
     ...(hasEffect && { isUndoable, isIdempotent, isUndoneByKey }),
     ...(compensates && (!isDone(step) || isUnsettled(step)) && { compensates }),
     ...(isValue(step) && !isNewKey && { output: step.output }),

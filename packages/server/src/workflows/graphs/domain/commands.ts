@@ -1,4 +1,8 @@
-/** What operators do to a run: the section "Commands" of docs/workflow-reference.md. */
+/**
+ * Carries out what operators do to the run of a graph: cancel, restart, and the repairs (retry, rerun, skip and redrive). The section
+ * "Commands" of docs/workflow-reference.md is the specification. The questions that a repair may raise are in decided-repair.ts, which
+ * calls `repair` here.
+ */
 import { RefusedChange, UnchangedRun, type RunEvent } from "../../runs/domain/decision.ts";
 import { FINALLY, stepsFrom } from "../../runs/domain/program-graph.ts";
 import { approvalOf } from "../../definitions/domain/program.ts";
@@ -27,15 +31,17 @@ import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { freeKey } from "./spent-keys.ts";
 
+/** Deferred repairs are stored in the run's state, so their number must be bounded. */
 const DEFERRED_MAX = 100;
 
+/** Stops the run's work, after which its compensations and `finally` steps run. A forced cancel stops those too. */
 export function cancel(
   run: RunDraft,
   { reason, isForced }: Extract<RunEvent, { readonly kind: "cancelled" }>,
 ): void {
   const { state } = run;
   if (state.resolving !== undefined) {
-    // The run has ended already.
+    // The run has ended already, and is only undoing an unresolved step. Only a forced cancel stops that.
     if (isForced !== true) return;
     state.resolving.entries.length = 0;
     for (const step of run.runningSteps()) if (!run.cancelWork(step)) run.settle(step, "cancelled");
@@ -44,16 +50,17 @@ export function cancel(
   if (isForced === true) state.isForced = true;
   if (isForced === undefined && state.ending !== undefined) state.isCancelledAgain = true;
   state.repeat &&= "cancelled";
+  // A deferred repair or a pending restart would revive the run that the operator has just cancelled.
   delete state.deferred;
   delete state.isRestarting;
   const error = { code: "run_cancelled", message: reason ?? "The run was cancelled." };
   run.stop({ state: "cancelled", error });
 }
 
-/** Cancels all work. {@link beginAgain} follows when that has ended. */
+/** Cancels all work by force. {@link beginAgain} follows when that work has ended. */
 export function restart(run: RunDraft): void {
   const { state } = run;
-  // The steps of a run that has succeeded are accounted for.
+  // The effects of a run that has succeeded are wanted, so its restart must not list them as not compensated.
   if (state.undo !== undefined && state.isClosed === true && willSucceed(run)) state.undo.count = 0;
   // A restart with another version of the workflow keeps only the list.
   if ((state.undo ?? state.doubts) === undefined) state.abandoned = state.unresolved ?? [];
@@ -62,7 +69,10 @@ export function restart(run: RunDraft): void {
   Object.assign(run.state, { isRestarting: true, signals: {}, signalIds: [] });
 }
 
-/** The parent has reset the run's step. {@link beginAgain} follows when the run has cleaned up. */
+/**
+ * Prepares a child run to begin again, because its parent has reset the step that started it. {@link beginAgain} follows when the child
+ * has finished its compensations, so that it does not repeat an effect that it still has to undo.
+ */
 export function repeat(run: RunDraft): void {
   const { state } = run;
   delete state.resolving;
@@ -74,10 +84,11 @@ export function repeat(run: RunDraft): void {
   retryCompensations(run);
 }
 
+/** Puts the run back into its initial state, for a restart or a repeat. Buffered signals stay. */
 export function beginAgain(run: RunDraft): void {
   const { state, program } = run;
   const { signals, signalIds, hasRows, hasTimers } = state;
-  // One more, so that all approval links are older.
+  // The count goes up by one, so that every approval link from before the restart is out of date.
   const executions = state.executions + 1;
   const kept = { executions, executionsBefore: executions, signals, signalIds, hasRows, hasTimers };
   const fresh = { ...initialState(program, state), ...kept, ...keptEffects(run), isStarted: true };
@@ -91,7 +102,10 @@ export function beginAgain(run: RunDraft): void {
   keepDelay(run);
 }
 
-/** A run that is repeated keeps its keys, and can still undo what it has done. */
+/**
+ * What a run that begins again remembers of its effects. A restart only lists the steps that it has left unresolved. A child that its
+ * parent repeats keeps its idempotency keys, so that services recognise its steps, and can still undo what it has done.
+ */
 function keptEffects(run: RunDraft): object {
   if (run.state.isRestarting === true) return { abandoned: abandonedSteps(run) };
   forgetUndone(run);
@@ -107,7 +121,12 @@ function keepDelay({ state, facts, timers }: RunDraft): void {
   timers.push({ step: 0, what: "wake", dueMs });
 }
 
-/** Takes a command now, or when the run has stopped its work. @param decided see {@link refusalOf} @throws RefusedChange, UnchangedRun */
+/**
+ * Applies a repair now, or defers it until the run has stopped its work.
+ *
+ * @param decided see {@link refusalOf}
+ * @throws RefusedChange, UnchangedRun
+ */
 export function repair(run: RunDraft, command: Repair, decided: ReadonlySet<number>): void {
   const { state } = run;
   const refusal = refusalOf(run, command, decided);
@@ -127,7 +146,11 @@ export function waitsForEnd(run: GraphRun, command: Repair): boolean {
   return isEnding(run) && run.runningSteps().length > 0 && !isLast;
 }
 
-/** Applies the first deferred command, unless the run has overtaken it. @returns whether there was one */
+/**
+ * Applies the first deferred repair. It is dropped if the run would refuse it by now, or if it would change nothing.
+ *
+ * @returns whether there was a deferred repair
+ */
 export function applyDeferred(run: RunDraft): boolean {
   const command = run.state.deferred?.shift();
   if (command === undefined) return false;
@@ -138,12 +161,19 @@ export function applyDeferred(run: RunDraft): boolean {
   return true;
 }
 
-/** An `each` that cancels its items fails afterwards, and only then can it be continued. */
+/**
+ * Whether a retry or redrive must wait for an `each` that is cancelling its items. The `each` fails only after that, and only a failed
+ * step can be continued.
+ */
 export function waitsForFork(run: RunDraft, { kind }: Repair): boolean {
   if (kind !== "retried" && kind !== "redriven") return false;
   return run.runningSteps().some((step) => run.state.forks[step]?.isStopping === true);
 }
 
+/**
+ * Whether a repair has nothing to do: the retry of a run that has succeeded, or the skip of a step that is skipped or whose success still
+ * holds.
+ */
 function isUnchanged(run: RunDraft, command: Repair): boolean {
   if (command.kind === "retried") {
     return run.state.isClosing === true && isOver(run, FINALLY) && willSucceed(run);
@@ -153,12 +183,15 @@ function isUnchanged(run: RunDraft, command: Repair): boolean {
   return state === "skipped" || (state === "succeeded" && !undoneUnits(run).includes(command.step));
 }
 
+/** Resets the steps of a repair that the run has accepted. */
 function apply(run: RunDraft, command: Repair): void {
   const { state } = run;
   const step = stepOf(command);
   delete state.isForced;
   delete state.isCancelled;
   delete state.isCancelledAgain;
+  // While compensations are unfinished, a repair only finishes them. If it ran the steps again, it would charge before the first charge is
+  // refunded.
   if (hasLeftovers(state)) {
     if (command.kind === "skipped") skipCompensation(run, command.step);
     else retryCompensations(run, command);
@@ -168,6 +201,7 @@ function apply(run: RunDraft, command: Repair): void {
   if (!isFinally || step === undefined) delete state.ending;
   if (!isFinally) leaveEnd(run);
   if (!isFinally) keepDelay(run);
+  // A rerun gives new idempotency keys to its step and all later ones. Under the old keys, services would answer with the old results.
   if (command.kind === "rerun") {
     const seeds = [command.step, ...askAgain(run, command.step)];
     resetSteps(run, { reset: seeds, isRerun: true });
@@ -177,6 +211,7 @@ function apply(run: RunDraft, command: Repair): void {
   }
   const reset = command.kind === "skipped" ? [...undone, command.step] : undone;
   const kept = command.kind === "redriven" ? { ...command, step: step ?? 0 } : undefined;
+  // A redrive names one job, which is the operator's permission to run it again even if it is not idempotent.
   if (kept !== undefined) freeKey(run, stepAddressOf(run, kept.step, kept.branch));
   resetSteps(run, { reset, continued, kept });
   if (command.kind === "skipped") skipStep(run, command.step);
@@ -187,10 +222,11 @@ function apply(run: RunDraft, command: Repair): void {
 }
 
 export interface RepairScope {
-  /** Only steps in `finally` are concerned. */
+  /** The repair concerns only steps in `finally`, so the run keeps the outcome of its other steps. */
   readonly isFinally: boolean;
-  /** The `end` steps that have run, and the steps that were undone. */
+  /** The steps that start from their beginning: the `end` steps that have run, and the steps that were undone. */
   readonly reset: readonly number[];
+  /** The failed and cancelled steps. They go on where they stopped. */
   readonly continued: readonly number[];
 }
 
@@ -211,11 +247,12 @@ export function scopeOf(run: GraphRun, command: Repair): RepairScope {
   };
 }
 
-/** For a step that has been reset. */
+/** Marks a step as skipped by an operator. Reset the step first. */
 export function skipStep(run: RunDraft, step: number): void {
   const { state } = run;
   state.skips = [...(state.skips ?? []).filter((one) => one !== step), step];
   const { block } = run.stepAt(step);
+  // In a block that has not started, the step stays pending, and only `skips` records the skip.
   if (block === undefined || run.steps.get(block) === "running") run.change(step, "skipped");
 }
 
@@ -262,7 +299,10 @@ function leaveEnd(run: RunDraft): void {
   forgetUndone(run);
 }
 
-/** What is reset because steps were undone. */
+/**
+ * The steps that must run again because they were undone. For a step in a loop that is its outermost loop, which cannot go on from its
+ * middle.
+ */
 function undoneUnits(run: GraphRun): readonly number[] {
   const isLoop = (block: number): boolean => run.stepAt(block).action.kind === "loop";
   return (run.state.undo?.undone ?? []).map(

@@ -1,4 +1,8 @@
-/** Applies the rule of repairs to a graph: finds its questions, and carries the answers out. */
+/**
+ * Applies the rule of repairs to a graph. `planGraphRepair` finds the steps that need an operator's decision, and `repairGraph` carries
+ * out the repair and then the answers. Without them, a retry after a refund would keep the refunded charge and ship unpaid. repair-
+ * rules/README.md has the rule and its terms.
+ */
 import type { Answer, Danger } from "@baton/sdk/internal";
 
 import { RefusedChange, UnchangedRun } from "../../runs/domain/decision.ts";
@@ -31,6 +35,7 @@ import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { freeKey } from "./spent-keys.ts";
 
+/** An effect that needs a decision, with the decision if the caller has sent one. */
 interface Question extends GraphEffect {
   readonly name: string;
   readonly danger: Danger;
@@ -40,13 +45,19 @@ interface Question extends GraphEffect {
 export interface GraphPlan {
   /** The name of a step that may have reversed others. */
   readonly reaction: string | undefined;
-  /** A repair whose caller cannot answer has only those that it cannot pass with a warning. */
+  /** The effects that need decisions, answered or not. Empty for a plain repair, which gets warnings instead. */
   readonly questions: readonly Question[];
+  /** The questions without a decision, including those about running steps, as a dry run lists them. */
   readonly undecided: readonly PlannedStep[];
   readonly warnings: readonly string[];
 }
 
-/** Changes nothing. @param childId of a run below the repaired one @throws RefusedChange if the decisions cannot be carried out */
+/**
+ * Finds the questions and warnings of a repair. It changes nothing.
+ *
+ * @param childId set if this run is below the repaired one, whose decisions name its steps as `STEP@RUN`
+ * @throws RefusedChange if the decisions contradict each other or cannot be carried out
+ */
 export function planGraphRepair(run: GraphRun, command: Repair, childId?: string): GraphPlan {
   // Executions of Conductor keep Conductor's rules, and a run with unfinished compensations only finishes those.
   const isExempt = run.facts.dialect.isRepairPlain || hasLeftovers(run.state);
@@ -55,9 +66,11 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
   const reaction = effects.find(({ isReaction }) => isReaction);
   const decisionFor = decisionsOf(command, childId);
   const all = effects.flatMap((effect): Question[] => {
-    // The steps of a child run that has reacted are asked about themselves.
+    // A reaction in a parent or child run may have reversed this effect. Unfinished work, such as the failed child run itself, is exempt,
+    // because the plan asks about that child's own steps.
     const isExposed = command.hasOuterReaction === true && !effect.isPartial;
     const danger = dangerOf(effect, reaction !== undefined || isExposed);
+    // The operator has asked for the repetition of the steps after a rerun step, so those are no questions.
     if (danger === undefined || effect.isRerun) return [];
     const [name, { hasSucceeded }] = [nameOf(effect), effect];
     const decision = decisionFor({ name, isAsked: true, hasSucceeded });
@@ -83,7 +96,12 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
   };
 }
 
-/** @returns what the repair does with each step @throws RefusedChange, UnchangedRun */
+/**
+ * Carries out a repair and its decisions. It can change the run before it throws, so the caller must then discard the run.
+ *
+ * @returns what the repair does with each step
+ * @throws RefusedChange, UnchangedRun
+ */
 export function repairGraph(
   run: RunDraft,
   command: Repair,
@@ -94,14 +112,19 @@ export function repairGraph(
   const renewed = questions.filter(isRenewed).map(({ step }) => step);
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
   const repeated = new Set([...questions.filter(runsAgain).map(({ step }) => step), ...rerun]);
+  // Set `kept` before the repair, because its reset leaves the steps in that list alone. A step that an earlier repair has kept leaves the
+  // list if it runs again or was undone. Otherwise a refunded charge would still count as succeeded.
   const kept = new Set([...(state.kept ?? []), ...sparedSteps(run, questions)]);
   state.kept = [...kept.difference(repeated).difference(new Set(state.undo?.undone))];
   const deferredCount = state.deferred?.length ?? 0;
   const steps = planRetry(run, new Set([...renewed, ...rerun]), () => {
-    // Without this list, a step that is in doubt and not idempotent refuses a retry.
+    // A retry is normally refused for a step that is in doubt and not idempotent. A decision lifts that refusal, and so does a dry run,
+    // which must list the step as a question.
     const asked = questions.filter((one) => one.decision ?? command.isDryRun);
     repair(run, command, new Set(asked.map(({ step }) => step)));
+    // This comes after `repair`, so that the operator is not asked questions about a repair that would be refused anyway.
     if (undecided.length > 0 && command.isDryRun !== true) throw new UndecidedRepair(undecided);
+    // A deferred repair is applied later without its answers, which would lose them.
     const isDeferred = (state.deferred?.length ?? 0) > deferredCount;
     if (isDeferred && questions.length > 0)
       throw new RefusedChange("The run is still stopping. Wait for its end, and decide then.");
@@ -115,7 +138,10 @@ export function repairGraph(
   return [...undecided, ...keeps, ...steps.filter(({ step }) => !listed.has(step))];
 }
 
-/** Retries a run for its parent, whose repair has asked or warned already. A run that cannot go on ends again as it did. */
+/**
+ * Retries a child run because its parent was repaired. No operator can be asked at this point, so it uses the decisions that the parent's
+ * repair has stored in the child. If a question has no stored decision, the child is not retried and ends with its old failure.
+ */
 export function retryForParent(run: RunDraft): void {
   const { fromParent: decisions } = run.state;
   delete run.state.fromParent;
@@ -135,6 +161,7 @@ function answerOf({ decision }: Question): Answer | undefined {
   return decision?.answer;
 }
 
+/** A question without an answer counts as `happened`, so that a dry run repeats nothing that the operator has not asked for. */
 function runsAgain(question: Question): boolean {
   return (answerOf(question) ?? "happened") !== "happened";
 }
@@ -143,7 +170,7 @@ function isRenewed(question: Question): boolean {
   return needsNewKey(question, answerOf(question));
 }
 
-/** The steps that start from their beginning, which the repair alone would keep or continue. */
+/** The steps that an answer makes start from their beginning. The repair alone would keep them, or continue them where they stopped. */
 function restartedSteps(questions: readonly Question[]): readonly number[] {
   return questions
     .filter((one) => runsAgain(one) && (one.hasSucceeded || one.isPartial))
@@ -159,7 +186,9 @@ function sparedSteps(run: GraphRun, questions: readonly Question[]): readonly nu
     .map(({ step }) => step);
 }
 
+/** Applies the answers, after the repair itself has reset its steps. */
 function carryOut(run: RunDraft, questions: readonly Question[]): void {
+  // A step in doubt that has happened must not run again. It has no result, so it is skipped.
   const confirmed = questions.filter(
     (one) => answerOf(one) === "happened" && !one.hasSucceeded && !one.isPartial,
   );
@@ -167,13 +196,19 @@ function carryOut(run: RunDraft, questions: readonly Question[]): void {
   if (reset.length > 0) resetSteps(run, { reset });
   for (const { step } of confirmed) skipStep(run, step);
   for (const question of questions.filter(runsAgain)) {
-    const place = stepAddressOf(run, question.step);
-    if (isRenewed(question)) renew(run, "rerun", place);
-    else freeKey(run, place);
+    const address = stepAddressOf(run, question.step);
+    // A step that keeps its key must have that key freed. A job with `idempotent: false` could not start under it otherwise.
+    if (isRenewed(question)) renew(run, "rerun", address);
+    else freeKey(run, address);
   }
 }
 
-/** @throws RefusedChange */
+/**
+ * Refuses a decision about a step that this repair does not ask about. Its name is misspelt, or the command is a repetition whose
+ * decisions were carried out already. A bulk retry is exempt, because it gives the same decisions to many different runs.
+ *
+ * @throws RefusedChange
+ */
 function requireAsked({ decisions = [], isBulk }: Repair, askedNames: readonly string[]): void {
   const unasked = decisions.find(({ step }) => namesOwnStep(step) && !askedNames.includes(step));
   if (unasked !== undefined && isBulk !== true)
@@ -182,8 +217,9 @@ function requireAsked({ decisions = [], isBulk }: Repair, askedNames: readonly s
     );
 }
 
-/** @throws RefusedChange */
+/** Refuses answers that a graph cannot carry out, or that contradict each other. @throws RefusedChange */
 function requireConsistent(run: GraphRun, questions: readonly Question[]): void {
+  // While an answer is missing, the repair is refused for that reason, and the other answers cannot be judged yet.
   if (questions.some(({ decision }) => decision === undefined)) return;
   const spared = sparedSteps(run, questions);
   const behind = stepsFrom(run.program, restartedSteps(questions));
@@ -191,6 +227,8 @@ function requireConsistent(run: GraphRun, questions: readonly Question[]): void 
     const { step, name, isPartial, decision } = question;
     if (decision?.result !== undefined)
       throw new RefusedChange(`Step ${name} is in a graph, and takes no result. Leave it out.`);
+    // The reset of an earlier step also resets an unfinished `each`, loop or child run, or a whole block. Work that the operator wants to
+    // keep would then run a second time.
     const losesProgress =
       isPartial && !runsAgain(question) && (behind.has(step) || question.isReaction);
     if (losesProgress || (spared.includes(step) && run.blocksAround(step).length > 0))
@@ -214,7 +252,10 @@ function plannedQuestion(run: GraphRun, question: Question): PlannedStep {
   return { step: name, action: "decide", isNewKey: false, danger, hasSucceeded, idempotencyKey };
 }
 
-/** Every release has let such a repair of a graph through, and an alert under `when: failed` looks exactly like a refund. */
+/**
+ * The warnings of a plain repair. It is not refused, because released programs rely on such repairs, and an alert under `when: failed`
+ * looks exactly like a refund.
+ */
 function warningsOf(dangers: readonly Question[], reaction: string | undefined): readonly string[] {
   const exposed = dangers.filter(({ danger }) => danger === "maybe_reversed");
   const kept = exposed.findLast(({ isDiscarded }) => !isDiscarded) ?? exposed.at(-1);

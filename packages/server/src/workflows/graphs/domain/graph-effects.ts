@@ -1,4 +1,8 @@
-/** Describes the steps of a graph as the effects that the rule of repairs judges. */
+/**
+ * Describes the steps of a graph as the effects that the rule of repairs judges: which have succeeded or are in doubt, which the repair
+ * would run again, and which are reactions to the failure. A step that is missing here is never asked about. repair-rules/README.md
+ * defines the terms.
+ */
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import type { Effect } from "../../repair-rules/domain/dangers.ts";
@@ -18,7 +22,7 @@ export interface GraphEffect extends Effect {
   readonly isRerun: boolean;
 }
 
-/** Call it before the repair changes the run. */
+/** The effects of a run, in the order of its steps. Call it before the repair changes the run. */
 export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[] {
   const { isFinally, reset, continued } = scopeOf(run, command);
   // A redrive that requires decisions names its step as a rerun does. Otherwise the redrive of a job in doubt would always be refused.
@@ -32,6 +36,7 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     ),
     ...stepsFrom(run.program, named === undefined ? reset : [...reset, named]),
   ]);
+  // A step after a reaction is a reaction too, such as a refund that follows an alert.
   const reactions = stepsFrom(
     run.program,
     [...discarded].filter((step) => step !== named && hasReacted(run, step)),
@@ -40,7 +45,10 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
   return run.program.steps.flatMap(({ action, compensates }, step): GraphEffect[] => {
     const isUndone = [step, ...run.blocksAround(step)].some((one) => undone.has(one));
     const isNamed = named !== undefined && step >= named && step < run.endOf(named);
+    // Baton knows what a declared compensation has undone, and the operator has decided about the named step by naming it.
     if (compensates !== undefined || isUndone || isNamed || !isWork(run, step)) return [];
+    // A repair of the main steps runs all of `finally` again at the next end. A step there may have released a lock that the run still
+    // needs.
     const isCleanUp = !isFinally && run.isFinally(step);
     const isReaction = isCleanUp || reactions.has(step);
     const progress = progressOf(run, step, isReaction);
@@ -65,11 +73,15 @@ function hasReacted(run: GraphRun, step: number): boolean {
   const { when, if: condition, action, reads = [] } = run.stepAt(step);
   if (["pending", "skipped", "blocked"].includes(run.steps.get(step))) return false;
   if (when === "failed" || when === "ended") return true;
+  // A condition that reads a failed optional step is another way to write `when: failed`.
   const isConditional = condition !== undefined || action.kind === "switch";
   return isConditional && reads.some((read) => run.steps.get(read) === "ignored");
 }
 
-/** A loop that has ended runs again only as a whole, so it counts in place of its steps. */
+/**
+ * Whether a step counts as one effect. Waits and blocks do not, but the steps in a block do. A loop that has ended runs again only as a
+ * whole, so it counts instead of its steps.
+ */
 function isWork(run: GraphRun, step: number): boolean {
   const hasWork = (one: number): boolean =>
     ["job", "run", "each"].includes(run.stepAt(one).action.kind) ||
@@ -81,7 +93,7 @@ function isWork(run: GraphRun, step: number): boolean {
   return !isInEndedLoop && (isLoop(step) || run.childrenOf(step).length === 0) && hasWork(step);
 }
 
-/** @returns undefined if the step has had no effect */
+/** How far a step has come. @returns undefined if it has had no effect */
 function progressOf(
   run: GraphRun,
   step: number,
@@ -90,13 +102,15 @@ function progressOf(
   const { forks, loops, children, jobIds = {} } = run.state;
   const state = run.steps.get(step);
   if (state === "succeeded") return "succeeded";
-  // A repair of a run that is ending waits for the end, so the remaining reactions will have run by then.
+  // A repair of a run that is ending waits for the end, so the remaining reactions will have run by then. Other running steps are not
+  // effects here: interrupted-steps.ts asks about those that a repair would stop.
   const willRun = state === "pending" && isEnding(run) && run.runningSteps().length > 0;
   if (state === "running" || willRun) return isReaction ? "in_doubt" : undefined;
   if (state !== "failed" && state !== "cancelled" && state !== "ignored") return undefined;
   if (run.stepAt(step).action.kind === "job") {
-    const place = stepAddressOf(run, step);
-    return keyOf(run, place) in jobIds || isKeySpent(run, place) ? "in_doubt" : undefined;
+    const address = stepAddressOf(run, step);
+    // The run remembers the job id, or the spent key, of a job that has ended without a clear result.
+    return keyOf(run, address) in jobIds || isKeySpent(run, address) ? "in_doubt" : undefined;
   }
   const hasBegun =
     (forks[step]?.started ?? 0) > 0 ||

@@ -1,4 +1,7 @@
-/** The steps of a graph's run and their states. The plan of a repair reads only this. A decision needs more, and has a `RunDraft`. */
+/**
+ * The steps of a graph's run and their states, for reading. The plan of a repair needs only this, so it can also judge a parent or child
+ * run that is not locked. A decision needs more, and uses the subclass `RunDraft`.
+ */
 import type { DialectFacts } from "../../definitions/domain/dialect.ts";
 import { graphOf, type ProgramGraph } from "../../runs/domain/program-graph.ts";
 import type { Program, Step } from "../../definitions/domain/program.ts";
@@ -27,7 +30,7 @@ export class GraphRun<Facts extends PlanFacts = PlanFacts> {
     return step;
   }
 
-  /** The number behind the last step in a step. */
+  /** The number after the last step inside a step. The steps in a block have the numbers from the block's own up to this one. */
   endOf(step: number): number {
     return this.graph.end[step] ?? step;
   }
@@ -36,7 +39,7 @@ export class GraphRun<Facts extends PlanFacts = PlanFacts> {
     return this.graph.children.get(block) ?? [];
   }
 
-  /** The innermost first. */
+  /** The blocks that contain a step, the innermost first. */
   blocksAround(step: number): readonly number[] {
     const { block } = this.stepAt(step);
     return block === undefined ? [] : [block, ...this.blocksAround(block)];
@@ -46,7 +49,7 @@ export class GraphRun<Facts extends PlanFacts = PlanFacts> {
     return step >= this.program.finallyFrom;
   }
 
-  /** In the order of the program. */
+  /** The steps that are running, including blocks, in the order of the program. */
   runningSteps(): readonly number[] {
     return Object.keys(this.state.open)
       .map(Number)

@@ -1,4 +1,7 @@
-/** Says what a repair does, by comparing the run before and after it. */
+/**
+ * Lists what a repair does with each step of a graph. It carries the repair out and compares the run before and after, so a dry run cannot
+ * differ from the real repair.
+ */
 import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
 import { StepStates } from "../../runs/domain/run-state.ts";
 import { hasLeftovers } from "./compensate.ts";
@@ -7,16 +10,21 @@ import { openEntries } from "./resolve.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { entryAt, undoneName } from "./undo-log.ts";
 
-/** Of one `each`. With more, the step is listed as a whole. */
+/** The most items of one `each` that are listed singly. With more, the step is listed as a whole. */
 const ITEMS_MAX = 100;
 
-/** A loop is listed with the iteration that runs next. @param repeated the steps that the operator has given new keys */
+/**
+ * Calls `retry`, and lists the steps that it has reset. A loop is listed with the iteration that runs next.
+ *
+ * @param repeated the steps to which a rerun or a decision gives new idempotency keys
+ */
 export function planRetry(
   run: RunDraft,
   repeated: ReadonlySet<number>,
   retry: () => void,
 ): readonly PlannedStep[] {
   const before = new StepStates(run.steps.toString());
+  // Read this first, because the repair forgets which steps were undone.
   const { undone = [], renewed } = run.state.undo ?? {};
   retry();
   if (hasLeftovers(run.state)) return plannedCompensations(run);
@@ -27,9 +35,11 @@ export function planRetry(
   return run.program.steps.flatMap(({ action, compensates }, step): readonly PlannedStep[] => {
     const was = before.get(step);
     const hadRun = !["pending", "blocked", "skipped"].includes(was);
+    // A step that runs for the first time repeats nothing, so the plan leaves it out.
     if (!hadRun || was === run.steps.get(step) || compensates !== undefined) return [];
     if (run.isSkippedByHand(step)) return [];
     if (action.kind === "wait") {
+      // A wait that had received its signal gets the same signal again, so the sender need not repeat it.
       const isReceived = was === "succeeded" && action.signal !== undefined;
       return [
         {
@@ -44,21 +54,22 @@ export function planRetry(
     const isNewKey = [step, ...run.blocksAround(step)].some((one) => renewedSteps.has(one));
     const items = run.state.forks[step]?.again ?? [];
     return (items.length === 0 || items.length > ITEMS_MAX ? [undefined] : items).map((branch) => {
-      const place = stepAddressOf(run, step, branch);
+      const address = stepAddressOf(run, step, branch);
       const hasKey =
         kind === "job" &&
         (action.kind === "job" || branch !== undefined) &&
         !run.facts.dialect.isRepairPlain;
       return {
-        step: nameOf(run, place),
+        step: nameOf(run, address),
         action: "run",
-        idempotencyKey: hasKey ? keyOf(run, place) : undefined,
+        idempotencyKey: hasKey ? keyOf(run, address) : undefined,
         isNewKey,
       };
     });
   });
 }
 
+/** The plan of a repair that only finishes the run's compensations. */
 function plannedCompensations(run: RunDraft): readonly PlannedStep[] {
   const { first } = openEntries(run);
   return first.map((number) => {

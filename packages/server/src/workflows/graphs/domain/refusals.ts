@@ -1,4 +1,8 @@
-/** Which repairs a run refuses, and why. */
+/**
+ * Says which repairs the run of a graph refuses in its present state, whatever the operator decides. Most refusals prevent a step from
+ * running again while its earlier effect is neither known nor undone. Each function returns the message, or undefined if the repair may go
+ * ahead.
+ */
 import { FINALLY } from "../../runs/domain/program-graph.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import { TOP, type Repair } from "../../runs/domain/run-state.ts";
@@ -9,7 +13,11 @@ import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { spentRefusal, spentText } from "./spent-keys.ts";
 
-/** @param decided the steps about which the operator has decided, or is being asked */
+/**
+ * Why the run refuses a repair.
+ *
+ * @param decided the steps about which the operator has decided, or which a dry run asks about
+ */
 export function refusalOf(
   run: RunDraft,
   command: Repair,
@@ -20,7 +28,8 @@ export function refusalOf(
   if (state.resolving !== undefined) return "The run is undoing a step. Wait for its end.";
   const step = stepOf(command);
   if (step === undefined) {
-    // Resetting the undone steps could replace that child, and repeat what it has not undone.
+    // A retry resets the undone steps and all later ones. That could replace a child run whose compensations are unfinished, and the new
+    // child would repeat effects that the old one has not undone.
     const risky = hasUndone(run) && !hasLeftovers(state) ? stepWithLeftovers(run) : undefined;
     if (risky === undefined) return doubtRefusal(run, decided);
     return `A child run of step ${run.stepAt(risky).name} has unfinished compensations. Retry that run, then rerun the step.`;
@@ -33,6 +42,8 @@ export function refusalOf(
   if (isCompensation(run, command)) {
     return state.undo?.failed[step] === undefined ? `Step ${name} has not failed.` : undefined;
   }
+  // A rerun, skip or redrive must not start work while compensations are due or running. A step could take effect again before its first
+  // effect is undone.
   const isBusy = isEnding(run) && run.runningSteps().length > 0;
   if (hasLeftovers(state) || (isBusy && (state.undo?.count ?? 0) > 0 && !willSucceed(run))) {
     return "The run's compensations are not complete. Wait for its end, and retry it if they fail.";
@@ -41,10 +52,13 @@ export function refusalOf(
   if (command.kind === "skipped" && action.kind === "end" && !facts.dialect.isRepairPlain) {
     return `Step ${name} ends the run, and cannot be skipped.`;
   }
-  return placeRefusal(run, step);
+  return unreachableRefusal(run, step);
 }
 
-/** A retry names no step, so it does not by itself decide about one that is in doubt and not idempotent. */
+/**
+ * Refuses a retry that would repeat a step or compensation that is in doubt and not idempotent. A retry names no step, so by itself it is
+ * no permission to charge a second time.
+ */
 function doubtRefusal(run: RunDraft, decided: ReadonlySet<number> | undefined): string | undefined {
   const { state, steps, program } = run;
   if (state.undo !== undefined && hasLeftovers(state)) {
@@ -52,6 +66,7 @@ function doubtRefusal(run: RunDraft, decided: ReadonlySet<number> | undefined): 
     const [step] = Object.keys(failed).map(Number);
     const entries = Object.values(failed).flat();
     const hasOthers = count + again.length > 0 || entries.some((entry) => !(entry in doubted));
+    // The retry goes ahead if any other compensation can run. It is refused only if every compensation that is left is in doubt.
     return step === undefined || hasOthers ? undefined : spentText(run, { step, path: [] });
   }
   if (state.spent === undefined) return undefined;
@@ -62,6 +77,10 @@ function doubtRefusal(run: RunDraft, decided: ReadonlySet<number> | undefined): 
     .find(Boolean);
 }
 
+/**
+ * A redrive names a dead job. It is accepted only while that job is still the reason why its step has failed, so an old job cannot repeat
+ * newer work.
+ */
 function redriveRefusal(
   run: RunDraft,
   step: number,
@@ -75,14 +94,15 @@ function redriveRefusal(
     return `Step ${run.stepAt(step).name} is not failed because of this job. Rerun the step instead.`;
   }
   if (run.isFinally(step) || facts.dialect.isRepairPlain) return undefined;
+  // The operator has asked for one job, but going on would also repeat the undone steps, such as a refunded charge.
   if (hasUndone(run)) return "The run has undone its steps. Retry it instead.";
   return state.ending?.state === "cancelled"
     ? "The run was cancelled. Retry it instead."
     : undefined;
 }
 
-/** A step cannot be repaired where the run does not get to it. */
-function placeRefusal(run: RunDraft, step: number): string | undefined {
+/** Refuses the rerun or skip of a step that the run would not come to, such as one in a case that was not chosen. */
+function unreachableRefusal(run: RunDraft, step: number): string | undefined {
   const isIn = `Step ${run.stepAt(step).name} is in`;
   if (run.steps.get(step) === "skipped" && isUnchosen(run, step))
     return `${isIn} a case that was not chosen.`;
@@ -106,10 +126,12 @@ function hasUndone({ state }: RunDraft): boolean {
   return (state.undo?.undone ?? []).length > 0;
 }
 
+/** Whether the run has stopped its ordinary work: its outcome is decided, or its compensations or `finally` steps have begun. */
 export function isEnding({ state }: GraphRun): boolean {
   return state.ending !== undefined || state.isClosing === true || state.undo?.undone !== undefined;
 }
 
+/** Whether the run succeeds if no further step fails. */
 export function willSucceed(run: RunDraft): boolean {
   if (run.state.ending !== undefined) return run.state.ending.state === "succeeded";
   if (run.state.undo?.undone !== undefined) return false;
@@ -117,16 +139,22 @@ export function willSucceed(run: RunDraft): boolean {
   return steps.every((step) => run.steps.get(step) !== "failed");
 }
 
+/** The step that a repair names. A retry names none. */
 export function stepOf(command: Repair): number | undefined {
   if (command.kind === "retried") return undefined;
   return command.kind === "redriven" ? unpackStep(command.step).step : command.step;
 }
 
+/** Whether a repair names a compensation. */
 export function isCompensation(run: GraphRun, command: Repair): boolean {
   const step = stepOf(command);
   return step !== undefined && run.stepAt(step).compensates !== undefined;
 }
 
+/**
+ * Whether a step is in an optional block whose failure the run has ignored. A retry leaves such a step alone, because the run has gone on
+ * without it.
+ */
 export function isTolerated(run: GraphRun, step: number): boolean {
   return run.blocksAround(step).some((block) => run.steps.get(block) === "ignored");
 }

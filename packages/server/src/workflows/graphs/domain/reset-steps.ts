@@ -1,4 +1,8 @@
-/** The one mechanism behind retry, redrive, rerun and skip: "reset" and "continue" of docs/workflow-reference.md. */
+/**
+ * The one mechanism behind the retry, redrive, rerun and skip of a graph: "reset" and "continue" of docs/workflow-reference.md. A step
+ * that is reset becomes pending, and so do the steps that depend on it. A step that is continued keeps its progress, such as the finished
+ * items of an `each`, so that those do not run twice. Callers give new idempotency keys; this file gives none.
+ */
 import { isBlock } from "../../definitions/domain/program.ts";
 import { hasBegun } from "./block.ts";
 import { prepareDoubt } from "./doubts.ts";
@@ -8,29 +12,35 @@ import type { RunDraft } from "./run-draft.ts";
 import { takeBack } from "./variables.ts";
 
 export interface Reset {
+  /** Steps that start from their beginning. */
   readonly reset?: readonly number[];
   /** Steps that have failed or were cancelled. Those without progress are reset. */
   readonly continued?: readonly number[];
   /** Also undoes operators' skips, and resets steps that another of their `needs` has started. */
   readonly isRerun?: boolean;
-  /** Work whose child run goes on in any dialect. */
+  /** The step or item that a redrive names. Its child run is continued even in a dialect that otherwise starts a new child. */
   readonly kept?: { readonly step: number; readonly branch?: number | undefined } | undefined;
 }
 
+/** Resets and continues the given steps, and resets the steps that depend on them. Running work in a reset step is cancelled. */
 export function resetSteps(
   run: RunDraft,
   { reset = [], continued = [], isRerun = false, kept }: Reset,
 ): void {
   const { state, steps, graph, facts } = run;
   trackKeys(state);
+  // Describe the running steps before the reset discards their inputs. A cancelled job may still take effect, and must then be reported as
+  // unresolved.
   const abandoned = new Map(
     run.runningSteps().map((step) => [step, prepareDoubt(run, step, { canUndo: true })]),
   );
-  /** Steps whose results no longer hold. It grows while it is walked. */
+  /** Steps whose results no longer hold. The last loop adds to this set while it iterates, and so reaches all later steps. */
   const changed = new Set<number>();
   const wiped = new Set<number>();
+  /** Reset steps that may have set variables. Their values are taken back at the end. */
   const written = new Set<number>();
 
+  /** Makes a step that has ended run on with its progress, and likewise the blocks around it. */
   const reopen = (step: number | undefined): void => {
     if (step === undefined || steps.get(step) === "running") return;
     reopen(run.stepAt(step).block);
@@ -40,15 +50,17 @@ export function resetSteps(
     run.change(step, "running");
     changed.add(step);
   };
+  /** Resets a step and the steps inside it. @param isSameRequest the step only continues, so its approval links stay valid */
   const wipe = (step: number, isSameRequest = false): void => {
     wiped.add(step);
+    // An operator has said that this step's effect holds, so it must not run again. The steps after it are still reset.
     if (run.isKept(step)) return void changed.add(step);
     delete state.children?.[step];
     if (steps.get(step) === "pending") return;
     reopen(run.stepAt(step).block);
     let loopEnd = 0;
     for (let inner = step; inner < run.endOf(step); inner += 1) {
-      // What an operator said about one iteration must not hold for another.
+      // An operator's skip or input for one iteration of a loop must not apply to another.
       const isInLoop = inner < loopEnd;
       const isLoop = run.stepAt(inner).action.kind === "loop";
       if (isLoop) loopEnd = Math.max(loopEnd, run.endOf(inner));
@@ -60,6 +72,7 @@ export function resetSteps(
       if (mayHaveSet || steps.get(inner) === "succeeded") written.add(inner);
       if (!isSameRequest) run.voidLinks(inner);
       if (state.ending?.by === inner) delete state.ending;
+      // The input of a rerun stays if the step has not run with it yet.
       const isUnused = !isInLoop && ["pending", "blocked", "skipped"].includes(steps.get(inner));
       const input = isUnused ? state.inputs[inner] : undefined;
       run.forget(inner);
@@ -68,6 +81,9 @@ export function resetSteps(
       changed.add(inner);
     }
   };
+  /**
+   * Continues a failed or cancelled step. One without progress is reset, but remembers its child run, so that it starts no second child.
+   */
   const proceed = (step: number): void => {
     const { action } = run.stepAt(step);
     const fork = state.forks[step];
@@ -95,9 +111,12 @@ export function resetSteps(
   for (const step of changed) {
     for (const next of graph.next[step] ?? []) {
       const { any = [] } = graph.dependencies[next] ?? {};
+      // A step that needs any one of several steps has already run for another of them that succeeded. Resetting it would repeat its
+      // effect.
       const isStartedByOther =
         any.includes(step) && any.some((one) => steps.get(one) === "succeeded");
       if (wiped.has(next) || isUnchosen(run, next) || (isStartedByOther && !isRerun)) continue;
+      // Under Conductor's rules, a retry resets only the later steps that the failure has blocked.
       if (isRerun || !facts.dialect.isRepairPlain || steps.get(next) === "blocked") wipe(next);
       else if (steps.get(next) === "skipped") changed.add(next);
     }

@@ -26,13 +26,19 @@ export interface Effect {
   readonly feedsLaterEffect?: boolean;
 }
 
-/** @param hasReaction the run has a reaction that the repair discards, or a run above or below it has one */
+/**
+ * Why an effect needs a decision, or undefined if it needs none. The first condition that fits wins.
+ *
+ * @param hasReaction the run has a reaction that the repair discards, or a run above or below it has one
+ */
 export function dangerOf(effect: Effect, hasReaction: boolean): Danger | undefined {
   if (effect.isReaction) return "reaction";
+  // Baton cannot tell what a reaction has reversed, so it asks about every effect, including those that the repair would keep.
   if (hasReaction) return "maybe_reversed";
   if (!effect.isDiscarded) return undefined;
   if (effect.isNumbered === true) return "numbered";
   if (effect.isDeduplicated === true) return undefined;
+  // A step in doubt runs again under its old key, which is safe unless its service ignores keys.
   if (!effect.hasSucceeded) return effect.isIdempotent === false ? "in_doubt" : undefined;
   return effect.isIdempotent === true && effect.feedsLaterEffect !== true ? undefined : "outdated";
 }
@@ -51,7 +57,7 @@ export function needsNewKey(
 }
 
 /**
- * Refuses to take a lock again while its unlock is kept as done.
+ * Refuses to repeat a step while every reaction is kept as done. A lock would be taken again, and its unlock would never run.
  *
  * @param repeated a step that may have been reversed, and takes effect again
  * @throws RefusedChange

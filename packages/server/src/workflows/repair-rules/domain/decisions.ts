@@ -1,4 +1,7 @@
-/** What an operator decides about the steps that a repair cannot settle alone. docs/troubleshooting.md has the rule. */
+/**
+ * Reads the decisions that an operator sends with a repair, finds the decision for each step, and words the refusals for missing decisions
+ * and for a stale repair count. README.md of this feature has the rule.
+ */
 import { ANSWERS, DANGER_TEXTS, type Answer } from "@baton/sdk/internal";
 
 import { refuse } from "../../../base/pages.ts";
@@ -7,7 +10,7 @@ import type { PlannedStep, RepairOptions, RetryDecision } from "../../runs/domai
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { stepsText } from "../../runs/domain/unresolved.ts";
 
-/** A child run keeps them in its state until its parent comes back to it. */
+/** A child run stores its decisions in its state until its parent continues it, so their number and size must be bounded. */
 const DECISIONS_MAX = 1_000;
 const CHARACTERS_MAX = 256 * 1024;
 
@@ -64,7 +67,7 @@ export function undecidedText(
   return `This could repeat or lose an effect. ${reasons.join(" ")} ${advice}`;
 }
 
-/** @throws AppError invalid_argument */
+/** Checks the decisions of a call. @throws AppError invalid_argument */
 export function readDecisions(given: readonly GivenDecision[]): readonly RetryDecision[] {
   const check = (isRight: boolean, message: string): void =>
     refuse(isRight ? undefined : { field: "decisions", message });
@@ -97,14 +100,17 @@ export function decisionFinder(
     named.get(name) ?? patterns.find(({ step }) => name.startsWith(step.slice(0, -1)));
 }
 
-/** @param step unless it `isAsked`, only a decision that names this step of this run counts */
+/**
+ * Finds the decision for a step. If the plan does not ask about the step, only a decision with its full name counts, and none in a bulk
+ * retry. Otherwise `--happened '*'` could mark a declined charge as paid.
+ */
 export type DecisionFor = (step: {
   readonly name: string;
   readonly isAsked: boolean;
   readonly hasSucceeded: boolean;
 }) => RetryDecision | undefined;
 
-/** @param childId of a run below the one that is retried */
+/** The decisions of a repair, for one run. @param childId set if that run is below the repaired one */
 export function decisionsOf(
   { decisions = [], isBulk = false }: RepairOptions,
   childId?: string,
@@ -113,13 +119,14 @@ export function decisionsOf(
   return ({ name, isAsked, hasSucceeded }) => {
     const fullName = childId === undefined ? name : nameInChild(name, childId);
     const found = find(fullName);
-    // Said of many charges in doubt, it must not repeat the one that has succeeded.
+    // In a bulk retry, `not_happened` is meant for the charges that are in doubt. It must not repeat the charge of a run in which that
+    // step has succeeded.
     if (isBulk && hasSucceeded && found?.answer === "not_happened") return undefined;
     return isAsked || (!isBulk && found?.step === fullName) ? found : undefined;
   };
 }
 
-/** Whether it is neither a prefix nor a name in a child run. */
+/** Whether a decision names one step of the repaired run itself, and is neither a prefix nor a step of a child run. */
 export function namesOwnStep(name: string): boolean {
   return !/\*$|@[\da-f-]{36}$/.test(name);
 }

@@ -1,4 +1,7 @@
-/** Operations that steer and repair runs. All throw AppError run_not_found. */
+/**
+ * The operations that steer and repair one run, and the dry runs of repairs. They check the arguments, and leave the work to one
+ * transaction. All throw AppError run_not_found.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { isUuid, type RequestId } from "../../../base/job-id.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
@@ -297,6 +300,7 @@ async function optionsOf(
   context: WorkflowContext,
   given: readonly GivenDecision[] | undefined,
 ): Promise<RepairOptions> {
+  // A caller that sends no list may be a released program that cannot answer questions. An empty list says that the caller can.
   if (given === undefined) return { isPlain: true };
   if (given.length === 0) return {};
   const decisions = readDecisions(given);

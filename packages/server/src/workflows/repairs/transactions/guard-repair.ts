@@ -1,4 +1,7 @@
-/** Prevents repairs from bypassing a run's approvers. All functions throw ForbiddenChange. */
+/**
+ * Prevents repairs from bypassing a run's approvers. Without it, a caller who may change runs could skip an approval, or rerun an approved
+ * payment so that one approval pays twice. All functions throw ForbiddenChange.
+ */
 import type { Db } from "../../../db/db.ts";
 import { requireApprover, type Approver } from "../../approvals/domain/approvers.ts";
 import { graphOf, stepsFrom } from "../../runs/domain/program-graph.ts";
@@ -32,6 +35,7 @@ interface Guard {
 /** Refuses a repair unless its caller may decide all approvals that it affects. */
 export async function guardRepair(guard: Guard, program: Program, repair: Repair): Promise<void> {
   const { isOrderKnown } = deciderOf(guard.row.state, program);
+  // If the server does not know which steps follow the named one, it assumes that all approvals are affected.
   if (!isOrderKnown && (repair.kind === "skipped" || repair.kind === "rerun"))
     return guardRestart(guard, true);
   if (repair.kind === "skipped") {
@@ -51,7 +55,8 @@ export async function guardRepair(guard: Guard, program: Program, repair: Repair
   const reset = stepsFrom(program, [repair.step]);
   if (![...reset].some((number) => mayHaveWorked(program.steps[number], states.get(number))))
     return;
-  // One decision would pay twice. An approval that is reset asks again.
+  // The rerun repeats work under approvals that stay decided, so one decision would pay twice. An approval that the rerun resets is asked
+  // again, and needs no check.
   await guardSteps(guard, (number) => !reset.has(number) && states.get(number) === "succeeded");
   await guardParents(guard, () => ALL);
 }

@@ -11,7 +11,7 @@ import { runFinishedStateSet, runFunctionsBelow } from "../../runs/store/run-tre
 import type { RunRow } from "../../runs/store/run.ts";
 import { summaryOf, type Row, type Summary } from "./function-summary.ts";
 
-/** Each takes a read of its history. */
+/** The most child functions that one repair plans. Each needs a read of its whole history. */
 const CHILDREN_MAX = 1_000;
 
 interface Relative extends Summary {
@@ -97,6 +97,7 @@ function forChildren(repair: Repair): Repair {
   return repair.kind === "retried" ? repair : { kind: "retried" };
 }
 
+/** Stores a child's decisions in its state, where its retry finds them when the parent continues it. */
 async function handDown(
   tx: Transaction,
   { id, state }: Row,

@@ -18,7 +18,7 @@ import type { RunRow } from "../../runs/store/run.ts";
 import { isGraph } from "../../decisions/transactions/deciders/choose-decider.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 
-/** Each takes a read of its state. */
+/** The most child graphs that one retry plans. Each needs a read of its state. */
 const CHILDREN_MAX = 1_000;
 
 type GraphRow = Pick<RunRow, "id" | "program_id" | "state">;
@@ -55,6 +55,7 @@ export async function planChildGraphs(
   let hasWarned = false;
   for (const child of candidates.slice(0, CHILDREN_MAX)) {
     const { id } = child;
+    // A child that the retry does not continue, or whose work another child has replaced, runs nothing again.
     if (!(await isContinued(child)) || (await runIsSuperseded(tx, id))) continue;
     const row = await runFull(tx, top.namespace_id, id);
     const plan = row && (await planOfGraph(tx, dependencies, row, retry, id));

@@ -37,7 +37,8 @@ export async function planRelatives(
   const isGraph = top.state.function === undefined;
   await guardGraphAbove(tx, dependencies, top, given);
   if (!(await continuesWork(tx, top, given))) return { questions: [], repair: given };
-  // A child cannot pause before the next step of its parent.
+  // A plain retry of a function may rely on a pause before new work. A child run cannot, because its parent's next step would not wait for
+  // that pause.
   const repair =
     given.kind === "retried" && given.isPlain === true && !isGraph && top.parent_id === null
       ? { ...given, canPause: await areEffectsGuarded(tx, top.namespace_id, top.workflow) }
@@ -66,7 +67,8 @@ export async function planRelatives(
     (id) => isBelowReaction || aboveReaction.has(id),
   );
   if (repair.kind === "retried") requireTaken(repair, [graphs, ...runs.values()]);
-  // Released programs have had no refusal because of a graph, or of a graph's children. Those that cannot answer are only warned.
+  // A reaction in another run may have reversed this run's effects. Released programs were never refused because of a graph or its
+  // children, so in those cases a caller that cannot answer is only warned.
   const isExposed =
     ((!isGraph || isAsking) && (isBelowReaction || aboveReaction.has(top.id))) ||
     (isAsking && graphs.hasReaction);
@@ -76,6 +78,7 @@ export async function planRelatives(
   };
 }
 
+/** Refuses a decision about a child's step that no plan has used, so that a wrong run id or step name is not ignored. */
 function requireTaken(
   { decisions = [], isBulk }: Retry,
   runs: readonly Pick<Summary, "decisions">[],
@@ -88,7 +91,10 @@ function requireTaken(
     throw new RefusedChange(`The retry continues no step ${JSON.stringify(left.step)}.`);
 }
 
-/** A run that only finishes its compensations takes no decisions, so a question would leave it without any repair. */
+/**
+ * Whether the repair continues child runs. A run that only finishes its compensations does not. It takes no decisions, so a question would
+ * leave it without any possible repair.
+ */
 async function continuesWork(
   tx: Transaction,
   { id, state }: Row,
@@ -100,6 +106,7 @@ async function continuesWork(
   return leftoversOf(await historyOf(tx, id)).length === 0;
 }
 
+/** Plans the failed child graphs that the repair continues. */
 function graphsBelow(
   tx: Transaction,
   dependencies: RunDependencies,

@@ -1,4 +1,8 @@
-/** Retries, reruns, skips and undoes the steps of a run. */
+/**
+ * The transaction of a repair. It locks the run, reviving it if it has ended, checks that the repair is allowed, plans the runs above and
+ * below, records the command, and lets the run decide. Any refusal rolls all of that back, so a run that had ended stays ended. A dry run
+ * takes the same steps, and is always rolled back.
+ */
 import { stepOf } from "../../graphs/domain/refusals.ts";
 import {
   runCommandInsert,
@@ -62,9 +66,11 @@ import {
 } from "../../decisions/transactions/change-runs.ts";
 
 /**
- * A run that has ended goes on.
+ * Retries, reruns, skips or redrives, in a transaction of its own.
  *
- * @param by absent: no approver
+ * @param repairOf makes the repair once the run is locked, because the number of a step depends on the run's program
+ * @param by absent: the caller counts as no approver
+ * @throws AppError run_not_found, change_refused, permission_denied, run_limit_reached
  */
 export function repairRun(
   run: ChangedRun,
@@ -118,9 +124,12 @@ async function repairIn(
     addingCount(repairCount),
   );
   const { state: after = {} } = (await runFull(tx, namespaceId, runId)) ?? {};
+  // A repair that went ahead in spite of a danger lists its run as a risk, because a script does not read warnings.
   if ((after.repairWarningCount ?? 0) > (warnedCount ?? 0))
     await incidentNote(tx, { kind: "repair_warned", namespaceId, subjects: [runId] });
   if (repair.kind === "rerun" || repair.kind === "skipped") {
+    // The failed children of the steps that this repair has replaced are marked as superseded. A later retry of such a child would do the
+    // work a second time.
     const still = failedStepsOf(after, program);
     await runCommandSupersede(tx, runId, [repair.step, ...failedSteps.difference(still)]);
   }
@@ -149,19 +158,21 @@ async function admitRepair(
   by: Approver | undefined,
 ): Promise<AdmittedRepair> {
   const { dependencies, runId } = run;
+  // This reads finished runs, so it must come before the run is revived.
   const isSuperseded = await runIsSuperseded(tx, runId);
   const { row, wasOver } = await lockRevived(tx, run);
   const program = await dependencies.programs.get(tx, row.program_id);
   const repair = repairOf({ row, program });
+  // The count is read under the run's lock, so of two simultaneous repairs with the same count, the second is refused.
   const repairCount = await repairCountRead(tx, runId);
   if (repair.kind !== "commanded") requireRepairCount(repair, repairCount);
   const guard = { tx, programs: dependencies.programs, row, by };
   const { decisions = [] } = repair.kind === "commanded" ? {} : repair;
-  // A command or a decision can do as much as a restart with another input.
+  // A command or a decision can change as much as a restart with another input, so its caller must be allowed to decide all approvals.
   await (repair.kind === "commanded" || decisions.length > 0
     ? guardRestart(guard, true)
     : guardRepair(guard, program, repair));
-  // Otherwise it only runs the rest of its compensations, which nothing may hold up.
+  // A run with unfinished compensations only finishes those. It starts no new work, and no limit or key may delay a refund.
   if (!hasLeftovers(row.state)) {
     requireIndependent(row, program);
     // A rerun asks for the repetition, and Conductor allows it.
@@ -196,6 +207,7 @@ export async function planRepair(
   let found: DryRun = { plan: [], warnings: [], repairCount: 0 };
   await refusable(run, async (tx) => {
     const { row, program, repairCount } = await admitRepair(tx, run, repairOf, by);
+    // The plan shows only the warnings that this repair adds.
     row.state.warnings = [];
     const repair = repairOf({ row, program });
     // A redrive takes no decisions. A list of questions would suggest that it does, so its dry run is refused as it is.
@@ -215,6 +227,7 @@ export async function planRepair(
       warnings: state.warnings ?? [],
       repairCount,
     };
+    // This rolls the transaction back.
     throw new UnchangedRun();
   });
   return found;
@@ -302,7 +315,10 @@ async function requireChildrenUndone(tx: Db, { id, state }: store.RunRow): Promi
   throw new AppError("change_refused", message, { runId: id });
 }
 
-/** Continues the step that has failed with a run which now goes on. If the parent cannot, the run goes on alone. */
+/**
+ * Continues the parent's step that had failed because of this run. That applies to an item of an `each`, and to children under Conductor's
+ * rules. If the parent refuses, only the savepoint is rolled back, and the child goes on alone.
+ */
 export async function reopenParent(
   tx: Transaction,
   run: ChangedRun,
@@ -346,7 +362,8 @@ function refusable(run: ChangedRun, work: (tx: Transaction) => Promise<Effects>)
 }
 
 /**
- * Locks a run that goes on by hand, with its whole time before it.
+ * Locks a run for a repair or a restart. A run that has ended is moved back among the live runs. The timer of the run's timeout is
+ * deleted, so that an old deadline does not end the repaired run at once.
  *
  * @throws AppError run_not_found
  */
@@ -367,7 +384,7 @@ export async function lockRevived(
   return { row, wasOver };
 }
 
-/** @throws AppError run_limit_reached when a run has no room beside those with its key */
+/** Checks that a revived run fits into its limit beside the other runs with its key. @throws AppError run_limit_reached */
 export async function requireOwnRoom(
   tx: Transaction,
   { owners }: RunDependencies,

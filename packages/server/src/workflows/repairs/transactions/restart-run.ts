@@ -1,4 +1,7 @@
-/** Begins a run anew, under the same id. */
+/**
+ * Begins a run anew under the same id, with new idempotency keys, so all of its steps take effect again. A restart asks no questions. It
+ * can change the run's input or version, and so move the run to another limit.
+ */
 import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
 import { runCommandInsert, runCommandSupersede } from "../../runs/store/run-command.ts";
 import { AppError } from "../../../base/errors.ts";
@@ -65,6 +68,7 @@ export function restartRun(
     if (input instanceof AppError) throw input;
     await store.runRestart(tx, runId, { input, correlationId });
     await runCommandInsert(tx, [runId], { kind: "restarted", by: by?.name, input });
+    // The restart starts new child runs. A later retry of an old one would do its work a second time.
     await runCommandSupersede(tx, runId);
     await runDescendantsForget(tx, runId);
     if (latest !== undefined) {
@@ -82,6 +86,7 @@ export function restartRun(
     }
     await resubscribeRuns(tx, dependencies, [runId]);
     await resumeEventsOrRefuse(tx, dependencies, { row, program });
+    // Read the row again, because the statements above have changed it.
     const [read = row] = await store.runLock(tx, [runId]);
     const restarted = wasOver ? await readmitTick(tx, dependencies, read) : read;
     const moved = await withNewLimit(tx, dependencies, before, {
@@ -113,6 +118,7 @@ async function withNewLimit(
   };
   const had = (limit: ReturnType<typeof limitOf>): boolean =>
     limit.limit_key === before.limit_key && limit.limit_count === before.limit_count;
+  // A limit that does not follow from the definition was given by the call that started the run, and stays.
   const isOfCall = !had(limitOf(before));
   const limit = limitOf(after);
   return isOfCall || had(limit) ? undefined : { ...after, ...limit, is_waiting: false };
