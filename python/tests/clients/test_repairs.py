@@ -1,6 +1,11 @@
+import json
+from contextlib import closing
+
 import pytest
 
-from batonq import BatonError, Decision, Fatal, RunFailedError, durable
+from batonq import BatonError, Decision, Fatal, JobFailedError, RunFailedError, durable, task, v2
+from batonq.client.http.driver import block
+from batonq.client.http.transport import Request
 
 from .peers import listed, until
 
@@ -40,6 +45,57 @@ def test_a_retry_asks_about_a_refunded_charge_and_takes_the_answers(baton):
 
     run.result()
     assert effects == ["charge", "refund", "charge", "ship"]
+
+
+def test_a_retry_with_the_count_of_an_old_plan_is_refused(baton):
+    run, effects = a_refunded_order(baton)
+    count = run.plan_retry([]).repair_count
+    decisions = [Decision("charge", "not_happened"), Decision("refund", "again")]
+    run.retry(decisions, repair_count=count)
+    run.result()
+
+    with pytest.raises(BatonError, match="repair count is 1, not 0"):
+        run.retry(decisions, repair_count=count)
+
+    assert effects == ["charge", "refund", "charge", "ship"]
+
+
+@task(name="act")
+def act(what: str, /) -> None:
+    if what == "ship":
+        raise Fatal("The carrier is down.")
+
+
+def test_a_redrive_is_not_repeated_after_a_lost_response(baton, connect, proxy):
+    baton.worker([act])
+    job = connect(url=proxy.url).enqueue(act, "ship")
+    with pytest.raises(JobFailedError):
+        job.result()
+    proxy.once("cut", b"HTTP/1.1 204")
+
+    with pytest.raises(BatonError) as lost:
+        job.redrive()
+
+    assert lost.value.details == {"mayHaveHappened": True}
+
+
+def test_a_v2_client_cannot_redrive_a_job_of_a_graph_after_a_refund(baton):
+    baton.worker([act])
+    steps = {
+        "charge": {"task": "act", "input": "charge"},
+        "ship": {"task": "act", "input": "ship", "needs": ["charge"]},
+        "refund": {"task": "act", "input": "refund", "needs": ["ship"], "when": "failed"},
+    }
+    body = json.dumps({"definition": {"name": "order", "steps": steps}}).encode()
+    block(baton.client._api.call(Request("POST", "/runs", body)))
+    until(lambda: [one for one in listed(baton, "runs") if one["state"] == "failed"])
+    [dead] = [job for job in listed(baton) if job["state"] == "dead"]
+
+    with closing(v2.Client()) as client:
+        job = client.job(dead["id"])
+        for call in (job.plan_redrive, job.redrive):
+            with pytest.raises(BatonError, match="baton runs retry"):
+                call()
 
 
 def test_a_misspelt_answer_is_refused(baton):

@@ -124,9 +124,9 @@ class AsyncJobHandle(Handle, Generic[R]):
         """Cancels the job. A running one is asked to stop, and may still succeed."""
         await self._job.cancel({"reason": reason})
 
-    async def redrive(self) -> None:
-        """Queues a dead job again. Raises `job_not_dead`."""
-        await self._job.redrive()
+    async def redrive(self, *, repair_count: int | None = None) -> None:
+        """Queues a dead job again. Raises `job_not_dead`, or `change_refused` for its run."""
+        await repairs.redrive(self._job, repair_count)
 
     async def plan_redrive(self) -> RetryPlan:
         """What `redrive` would run in the job's run, and its warnings. Raises as it would."""
@@ -224,9 +224,11 @@ class AsyncRunHandle(Handle, Generic[R]):
         """Cancels the run. Its compensations still run, unless it is forced."""
         await self._run.cancel({"reason": reason, "force": force})
 
-    async def retry(self, decisions: Sequence[Decision] | None = None) -> None:
+    async def retry(
+        self, decisions: Sequence[Decision] | None = None, *, repair_count: int | None = None
+    ) -> None:
         """Continues a failed or cancelled run. Raises `change_refused` if steps need decisions."""
-        await repairs.retry(self._run, decisions)
+        await repairs.retry(self._run, decisions, repair_count)
 
     async def plan_retry(self, decisions: Sequence[Decision] | None = None) -> RetryPlan:
         """Returns what `retry` would do, and which steps need decisions. It changes nothing."""

@@ -122,9 +122,9 @@ class JobHandle(Handle, Generic[R]):
         """Cancels the job. A running one is asked to stop, and may still succeed."""
         block(self._job.cancel({"reason": reason}))
 
-    def redrive(self) -> None:
-        """Queues a dead job again. Raises `job_not_dead`."""
-        block(self._job.redrive())
+    def redrive(self, *, repair_count: int | None = None) -> None:
+        """Queues a dead job again. Raises `job_not_dead`, or `change_refused` for its run."""
+        block(repairs.redrive(self._job, repair_count))
 
     def plan_redrive(self) -> RetryPlan:
         """What `redrive` would run in the job's run, and its warnings. Raises as it would."""
@@ -220,9 +220,11 @@ class RunHandle(Handle, Generic[R]):
         """Cancels the run. Its compensations still run, unless it is forced."""
         block(self._run.cancel({"reason": reason, "force": force}))
 
-    def retry(self, decisions: Sequence[Decision] | None = None) -> None:
+    def retry(
+        self, decisions: Sequence[Decision] | None = None, *, repair_count: int | None = None
+    ) -> None:
         """Continues a failed or cancelled run. Raises `change_refused` if steps need decisions."""
-        block(repairs.retry(self._run, decisions))
+        block(repairs.retry(self._run, decisions, repair_count))
 
     def plan_retry(self, decisions: Sequence[Decision] | None = None) -> RetryPlan:
         """Returns what `retry` would do, and which steps need decisions. It changes nothing."""

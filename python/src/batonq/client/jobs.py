@@ -50,10 +50,6 @@ class RemoteJob(Remote):
             job["input"] = (await self.api.parse(without_escapes(text)))["input"]
         return job
 
-    async def redrive(self) -> None:
-        await self.locate()
-        await self.api.call(Request("POST", f"{self.path}/redrive", b"{}"))
-
     async def skip(self) -> bool:
         await self.locate()
         answer = await self.api.call(Request("POST", f"{self.path}/skip", b"{}"))

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Any, Literal, NamedTuple, get_args
 
 from ..defaults import checked_under, defaults_of
-from ..errors import refuse, shown
+from ..errors import BatonError, refuse, shown
 from ..json_text import to_json
 from .api import Api, Payload, body_of
 from .http.transport import Request
@@ -42,11 +42,15 @@ class RetryPlan(NamedTuple):
     step_count: int
     is_known: bool
     warnings: list[str]
+    repair_count: int
+    """Pass it to the repair, which is then refused if the run has accepted another one since."""
 
 
-async def retry(run: Remote, decisions: Sequence[Decision] | None) -> None:
+async def retry(
+    run: Remote, decisions: Sequence[Decision] | None, repair_count: int | None
+) -> None:
     await run.locate()
-    body = body_of({}, **await _members(run.api, decisions))
+    body = body_of(_count_fields(repair_count), **await _members(run.api, decisions))
     # If the run had failed again by then, a repeated request would retry it a second time.
     await run.api.call(Request("POST", f"{run.path}/retry", body, is_repeatable=False))
 
@@ -57,9 +61,40 @@ async def plan_retry(run: Remote, decisions: Sequence[Decision] | None) -> Retry
     return view_of(RetryPlan, await run.api.call(Request("POST", f"{run.path}/repair-plan", body)))
 
 
+async def redrive(job: Remote, repair_count: int | None) -> None:
+    await job.locate()
+
+    async def send(fields: dict[str, Any]) -> None:
+        # If the job had died again by then, a repeated request would run it a second time.
+        body = body_of(fields)
+        await job.api.call(Request("POST", f"{job.path}/redrive", body, is_repeatable=False))
+
+    checks = _count_fields(repair_count)
+    if defaults_of(job.api.settings).asks_before_retry:
+        checks["requireDecisions"] = True
+    try:
+        await send(checks)
+    except BatonError as error:
+        # A server of 0.4 refuses the checks as unknown fields. A job without a run needs none.
+        if error.code != "invalid_argument" or not checks:
+            raise
+        if (await job.api.call(Request("GET", job.path))).get("runId") is not None:
+            raise
+        await send({})
+
+
 async def plan_redrive(job: Remote) -> RetryPlan:
     await job.locate()
-    return view_of(RetryPlan, await job.api.call(Request("GET", f"{job.path}/redrive-plan")))
+    query = "?requireDecisions=true" if defaults_of(job.api.settings).asks_before_retry else ""
+    return view_of(RetryPlan, await job.api.call(Request("GET", f"{job.path}/redrive-plan{query}")))
+
+
+def _count_fields(repair_count: object) -> dict[str, Any]:
+    if repair_count is None:
+        return {}
+    if type(repair_count) is not int or repair_count < 0:
+        refuse(f"repair_count must be the repair_count of a plan, got {shown(repair_count)}")
+    return {"repairCount": repair_count}
 
 
 async def _members(api: Api, decisions: Sequence[Decision] | None) -> dict[str, bytes]:
