@@ -1,3 +1,4 @@
+/** What the operations of workflows get besides the engine's context, and the parts of policies that several of them share. */
 import { IN_NAMESPACE, itself } from "../base/operation.ts";
 import { isPermitted, type Caller, type Permission } from "../base/scope.ts";
 import type { InputCheck } from "../engine/submit/dispatch/input-check.ts";
@@ -18,11 +19,11 @@ export interface WorkflowDependencies {
   readonly checkpoints: Checkpoints;
   readonly largeHistories: LargeHistories;
   readonly workflowLookup: WorkflowLookup;
-  /** By the id of a namespace. */
+  /** For each namespace id, the cache that finds the run and step of a job for polling workers. */
   readonly stepPlaces: Map<number, PolledSteps>;
   /** How long idempotency keys are kept. */
   readonly idempotencyMs: () => number;
-  /** Only the servers of one database know it. */
+  /** A secret for signatures, which only the servers of one database know. */
   readonly signingKey: string;
   /** Aborts when a key or session ends. @throws AppError unauthenticated if it has ended */
   readonly credentialEnd: (id: string) => Promise<AbortSignal>;

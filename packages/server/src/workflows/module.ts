@@ -1,4 +1,7 @@
-/** Workflows and their runs, which own the jobs of their steps. */
+/**
+ * Connects the features of workflows to the server. It creates their caches and batchers, and hands over their operations, background
+ * loops, risks and retention. It also registers runs as the owners of jobs: see run-owner.ts.
+ */
 import { partitionDrop } from "../engine/jobs/store/event.ts";
 import { RATE_MS_MAX, RUN_BATCH_MAX, SWEEP_BATCH_MAX } from "../base/limits.ts";
 import { atStart } from "../engine/core.ts";
@@ -93,7 +96,7 @@ export interface WorkflowOptions {
 
 export interface Workflows extends Module {
   readonly dependencies: WorkflowDependencies;
-  /** Starts runs in place of the jobs whose task names a workflow. */
+  /** How schedules start their ticks: a job whose task names a workflow becomes a run. */
   readonly work: OwnedWork;
   /** Woken when app events have pending deliveries. */
   readonly deliveryHint: Hint;
@@ -110,7 +113,9 @@ export async function workflowModule(
   const deliveryHint = new Hint();
   const runs: RunDependencies = {
     ...{ owners, insertJobs, payloadBytesMax, ...translations },
+    // Epoch 0 means that the database was never restored.
     epoch: lease.epoch === 0 ? undefined : lease.epoch,
+    // Features that come before `decisions` may not import it, so they get this function as a dependency.
     deciderOf,
     programs: new Programs(),
     values: new ValueCache(),
@@ -139,7 +144,7 @@ export async function workflowModule(
     stepPlaces: new Map(),
     largeHistories: new LargeHistories(),
   };
-  const stepLines = new StepQueues({ ...core, announce });
+  const stepQueues = new StepQueues({ ...core, announce });
   const timers = new DueBatches(
     { ...core, announce },
     {
@@ -185,7 +190,7 @@ export async function workflowModule(
       }),
     },
     due: {
-      timers: async () => Math.min(await timers.passOnce(), stepLines.startIfDue()),
+      timers: async () => Math.min(await timers.passOnce(), stepQueues.startIfDue()),
       messages: messages.passOnce,
     },
     owners: { run: runOwner(runs) },
@@ -194,7 +199,7 @@ export async function workflowModule(
     stop: async () => {
       await dependencies.runStarts.idle();
       await dependencies.checkpoints.idle();
-      await stepLines.idle();
+      await stepQueues.idle();
     },
   };
 }
@@ -207,20 +212,26 @@ const ROLLOUT_POLL_MS = 5_000;
 /** The longest that runs wait for each other's ordered keys. */
 const DEADLOCK_POLL_MS = 5_000;
 
-/** Each takes a transaction. */
+/** Messages between runs in one pass of the loop. Small, because each needs a transaction of its own. */
 const RELAYED_BATCH_MAX = 50;
 
-/** In one statement; each can have thousands of changes. */
+/** Runs whose history one statement renews. Small, because each run can have thousands of changes. */
 const RENEWED_RUNS_MAX = 100;
 
-/** Failed runs can be retried as long as dead jobs can be redriven. */
+/**
+ * The retention of runs. Finished runs and their step history are dropped by partition. Rows that are still needed are first renewed, which
+ * moves them to a newer partition. The other tables are deleted in batches.
+ *
+ * Failed runs can be retried as long as dead jobs can be redriven.
+ */
 export const pruneRuns: Prune = (db, retention) => {
   const days = historyDays(retention);
   return {
-    // One step: children that are not renewed would be dropped under their parents.
+    // Renewing and dropping are one step, so that nothing is dropped if a renewal fails. Otherwise a parent could lose the children that a
+    // retry must continue.
     runs: async () => {
       await untilDone((limit) => runUnresolvedRenew(db, days, limit));
-      // Each round reaches the children of those before.
+      // Each round renews the children of the runs that the previous round has renewed.
       while ((await runChildrenRenew(db, days, SWEEP_BATCH_MAX)) > 0);
       let afterId: string | undefined;
       do afterId = await runHistoryRenew(db, days, { afterId, limit: RENEWED_RUNS_MAX });
@@ -244,7 +255,7 @@ export const pruneRuns: Prune = (db, retention) => {
   };
 };
 
-/** Also published state and keys. @param beforeMs later runs and messages stay */
+/** Deletes old messages, and the published state and unique keys of old runs. @param beforeMs later runs and messages stay */
 export async function pruneMessages(db: Db, beforeMs: number): Promise<void> {
   await untilDone((limit) => messagePrune(db, beforeMs, limit));
   for (const table of ["run_message", "run_published", "run_key"] as const)

@@ -1,4 +1,9 @@
-/** What a run does when jobs of its steps end: the next steps start in the same transaction. */
+/**
+ * The engine calls this owner when jobs of runs end. It turns each end into a run event, and the next steps start in the same transaction.
+ *
+ * It also works out whether a job that did not succeed is in doubt: whether any of its attempts may have had its effect. If a charge timed
+ * out and its retry was declined, the last error alone would hide that the card may have been charged.
+ */
 import assert from "node:assert/strict";
 
 import type { Transaction } from "../db/transaction.ts";
@@ -22,15 +27,16 @@ export function runOwner(dependencies: RunDependencies): JobOwner {
     const byRun = Map.groupBy(ended, ({ owner }) => owner.id);
     const concerned = rows.filter(({ id }) => byRun.has(id));
     return advanceRuns(tx, dependencies, concerned, ({ id }) =>
-      (byRun.get(id) ?? []).flatMap((job) => toHappening(job, doubts)),
+      (byRun.get(id) ?? []).flatMap((job) => toEvent(job, doubts)),
     );
   };
   return {
     links: dependencies.links,
     lock: runLockUnread,
+    // An optimisation: the statement that locks the runs also reads them.
     lockToReact: async (tx, runIds) => {
       const rows = await runLock(tx, runIds);
-      return (part, ended) => advance(part, rows, ended);
+      return (savepoint, ended) => advance(savepoint, rows, ended);
     },
     react: async (tx, ended) => {
       const ids = new Set(ended.map(({ owner }) => owner.id));
@@ -40,7 +46,7 @@ export function runOwner(dependencies: RunDependencies): JobOwner {
       const rows = await runLock(tx, [...new Set(ended.map(({ owner }) => owner.id))]);
       const doubts = await doubtsOf(tx, ended);
       return failRuns(tx, dependencies, rows, failure, () =>
-        ended.flatMap((job) => toHappening(job, doubts)),
+        ended.flatMap((job) => toEvent(job, doubts)),
       );
     },
     redrive: (db, namespaceId, owner, by) => {
@@ -50,14 +56,15 @@ export function runOwner(dependencies: RunDependencies): JobOwner {
   };
 }
 
-/** Ids of jobs. */
+/** What is known about the effects of jobs that did not succeed, as sets of job ids. */
 interface Doubts {
+  /** Jobs that may have had their effect. */
   readonly doubted: ReadonlySet<string>;
-  /** Their handlers' refusals can answer for their earlier attempts. */
+  /** Jobs whose handler has stated in the last attempt that it had no effect. That statement can also cover the earlier attempts. */
   readonly refused: ReadonlySet<string>;
 }
 
-/** Fatal errors of attempts that have not reached the handler, as after a deployment. */
+/** Fatal errors of attempts that have not reached the handler, as after a deployment. They say nothing about earlier attempts. */
 const UNHANDLED = new Set(["invalid_input", "task_not_found"]);
 
 async function doubtsOf(tx: Transaction, ended: readonly EndedJob[]): Promise<Doubts> {
@@ -66,12 +73,14 @@ async function doubtsOf(tx: Transaction, ended: readonly EndedJob[]): Promise<Do
     .filter((job) => isRefused(job) && !UNHANDLED.has(job.error?.code ?? ""))
     .map(({ jobId }) => jobId);
   const refused = new Set(ids);
+  // The code of an attempt that has timed out may still be running, and have its effect after the refusal. So the refusal does not cover
+  // it.
   if (ids.some((id) => doubted.has(id)))
     for (const row of await attemptsTimedOut(tx, ids)) refused.delete(row.job_id);
   return { doubted, refused };
 }
 
-function toHappening(job: EndedJob, { doubted, refused }: Doubts) {
+function toEvent(job: EndedJob, { doubted, refused }: Doubts) {
   const { owner, jobId, attempt, state, result, error, isAtMostOnce, cause } = job;
   if (owner.kind !== "run") return [];
   const { step, branch } = owner;
@@ -84,16 +93,18 @@ function toHappening(job: EndedJob, { doubted, refused }: Doubts) {
   return [{ kind: "ended", step, branch, jobId, attempt, state, result, error, ...doubt } as const];
 }
 
+/** Whether the last attempt has ended with a fatal error that rules out an effect. */
 function isRefused({ outcome, error }: EndedJob): boolean {
   return outcome === "failed" && isRefusal(error);
 }
 
-/** The ids of jobs that did not succeed and may have had their effect: not each of their attempts has refused the work. */
+/** The ids of jobs that did not succeed and may have had their effect: they have more attempts than refusals. */
 async function jobsInDoubt(
   tx: Transaction,
   ended: readonly EndedJob[],
 ): Promise<ReadonlySet<string>> {
   const refusedLast = (job: EndedJob): number => Number(isRefused(job));
+  // A job that never started, or whose only attempt was a refusal, needs no lookup of earlier attempts.
   const open = ended.filter((job) => job.state !== "succeeded" && job.attempt > refusedLast(job));
   if (open.length === 0) return new Set();
   const earlier = await attemptsFailed(

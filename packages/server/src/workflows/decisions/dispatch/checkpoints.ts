@@ -1,8 +1,10 @@
 /**
- * Commits the checkpoints of durable functions in batches, across runs and workers.
+ * Commits the checkpoints of durable functions in batches, across runs and workers, and answers each worker with the records that it does
+ * not know yet.
  *
- * Most hold only results of steps, and their run has not changed: one statement appends them. The others, and what that statement
- * leaves out, take a transaction. What their worker does not know yet comes from the history feed, or else is read.
+ * Most checkpoints contain only results of steps, and their run has not changed: one statement appends them. All others, and those that
+ * this statement leaves out, need a transaction with a decision. Their answers come from the history feed if possible, and otherwise from
+ * the database.
  */
 import { Batcher } from "../../../base/batcher.ts";
 import { BATCH_BYTES_MAX, OUTCOME_BATCH_MAX } from "../../../base/limits.ts";
@@ -31,15 +33,18 @@ interface Call {
 
 interface Committed {
   readonly fences: ReadonlyMap<ScopedCheckpoint, FenceRow>;
-  /** Those whose requests may have been left out. */
+  /** Checkpoints whose requests may have been dropped, because their run was paused, was being cancelled, or had to be failed. */
   readonly held: ReadonlySet<ScopedCheckpoint>;
-  /** Not all of the new jobs went to workers at once. */
+  /** Whether any new work had to be queued, instead of going to a worker at once. */
   readonly hasQueued: boolean;
 }
 
-/** Each can read a page of its history. */
+/** Small, because the answer to each checkpoint can contain a page of its run's history. */
 const DECIDED_BATCH_MAX = 100;
-/** How long a function stays in its worker for the end of a call. Beside a longer call, suspending and resuming it costs little. */
+/**
+ * How long the answer to a checkpoint waits for the end of the function's call. A short call then needs no suspension and replay of the
+ * function. Compared with a longer call, those cost little.
+ */
 const CALL_WAIT_MS_MAX = 25;
 
 export class Checkpoints {
@@ -64,7 +69,8 @@ export class Checkpoints {
           what: "checkpoints",
           onError: options.onError,
         },
-        // A worker has at most one for each attempt, and its stream is not read while too many bytes wait.
+        // No bound is needed here. A worker has at most one open checkpoint for each attempt, and its stream is not read while too many
+        // bytes wait.
         ...{ pendingRowsMax: Number.POSITIVE_INFINITY, pendingBytesMax: Number.POSITIVE_INFINITY },
       });
     this.#plain = batcher(OUTCOME_BATCH_MAX, (calls) => this.#append(calls));
@@ -85,10 +91,11 @@ export class Checkpoints {
     await this.#others.idle();
   }
 
+  /** The fast path. A checkpoint that the statement does not append moves on to the batches of `#decide`. */
   async #append(calls: readonly Call[]): Promise<void> {
     const { db, onError } = this.#options;
     const first = firstOfEachRun(calls, this.#others);
-    // After any failure the transaction finds out what was committed, and which checkpoint is bad.
+    // After any failure, all checkpoints move on. The transaction there finds out what was committed, and which checkpoint is bad.
     const rows = await checkpointAppend(
       db,
       first.map(({ checkpoint }) => checkpoint),
@@ -120,12 +127,14 @@ export class Checkpoints {
     }
   }
 
+  /** The path with a transaction. A checkpoint without records writes nothing, and only asks for the history. */
   async #decide(all: readonly Call[]): Promise<void> {
     const { feed } = this.#options.runs;
     const calls = firstOfEachRun(all, this.#others);
     const writing = calls
       .map(({ checkpoint }) => checkpoint)
       .filter(({ records }) => records.length > 0);
+    // Following begins before the commit, so that the feed also delivers the records of this commit.
     const followers = new Map(writing.map((checkpoint) => [checkpoint, feed.follow(checkpoint)]));
     try {
       const { fences, held, hasQueued } = await this.#commit(writing);
@@ -133,9 +142,12 @@ export class Checkpoints {
       for (const call of calls) {
         const { checkpoint } = call;
         const [fence, follower] = [fences.get(checkpoint), followers.get(checkpoint)];
+        // The feed has only what came after the checkpoint. It is a complete answer only if the worker knew all earlier revisions, and if
+        // the run is neither paused nor being cancelled.
         if (follower !== undefined && fence?.revision === checkpoint.revision && !fence.is_held) {
           followers.delete(checkpoint);
-          // A queued call may need the function's slot or permit, or end on another server.
+          // Waiting does not pay if a job was queued. That job may need the very slot or permit that the function occupies, or it may end
+          // on another server, whose commits this feed does not see.
           const mayWait = checkpoint.awaitsCall === true && !hasQueued;
           this.#answerFromFeed(call, follower, { count: fence.count, mayWait }).catch(call.reject);
         } else unanswered.push(call);
@@ -157,9 +169,11 @@ export class Checkpoints {
     const page = follower.page(count);
     if (page !== undefined)
       call.resolve({ jobId, attempt, isHeld: false, isStale: false, ...page });
+    // The feed has given up. The records are committed, so the call is queued again without them, only to read the history.
     else add(this.#others, { ...call, checkpoint: { ...call.checkpoint, records: [] } });
   }
 
+  /** Answers checkpoints from the database, each with the first page of the records after its revision. */
   async #read(calls: readonly Call[], held: ReadonlySet<ScopedCheckpoint>): Promise<void> {
     const { db, onError } = this.#options;
     const checkpoints = calls.map(({ checkpoint }) => checkpoint);
@@ -173,13 +187,14 @@ export class Checkpoints {
       ? []
       : await withEndlessRetry(db, () => recordPages(db, ranges), onError);
     const found = new Map(
-      fences.map((fence, place) => [fence.index, { fence, page: pages[place] }]),
+      fences.map((fence, position) => [fence.index, { fence, page: pages[position] }]),
     );
     for (const [index, { checkpoint, resolve }] of calls.entries()) {
       const { fence, page } = found.get(index) ?? {};
       const { revision = fence?.revision ?? 0, records = [] } = page ?? {};
       resolve({
         ...{ jobId: checkpoint.jobId, attempt: checkpoint.attempt, revision, records },
+        // The worker must stop if its attempt no longer runs, or if it knows a revision that the database does not have.
         isStale: fence === undefined || fence.revision < checkpoint.revision,
         hasMore: revision < (fence?.revision ?? 0),
         isHeld: held.has(checkpoint) || fence?.is_held === true,
@@ -187,7 +202,7 @@ export class Checkpoints {
     }
   }
 
-  /** A checkpoint that fails alone fails its run. */
+  /** Commits checkpoints. A batch that fails is halved, and a checkpoint that still fails alone fails its run, so that the others go on. */
   async #commit(checkpoints: readonly ScopedCheckpoint[]): Promise<Committed> {
     const { db, runs, announce, onError } = this.#options;
     const fences = new Map<ScopedCheckpoint, FenceRow>();
@@ -203,7 +218,8 @@ export class Checkpoints {
         return some.filter((checkpoint) => fences.get(checkpoint)?.is_held);
       },
       async (checkpoint, error) => {
-        // Its worker connects again, and repeats it.
+        // A timeout may be the database's fault, so the run is failed only after repeated timeouts. Until then the error goes to the
+        // worker's connection: the worker reconnects, and repeats the checkpoint.
         if (isStatementTimeout(error) && !this.#strikes.isOut(checkpoint.runId, false)) throw error;
         announce(
           await withEndlessRetry(db, () => failWaking(db, runs, checkpoint.runId, error), onError),
@@ -224,7 +240,10 @@ function add(batcher: Batcher<Call>, call: Call): void {
   batcher.add(call, 1, bytes);
 }
 
-/** A worker that reconnects repeats its checkpoint, and a lost attempt may still send one. Those wait for a later batch. */
+/**
+ * Keeps one checkpoint of each run, and moves the others to a later batch, because a batch can advance a run only once. A run can have
+ * several: a worker that reconnects repeats its checkpoint, and a lost attempt may still send one.
+ */
 function firstOfEachRun(calls: readonly Call[], later: Batcher<Call>): readonly Call[] {
   const first = new Map<string, Call>();
   for (const call of calls) {

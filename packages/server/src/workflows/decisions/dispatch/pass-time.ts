@@ -1,13 +1,16 @@
-/** Moves the clock of a throw-away database from one wait to the next, and lets the runs work in between. */
+/**
+ * Implements `skipTime` for tests. It moves the clock of a throw-away database to the end of one wait after another, and lets the runs work
+ * in between. With a single jump, a run's timeout would fire together with the sleeps that should end before it.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Db } from "../../../db/sql.ts";
 import { runActivity } from "../../runs/store/run-activity.ts";
 
-/** A run that is busy for longer is taken to wait for the test, or for a worker that it lacks. */
+/** A run that is busy for longer is assumed to wait for the test, or for a missing worker. The clock then moves on without it. */
 const BUSY_MS_MAX = 5_000;
 const POLL_MS = 5;
-/** A loop that sleeps for a second must not make a month take hours. */
+/** Bounds the stops of one call. Otherwise, skipping a month would take hours for a loop that sleeps for a second. */
 const STOPS_MAX = 1_000;
 
 export interface PassedTime {
@@ -23,7 +26,7 @@ export async function passTime(
   { ms, awaitsAllJobs }: PassedTime,
 ): Promise<void> {
   const stuckIds = new Set<string>();
-  /** @returns the time until the next wait ends */
+  /** Waits until no run is busy. @returns the time until the next wait ends */
   const settle = async (): Promise<number> => {
     const untilMs = performance.now() + BUSY_MS_MAX;
     for (;;) {

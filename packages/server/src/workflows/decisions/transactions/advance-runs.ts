@@ -1,7 +1,9 @@
 /**
- * Advances runs: what happened to a run, the decision about it, and the steps that start are one transaction, which holds the
- * run's lock. So two servers that end the last two branches of a fork at once see each other, and no crash comes between the end
- * of a step and the start of the next one.
+ * Advances runs: gives each run its run events, lets its decider decide what follows, and writes the result.
+ *
+ * The event, the decision and the start of the next steps are one transaction, which has locked the run. So when two servers end the last
+ * two branches of a fork at once, the second one sees the first one's change. And no crash can come between the end of a step and the start
+ * of the next one, which would leave the run stuck.
  */
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import type { Transaction } from "../../../db/transaction.ts";
@@ -37,7 +39,11 @@ import { resumeEvents } from "../../subscriptions/transactions/missed-events.ts"
 import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 import { passAwaitedTick } from "./awaited-tick.ts";
 
-/** Starts runs, and their first steps with them. @param known if this transaction has read them */
+/**
+ * Inserts new runs, and starts their first steps in the same transaction. The caller has applied their keys and limits.
+ *
+ * @param known the database's clock and the pauses of the workflows, if this transaction has read them already
+ */
 export async function startRuns(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -67,19 +73,26 @@ export async function startRuns(
   return writeRuns(tx, dependencies, advanced, { isNew: true });
 }
 
-/** Of a run that no step of another one starts. */
+/** Column defaults for a run that has no parent. */
 export const ROOT = { parent: undefined, correlationId: undefined, tags: undefined };
 
+/** The reason that a child run shows when it is cancelled because its parent stops. */
 export const PARENT_ENDS = "The parent run is ending.";
 
-/** Decides about locked runs, and writes what follows. @throws RefusedChange, UnchangedRun */
+/**
+ * Decides about locked runs, and writes what follows. A run without events is left unchanged.
+ *
+ * @throws RefusedChange, UnchangedRun
+ */
 export async function advanceRuns(
   tx: Transaction,
   dependencies: RunDependencies,
   rows: readonly store.RunRow[],
-  happeningsOf: (row: store.RunRow) => readonly RunEvent[],
+  eventsOf: (row: store.RunRow) => readonly RunEvent[],
 ): Promise<Effects> {
   if (rows.length === 0) return NO_EFFECTS;
+  // A child inherits pauses and stops from the runs above it: see `inherit`. With `is_parent_told`, the child was reopened after its parent
+  // had received its end, so the parent does not wait for it and passes nothing on.
   const parentIds = new Set(
     rows.flatMap((row) => (row.is_parent_told ? [] : (row.parent_id ?? []))),
   );
@@ -88,13 +101,16 @@ export async function advanceRuns(
     tx,
     [...rows, ...ancestors].map((row) => row.program_id),
   );
+  // An optimisation: one statement reads the journals of all interpreted runs, instead of one statement for each run.
   await dependencies.journals.load(tx, rows);
   const above = new Map(ancestors.map((row) => [row.id, row]));
   const advanced: DecidedRun[] = [];
   const resumedIds: string[] = [];
   const continuedIds: string[] = [];
   const budget = batchBudget();
-  const byRun = new Map(rows.map((row) => [row.id, happeningsOf(row)]));
+  const byRun = new Map(rows.map((row) => [row.id, eventsOf(row)]));
+  // A dead job keeps blocking its ordered key. Its run takes over the ticket before it decides. Otherwise a compensation under the same key
+  // would wait for ever behind the failure that it is meant to undo.
   const holderIds = await adoptDeadTickets(
     tx,
     rows.map(({ id, state, program_id: programId }) => ({
@@ -106,46 +122,56 @@ export async function advanceRuns(
     let own = holderIds?.has(read.id)
       ? { ...read, state: { ...read.state, hasDeadTurns: true } }
       : read;
-    const happenings = [...(byRun.get(own.id) ?? [])];
-    if (happenings.length === 0) continue;
+    const events = [...(byRun.get(own.id) ?? [])];
+    if (events.length === 0) continue;
     const program = programOf(programs, own.program_id);
-    const isContinued = happenings.some(({ kind }) => kind === "continued" || kind === "repeated");
+    const isContinued = events.some(({ kind }) => kind === "continued" || kind === "repeated");
     if (isContinued) continuedIds.push(own.id);
+    // A child that had ended was not subscribed to app events. If a `cancelOn` event arrived meanwhile, the child must not go on.
     const missedCancel = isContinued
       ? await resumeEvents(tx, dependencies, { row: own, program })
       : undefined;
+    // The run may be paused only because another tick of its schedule is running: see awaited-tick.ts.
     const mayPassTick =
       own.is_paused &&
       own.schedule_id !== null &&
-      happenings.some(({ kind }) => kind === "resumed");
+      events.some(({ kind }) => kind === "resumed");
     if (mayPassTick) own = await passAwaitedTick(tx, own);
     const { isPaused, isStopped } = inherit(own, above, programs);
     if (isStopped || missedCancel !== undefined) {
+      // The cancel goes after the parent's commands, because a command that continues the run would clear an earlier cancel. It goes before
+      // the remaining events, so that those start no step.
       const afterCommands =
-        happenings.findLastIndex(({ kind }) => ["continued", "repeated", "undone"].includes(kind)) +
+        events.findLastIndex(({ kind }) => ["continued", "repeated", "undone"].includes(kind)) +
         1;
-      happenings.splice(afterCommands, 0, {
+      events.splice(afterCommands, 0, {
         kind: "cancelled",
         reason: missedCancel ?? PARENT_ENDS,
         isForced: false,
       });
     }
+    // A debounced run starts only after the earlier runs with its debounce key have ended.
     const timed = own.state.delay?.afterIds === undefined ? own : await behindEarlierRuns(tx, own);
     const row = isPaused ? { ...timed, is_paused: true } : timed;
-    const run = await decideRun(tx, dependencies, { row, program }, happenings, budget);
+    const run = await decideRun(tx, dependencies, { row, program }, events, budget);
     advanced.push(run);
-    // A run that is stopped ends although it is paused, and so must the items in its `finally`.
+    // A run that is stopped ends although it is paused. The items of an `each` in its `finally` have inherited the pause, so they are woken
+    // as after a resume. Otherwise the run would wait for them until an operator resumed it.
     const isReleased = isPaused && own.state.ending === undefined && run.state.ending !== undefined;
-    const isResumed = isReleased || happenings.some(({ kind }) => kind === "resumed");
+    const isResumed = isReleased || events.some(({ kind }) => kind === "resumed");
     if (isResumed && own.state.forks !== undefined) resumedIds.push(own.id);
   }
+  // The history of a child shows a retry without a caller when its parent has continued it.
   if (continuedIds.length > 0)
     await runCommandInsert(tx, continuedIds, { kind: "retried", by: undefined });
   const resumed = resumedIds.length === 0 ? NO_EFFECTS : await resumeItems(tx, resumedIds);
   return mergeEffects([resumed, await writeRuns(tx, dependencies, advanced, { isNew: false })]);
 }
 
-/** An item of `each` is paused with its parent, and any child is stopped with a run above it. */
+/**
+ * What a child run inherits from the runs above it. An item of `each` is paused with its parent, and any child is stopped with a run above
+ * it. The cancel timer of the parent reaches the child later, so without this check the child could start further steps meanwhile.
+ */
 function inherit(
   run: Omit<AncestorRow, "is_ending">,
   above: ReadonlyMap<string, AncestorRow>,
@@ -155,6 +181,7 @@ function inherit(
     run.parent_id === null || run.is_parent_told ? undefined : above.get(run.parent_id);
   if (parent === undefined) return { isPaused: run.is_paused, isStopped: false };
   const { isPaused, isStopped } = inherit(parent, above, programs);
+  // A child that a `finally` step or a compensation has started is the parent's clean-up. It must run although the parent is stopping.
   const isCleanUp =
     unpackStep(run.parent_step ?? 0).step >= programOf(programs, parent.program_id).finallyFrom;
   return {
@@ -163,11 +190,12 @@ function inherit(
   };
 }
 
-/** Items of `each` with `steps` belong to no workflow of their own. */
+/** Whether a run is an item of an `each` with `steps`. Such a run belongs to no workflow of its own, so its workflow name is empty. */
 export function isItem({ workflow }: Pick<store.RunRow, "workflow">): boolean {
   return workflow === "";
 }
 
+/** Wakes the items of runs whose pause has ended. Items only inherit a pause, so nothing else would make them go on. */
 async function resumeItems(tx: Transaction, runIds: readonly string[]): Promise<Effects> {
   const items = (await runChildren(tx, runIds)).filter(isItem);
   if (items.length === 0) return NO_EFFECTS;
@@ -178,22 +206,26 @@ async function resumeItems(tx: Transaction, runIds: readonly string[]): Promise<
   return { timerInMs: 0 };
 }
 
-/** Fails locked runs about which {@link advanceRuns} has thrown. They clean up if they still can. */
+/**
+ * Fails locked runs about which {@link advanceRuns} has thrown. It first tries an orderly failure, in which compensations and `finally`
+ * run. If that throws too, it falls back to {@link breakRuns}, so that a defect cannot keep a run alive for ever.
+ */
 export async function failRuns(
   tx: Transaction,
   dependencies: RunDependencies,
   rows: readonly store.RunRow[],
   error: JobError,
-  happeningsOf: (row: store.RunRow) => readonly RunEvent[],
+  eventsOf: (row: store.RunRow) => readonly RunEvent[],
 ): Promise<Effects> {
   try {
-    return await tx.savepoint((part) =>
-      advanceRuns(part, dependencies, rows, (row) => [
+    return await tx.savepoint((savepoint) =>
+      advanceRuns(savepoint, dependencies, rows, (row) => [
         { kind: "broken", error },
-        ...happeningsOf(row),
+        ...eventsOf(row),
       ]),
     );
   } catch (cause) {
+    // An outage or a timeout is not the run's fault. The caller repeats the transaction, and the run keeps its chance to clean up.
     if (isDatabaseTrouble(cause)) throw cause;
     return breakRuns(
       tx,
@@ -207,7 +239,10 @@ export async function failRuns(
   }
 }
 
-/** Ends locked runs without a decision, and cancels their work. */
+/**
+ * Fails locked runs without a decision, and cancels their work. Neither compensations nor `finally` run: the decider only lists the steps
+ * whose effects may remain as unresolved.
+ */
 export async function breakRuns(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -231,6 +266,7 @@ export async function breakRuns(
     const end = saga?.end ?? failed;
     const state = {
       ...(saga?.state ?? breakOff(readState(row.state, program), error)),
+      // Makes `writeRuns` delete the run's timers, whatever the stored state says.
       hasTimers: true,
     };
     const stopped =
@@ -255,6 +291,7 @@ export async function breakRuns(
   return writeRuns(tx, dependencies, broken, { isNew: false });
 }
 
+/** The row that a new run will have. Its first decision is made before the insert, so that the row is written once. */
 function newRow(start: RunStart, program: Program, facts: store.StartFacts): store.RunRow {
   return {
     id: start.id,

@@ -1,4 +1,7 @@
-/** A repaired run of a tick is paused while its schedule's `overlap` does not let it run. See schedules/transactions/redriven-ticks.ts. */
+/**
+ * Keeps a schedule's `overlap` rule when an operator repairs the run of an old tick while another tick runs. Baton pauses the repaired run
+ * until the rule lets it go on. See schedules/transactions/redriven-ticks.ts.
+ */
 import type { Transaction } from "../../../db/transaction.ts";
 import { TICK_AWAITED, TICK_AWAITED_POLL_MS } from "../../../engine/jobs/domain/job.ts";
 import { runEndTickWait } from "../../limits/store/run-limit.ts";
@@ -6,7 +9,12 @@ import { runPause, type RunRow } from "../../runs/store/run.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 
-/** @param row of a locked run that had ended, and lives again @returns the row as it is then */
+/**
+ * Pauses a reopened run if its schedule says that it must wait.
+ *
+ * @param row a locked run that had ended, and that a repair has reopened
+ * @returns the row with that pause
+ */
 export async function readmitTick(
   tx: Transaction,
   { owners }: RunDependencies,
@@ -22,7 +30,12 @@ export async function readmitTick(
   return { ...row, is_paused: true };
 }
 
-/** @param row of a locked, paused run that a timer resumes @returns the row as it is then */
+/**
+ * Ends the pause that {@link readmitTick} has set if the wait is over, and otherwise sets the next timer. Other pauses stay.
+ *
+ * @param row a locked, paused run whose resume timer has fired
+ * @returns the updated row
+ */
 export async function passAwaitedTick(tx: Transaction, row: RunRow): Promise<RunRow> {
   const wait = await runEndTickWait(tx, row.id);
   if (wait === "lasts") await lookAgainLater(tx, row);

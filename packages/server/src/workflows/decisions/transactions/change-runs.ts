@@ -1,4 +1,7 @@
-/** What people do to live runs. */
+/**
+ * The commands that callers give to one live run, such as signal, cancel, pause and resume. Each locks the run and advances it in one
+ * transaction. Repairs use the lock functions of this file too.
+ */
 import type { RequestId } from "../../../base/job-id.ts";
 import { runCommandInsert } from "../../runs/store/run-command.ts";
 import { runFull } from "../../runs/store/run-read.ts";
@@ -31,10 +34,15 @@ export interface ChangedRun {
   readonly runId: string;
 }
 
-/** Tells a live run of something. @param requestId of a receipt to commit with it @throws AppError run_not_found, run_finished, change_refused */
+/**
+ * Gives a live run one run event, and commits the decision about it.
+ *
+ * @param requestId commits a receipt with the change, from which a caller can recover a lost response
+ * @throws AppError run_not_found, run_finished, change_refused
+ */
 export function changeRun(
   run: ChangedRun,
-  happening: RunEvent,
+  event: RunEvent,
   requestId?: RequestId,
 ): Promise<Effects> {
   const { db, dependencies, namespaceId, runId } = run;
@@ -43,39 +51,49 @@ export function changeRun(
       const row = await lockLive(tx, run);
       if (requestId !== undefined)
         await receiptInsert(tx, [{ namespaceId, requestId, items: [row] }], false);
-      if (happening.kind === "cancelled")
+      if (event.kind === "cancelled")
         await runCommandInsert(tx, [runId], {
-          kind: happening.isForced === true ? "force_cancelled" : "cancelled",
-          by: happening.by,
-          reason: happening.reason,
+          kind: event.isForced === true ? "force_cancelled" : "cancelled",
+          by: event.by,
+          reason: event.reason,
         });
-      const mayBeForItem = happening.kind === "signalled" && row.state.forks !== undefined;
-      if (!mayBeForItem) return advanceRuns(tx, dependencies, [row], () => [happening]);
-      // A decision about an approval is never buffered.
-      const { signal } = happening;
+      // The steps inside an `each` run in child runs, but callers send signals to the parent. So an item may be the one that waits.
+      const mayBeForItem = event.kind === "signalled" && row.state.forks !== undefined;
+      if (!mayBeForItem) return advanceRuns(tx, dependencies, [row], () => [event]);
+      // An ordinary signal goes to the parent, whose buffer `handSignals` then hands to the items. The parent never buffers a decision
+      // about an approval, and would refuse it. So that goes directly to the item that waits for it.
+      const { signal } = event;
       const item =
         approvedStep(signal) === undefined ? undefined : await lockWaitingItem(tx, runId, signal);
-      const effects = await advanceRuns(tx, dependencies, [item ?? row], () => [happening]);
+      const effects = await advanceRuns(tx, dependencies, [item ?? row], () => [event]);
       return mergeEffects([effects, await handSignals(tx, dependencies, runId)]);
     })
     .catch(async (error: unknown) => {
       const isOver = error instanceof AppError && error.code === "run_finished";
-      if (isOver && (await hasSeen(run, happening))) return NO_EFFECTS;
+      if (isOver && (await hasSeen(run, event))) return NO_EFFECTS;
       return unlessRefused(error, runId);
     });
 }
 
-/** Whether a signal is a repeat. The first one may have ended the run, and its answer been lost. */
+/**
+ * Whether a finished run has already received the signal with this id. The first delivery may have ended the run, and its response may have
+ * been lost. The caller's repeat must then succeed, instead of reporting `run_finished` for a signal that has worked.
+ */
 async function hasSeen(
   { db, namespaceId, runId }: ChangedRun,
-  happening: RunEvent,
+  event: RunEvent,
 ): Promise<boolean> {
-  if (happening.kind !== "signalled" || happening.id === undefined) return false;
-  if (approvedStep(happening.signal) !== undefined) return false;
-  return (await runFull(db, namespaceId, runId))?.state.signalIds?.includes(happening.id) === true;
+  if (event.kind !== "signalled" || event.id === undefined) return false;
+  // A repeated decision about an approval is an error, as it is for a live run: a link works once.
+  if (approvedStep(event.signal) !== undefined) return false;
+  return (await runFull(db, namespaceId, runId))?.state.signalIds?.includes(event.id) === true;
 }
 
-/** @throws AppError change_refused, permission_denied, and any other error */
+/**
+ * Turns the exceptions of a decider into the caller's result: a command with nothing to do succeeds, and a refusal becomes an AppError.
+ *
+ * @throws AppError change_refused, permission_denied, and any other error
+ */
 export function unlessRefused(error: unknown, runId: string): Effects {
   if (error instanceof UnchangedRun) return NO_EFFECTS;
   const code = error instanceof ForbiddenChange ? "permission_denied" : "change_refused";
@@ -93,7 +111,7 @@ export function pauseRun(
     const row = await lockLive(tx, run);
     await store.runPause(tx, runId, pause);
     await runCommandInsert(tx, [runId], { kind: "paused", ...pause });
-    // An interpreter may have listeners to tell.
+    // Only an interpreted run decides at a pause, because its interpreter may have to notify status listeners.
     const rows = deciderOf(row.state).hasJournal ? [{ ...row, is_paused: true }] : [];
     return advanceRuns(tx, dependencies, rows, () => [{ kind: "woken" }]);
   });
@@ -106,6 +124,7 @@ export function resumeRun(run: ChangedRun, by: string): Promise<Effects> {
     const { is_paused: wasPaused } = await lockLive(tx, run);
     if (wasPaused) await runCommandInsert(tx, [runId], { kind: "resumed", by });
     await store.runResume(tx, runId);
+    // The row is read again because the run stays paused if its whole workflow is paused too.
     const rows = await store.runLock(tx, [runId]);
     return advanceRuns(tx, dependencies, rows, () => [{ kind: "resumed" }]);
   });
@@ -132,9 +151,10 @@ export function lockLive(tx: Db, run: ChangedRun): Promise<store.RunRow> {
 const LOCK_TRIES_MAX = 20;
 
 /**
- * Locks a run. Its row moves between two tables when it ends or is revived, so one look at each can miss it.
+ * Locks a run. Its row moves between `baton.run` and `baton.run_finished` when it ends or is reopened. Another transaction can do that
+ * between the two lookups, so they are repeated. Otherwise a caller would get an error for a run that is live.
  *
- * @param whenFinished throws, or revives the run
+ * @param whenFinished throws, or reopens the run
  * @throws AppError run_not_found
  */
 export async function lockRun(

@@ -1,4 +1,10 @@
-/** The child runs that a decision starts or continues, and the run that follows a failed one. */
+/**
+ * Starts the child runs that a decision asks for, and the `onFailure` run that follows a failed one.
+ *
+ * After a repair, a step may have an earlier child. The step then continues that child instead of starting a new one, because only the
+ * earlier child knows which of its steps have had their effects. New children are only collected here. `writeRuns` inserts them, and a
+ * timer that is due at once gives each its first decision.
+ */
 import { AppError, invalidWorkflow } from "../../../base/errors.ts";
 import { templateInput } from "../../../base/expression/template-input.ts";
 import { newJobId } from "../../../base/job-id.ts";
@@ -39,10 +45,10 @@ interface Problem {
   readonly error: JobError;
 }
 
-/** What a transaction has looked up: a fork can start thousands of runs of one workflow. */
+/** A cache for one transaction: a fork can start thousands of runs of one workflow. */
 interface Lookups {
   readonly programs: Map<string, FoundProgram | Problem>;
-  /** By root run, with those that this transaction starts. */
+  /** The number of descendants of each root run, including those that this transaction starts. */
   readonly descendants: Map<string, number>;
 }
 
@@ -54,7 +60,11 @@ function lookupsOf(tx: Transaction): Lookups {
   return known;
 }
 
-/** Adds to `children`. @returns the ends of those that are over at once, or need not be waited for */
+/**
+ * Starts or continues the child runs of a decision, and adds what must be written to `children`.
+ *
+ * @returns `ended` events for the steps that need not wait: their child cannot start, has succeeded already, or is detached
+ */
 export async function startChildren(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -67,12 +77,13 @@ export async function startChildren(
     ends.push({ kind: "ended", step, branch, state: "dead", error });
   };
   const found: (readonly [StartedChild, FoundProgram])[] = [];
-  const placed = await placedChildren(tx, row, runs);
-  const placedAt = ({ keyed }: StartedChild) => placed.get(keyed?.placeId ?? "");
-  const wanted = runs.map((run) => repeating(run, placedAt(run)));
+  const earlierChildren = await childrenByAddress(tx, row, runs);
+  const earlierChildOf = ({ keyed }: StartedChild) => earlierChildren.get(keyed?.placeId ?? "");
+  const wanted = runs.map((run) => repeating(run, earlierChildOf(run)));
   for (const run of await continueChildren(tx, dependencies, row, wanted, children, ends)) {
+    // If retention has deleted a child that must be continued, the step fails. A new child would repeat the effects of the deleted one.
     const program =
-      run.earlier?.isRequired === true ? GONE : await admit(tx, dependencies, row, run);
+      run.earlier?.isRequired === true ? GONE : await reserveChild(tx, dependencies, row, run);
     if ("error" in program) fail(run, program.error);
     else found.push([run, program]);
   }
@@ -83,8 +94,9 @@ export async function startChildren(
       fail(run, { code: input.code, message: input.message });
       continue;
     }
-    // Its step was undone, so it has new keys. But no signal is sent twice.
-    const undone = placedAt(run);
+    // An earlier child at this step address was not continued, as when its step was undone and has a new key. The new child gets a copy of
+    // the signals that the earlier one had received: their senders will not send them again, so it would wait for ever.
+    const undone = earlierChildOf(run);
     const hasReceived = undone?.program_id === program.program_id;
     const id = addChild(row, { ...run, input, hasReceived }, program, children);
     if (hasReceived) await runReceivedCopy(tx, undone.id, id);
@@ -101,20 +113,23 @@ export async function startChildren(
   return ends;
 }
 
-/** By place, the latest child of the steps of a graph that were reset. */
-async function placedChildren(
+/** By step address, the latest earlier child of each graph step that may have been reset. */
+async function childrenByAddress(
   tx: Transaction,
   row: store.RunRow,
   runs: readonly StartedChild[],
 ): Promise<ReadonlyMap<string, AddressedChildRow>> {
-  const places = runs.flatMap(({ mayExist, earlier, keyed, branch = 0 }) =>
+  const addresses = runs.flatMap(({ mayExist, earlier, keyed, branch = 0 }) =>
     mayExist === true && earlier?.isRequired !== true ? { branch, id: keyed?.placeId ?? "" } : [],
   );
-  const rows = places.length === 0 ? [] : await runChildrenAt(tx, row.id, places);
+  const rows = addresses.length === 0 ? [] : await runChildrenAt(tx, row.id, addresses);
   return new Map(rows.map((child) => [child.place_id, child]));
 }
 
-/** Only the earlier child knows which of its steps it has undone, so a step that has kept its key keeps its child. */
+/**
+ * Makes a reset step repeat its earlier child, if the step has kept its idempotency key and names the same workflow. Only that child knows
+ * which of its steps it has undone. A new child would run those steps under their old keys, and a provider would ignore them.
+ */
 function repeating(run: StartedChild, child: AddressedChildRow | undefined): StartedChild {
   if (child === undefined || child.key !== run.keyed?.key || "conductor" in run.workflow)
     return run;
@@ -130,7 +145,13 @@ const GONE: Problem = {
   },
 };
 
-/** @returns the runs that have no earlier child */
+/**
+ * Connects steps to their earlier children again. A live child is adopted: its end will go to the new execution of the step. A finished
+ * child is reopened, and gets the parent's command through a timer. A child that has succeeded and is only continued adds its result to
+ * `ends`.
+ *
+ * @returns the runs that have no earlier child, or whose earlier child was deleted
+ */
 async function continueChildren(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -157,15 +178,17 @@ async function continueChildren(
       ends.push({ kind: "ended", step, branch, childId: id, state: "dead", error });
       return true;
     }
+    // A repeat without a new input only has to finish what the child has left, so it becomes a retry.
     const order = earlier.order === "repeated" && input === undefined ? "continued" : earlier.order;
     const send = async (): Promise<void> => {
       if (input !== undefined) await store.runStartSet(tx, id, { input, correlationId: undefined });
+      // The reset of the step may have sent the child a cancel that has not fired yet. That cancel would stop the repetition.
       if (order === "repeated") await timerDeleteCancels(tx, id);
       if ("name" in run.workflow && run.workflow.name)
         await resubscribeRuns(tx, dependencies, [id]);
       timers.push(resumeTimer(id, order));
     };
-    // An operator may have retried it, and it may have succeeded since.
+    // The child may be live, because an operator has retried it directly. It may even have succeeded since, which the next lookup finds.
     if (await runAdopt(tx, id, step, branch)) {
       adopted.push({ id, step, branch });
       if (order === "repeated") await send();
@@ -178,6 +201,7 @@ async function continueChildren(
     }
     await store.runReopen(tx, row.namespace_id, id);
     if (!(await runAdopt(tx, id, step, branch))) return false;
+    // The child gave up its permit when it ended. It waits for a new one, or it would exceed the limit of its workflow.
     await runRequeue(tx, id);
     await send();
     return true;
@@ -186,7 +210,11 @@ async function continueChildren(
   return runs.filter((_run, index) => continued[index] !== true);
 }
 
-/** The checked input of a child that is repeated. Undefined: it has that input already, or is gone. */
+/**
+ * The validated input for a child that is repeated, or the reason why that input is invalid.
+ *
+ * @returns undefined if the child is gone, or if it has that input already and so only needs a retry
+ */
 async function changedInput(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -200,6 +228,7 @@ async function changedInput(
   const [input = run.input] = await checkedInputs(dependencies, row, [
     [run, { name: child.workflow, program }],
   ]);
+  // When a graph resets a step, all steps of a child graph run again, even with an equal input.
   if (run.keyed !== undefined && dependencies.deciderOf({}, program).isResetWithParent)
     return input;
   if (typeof input !== "string") return input;
@@ -207,7 +236,11 @@ async function changedInput(
   return isSame ? undefined : input;
 }
 
-/** @param end absent: the child is gone */
+/**
+ * The run event that reports the end of a child to its parent's step.
+ *
+ * @param end absent if the child was deleted, which counts as a failure
+ */
 export function childEnded(
   step: number,
   branch: number | undefined,
@@ -228,8 +261,8 @@ export function childEnded(
   };
 }
 
-/** The program of a child that is within the bounds of its tree. */
-async function admit(
+/** Finds the program of a new child, and counts the child for its root run. The bound stops workflows that start each other without end. */
+async function reserveChild(
   tx: Transaction,
   dependencies: RunDependencies,
   row: store.RunRow,
@@ -252,6 +285,11 @@ export function rootOf({ id, state }: store.RunRow): string {
   return state.rootId ?? id;
 }
 
+/**
+ * Validates the inputs of children, and fills in the defaults of their schemas.
+ *
+ * @returns an input or an error for each child; an empty list if no child has a schema or a refusal
+ */
 async function checkedInputs(
   dependencies: RunDependencies,
   row: store.RunRow,
@@ -273,12 +311,13 @@ async function checkedInputs(
     .checkInputs(row.namespace_id, given)
     .catch((error: unknown) => {
       if (!(error instanceof AppError)) throw error;
+      // The validation has failed as a whole. Only the children that needed it fail with that error.
       return given.map(({ schema, input }) => (schema === undefined ? input : error));
     });
   return checked.map((one, at) => refusals[at] ?? one);
 }
 
-/** @returns its id */
+/** Adds a new child and its start timer to `children`. @returns the id of the child */
 function addChild(
   row: store.RunRow,
   {
@@ -306,8 +345,9 @@ function addChild(
     ...(program.isPart === true && { ownerId }),
   };
   const state = initialState(program, inherited);
+  // The child looks for copied signals only if its state says that it has value rows and that its steps may have run before.
   if (hasReceived === true) Object.assign(state, { hasRows: true, keys: trackKeys(state) });
-  // A step has no answer to a refusal: its run waits, whatever else the limit says.
+  // A step could not react to a refusal by the limit. So a child always waits for room, whatever `whenFull` says.
   const limit = limitOfRun(program, name, input)?.limit;
   started.push({
     ...{
@@ -320,7 +360,7 @@ function addChild(
       limit,
     },
     state: writeState(state),
-    // Until its timer wakes it and finds room.
+    // The limit is checked when the start timer fires, so this transaction need not lock the child's limit key.
     isWaiting: limit !== undefined,
     parent: isDetached === true ? undefined : { id: row.id, step, branch },
     depth: row.depth + 1,
@@ -340,9 +380,10 @@ export async function startFollower(
   { state, error }: RunEnd,
   children: Children,
 ): Promise<void> {
+  // With `onFailureCompute`, a job starts the failure workflow instead: see `jobsOf` in write-runs.ts.
   if (onFailure === undefined || onFailureCompute !== undefined || state !== "failed") return;
   const found = await programFor(tx, dependencies, row, { name: onFailure, version: undefined });
-  // Checked when the workflow was put; one that is gone by now cannot be started.
+  // The name was checked when the definition was saved. If that workflow was deleted since, the run still has to end.
   if ("error" in found) return;
   const given = readJson(await store.runInput(tx, row));
   const names = { run: { id: row.id }, error: error ?? null };
@@ -391,7 +432,7 @@ async function programFor(
     return stored;
   }
   const program = await dependencies.programs.get(tx, stored.program_id);
-  // A translation is inserted, and may be rolled back to a savepoint.
+  // The program of a translated definition is not cached: it was just inserted, and a rollback to a savepoint may remove it again.
   if (!("conductor" in workflow)) programs.set(key, { ...stored, program });
   return { ...stored, program };
 }
@@ -413,7 +454,7 @@ async function findProgram(
       return { error: { code: error.code, message: error.message } };
     }
   }
-  // The database cannot even compare such a name.
+  // PostgreSQL rejects text with NUL, so the lookup would fail the transaction instead of only this step.
   if (workflow.name?.includes("\0") === true) return notFound(JSON.stringify(workflow.name));
   if ("programHash" in workflow) {
     const { programHash, name = "" } = workflow;

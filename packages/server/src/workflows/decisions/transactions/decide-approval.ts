@@ -1,4 +1,9 @@
-/** What can be done with an approval link. */
+/**
+ * Makes approval links, shows what a link asks, and approves or rejects by a link. The decision reaches the run as a signal.
+ *
+ * A link is for one request. It names the run's generation and its count of step executions, so that an old link cannot approve a request
+ * that the step makes later, such as the next iteration of a loop.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { hashText } from "../../../base/hash-text.ts";
 import { isUuid } from "../../../base/job-id.ts";
@@ -21,7 +26,11 @@ import { approvalSignal } from "../../definitions/domain/approval-signal.ts";
 export type DecidedApproval = Pick<ApprovalView, "namespace" | "runId" | "step"> &
   Pick<Decision, "isApproved">;
 
-/** The link of a step, or of the item that has waited longest at it. @throws AppError run_not_found, step_not_found */
+/**
+ * Makes a link for an approval step. For a step inside an `each`, the link is for the item that has waited longest.
+ *
+ * @throws AppError run_not_found, step_not_found
+ */
 export async function approvalLink(
   db: Database,
   { programs, links }: RunDependencies,
@@ -38,7 +47,7 @@ export async function approvalLink(
   return links.url({ runId: id, step, generation, executions }, Date.now());
 }
 
-/** @throws AppError approval_link_invalid */
+/** Finds the request of a link, without locking its run. @throws AppError approval_link_invalid */
 export async function findApproval(
   db: Db,
   { programs, links }: RunDependencies,
@@ -49,6 +58,7 @@ export async function findApproval(
   if (link === undefined || row === undefined) {
     throw invalidLink("is invalid or has expired, or its run has finished");
   }
+  // `decideApproval` sends the hash of the token as the id of the signal, so the run remembers the links that were used.
   if (row.state.signalIds?.includes(hashText(token))) throw invalidLink("has already been used");
   const program = await programs.get(db, row.program_id);
   const asked = await deciderOf(row.state, program).askedByLink(db, { row, program }, link);
@@ -81,11 +91,13 @@ export async function decideApproval(
   if (!view.isWaiting) {
     throw new AppError("approval_not_waiting", `Step ${step} is not awaiting approval.`, decided);
   }
+  // The call names no namespace. Only the link reveals it, so the caller's access is checked here.
   if (by.namespaces?.has(namespace) === false) {
     const message = `${JSON.stringify(by.name)} has no access to the namespace of this run.`;
     throw new AppError("permission_denied", message, decided);
   }
   const run = { db, dependencies, namespaceId: row.namespace_id, runId };
+  // `findApproval` took no lock. With `id` and `executions`, the decider checks again under the lock that the link is unused and current.
   const effects = await changeRun(run, {
     kind: "signalled",
     signal: approvalSignal(step),

@@ -1,4 +1,8 @@
-/** Decides about one locked run, within its share of a budget. */
+/**
+ * Lets the decider of one locked run decide, and prepares the run's new state for writing.
+ *
+ * The runs of one transaction share a budget of work. Without it, one run with a huge fork would keep all other runs of its batch locked.
+ */
 import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS } from "../../../engine/jobs/transactions/effects.ts";
@@ -14,7 +18,7 @@ import type {
 } from "../../runs/transactions/run-dependencies.ts";
 import { closeMailbox } from "../../mailboxes/transactions/settle-messages.ts";
 
-/** What the runs of one transaction share. */
+/** A new budget for all runs of one transaction. */
 export function batchBudget(): BatchBudget {
   return { characters: 4 * 1024 * 1024, changes: 2_000, ms: 100 };
 }
@@ -24,9 +28,10 @@ export async function decideRun(
   tx: Transaction,
   dependencies: RunDependencies,
   run: LockedRun,
-  happenings: readonly RunEvent[],
+  events: readonly RunEvent[],
   batch: BatchBudget,
 ): Promise<DecidedRun> {
+  // Each run gets a minimum even when the batch has used up its budget, so that a small run behind a large one still makes progress.
   const budget = {
     characters: Math.max(batch.characters, RUN_BUDGET_MIN.characters),
     changes: Math.max(batch.changes, RUN_BUDGET_MIN.changes),
@@ -34,10 +39,11 @@ export async function decideRun(
   };
   const given = { ...budget };
   const decider = await chooseDecider(tx, dependencies, run);
-  const decided = await decider.decide(tx, dependencies, run, happenings, budget);
+  const decided = await decider.decide(tx, dependencies, run, events, budget);
   batch.characters -= given.characters - budget.characters;
   batch.changes -= given.changes - budget.changes;
   batch.ms -= given.ms - budget.ms;
+  // The run ends, so the messages that it has not read must be settled.
   if (decided.end !== undefined && decided.state.mailbox !== undefined)
     Object.assign(decided, {
       effects: mergeEffects([
@@ -45,7 +51,7 @@ export async function decideRun(
         await closeMailbox(tx, dependencies, decided),
       ]),
     });
-  // A restart makes a new state.
+  // A restart replaces the whole state. The flag must survive it, or the run would never release the ordered keys that its dead jobs block.
   if (run.row.state.hasDeadTurns === true) decided.state.hasDeadTurns = true;
   await noteFailedStep(tx, decided);
   const stateText = writeState(decided.state);
@@ -55,7 +61,10 @@ export async function decideRun(
   return Object.assign(decided, { stateText });
 }
 
-/** Sets `RunState.failure`. A child has ended before its parent, so it has named its own step already. */
+/**
+ * Sets `RunState.failure`, the innermost step that the run's error comes from. If the failed step ran a child, the name is copied from that
+ * child, which has ended earlier and has recorded its own.
+ */
 async function noteFailedStep(
   tx: Transaction,
   { row, state, end }: Pick<DecidedRun, "row" | "state" | "end">,
@@ -64,7 +73,7 @@ async function noteFailedStep(
   if (end?.error === undefined || end.failedStep === undefined) return;
   const { name = null, child } = end.failedStep ?? {};
   const [inner] = child === undefined ? [] : await runChildFailure(tx, row.id, child);
-  // A server of an older release has ended the child.
+  // A server of an older release has ended the child and recorded no step, so the innermost step is unknown.
   if (inner?.failure === null) return;
   state.failure = { step: inner?.failure.step ?? name, executions: state.executions };
 }

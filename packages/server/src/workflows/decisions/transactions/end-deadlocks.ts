@@ -1,8 +1,10 @@
 /**
- * Ends runs that would wait for ever: workflows with limits that start each other can come to wait for each other.
+ * Ends deadlocks between the limits of runs. Suppose that workflows A and B each allow one run at a time. A run of A starts a child of B,
+ * while a run of B starts a child of A. Each child waits for the permit of the other's parent, so none of the four could ever end. This
+ * file fails one of the children with `run_limit_reached`.
  *
- * Only the start of a run by a step can close such a circle. That run waits, and is woken once after its start was committed. So the last
- * one that is woken sees the whole circle, whichever servers start the others.
+ * Only the start of a child can close such a cycle. That child waits, and its start timer wakes it once after its insert was committed. So
+ * the last child that is woken sees the whole cycle, whichever servers start the others.
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import {
@@ -23,40 +25,46 @@ export async function endDeadlocks(
   dependencies: RunDependencies,
   waiting: readonly RunRow[],
 ): Promise<Effects> {
+  // Only a run for which a parent waits can be part of a cycle.
   const children = waiting.filter((row) => row.parent_id !== null && !row.is_parent_told);
   if (children.length === 0) return NO_EFFECTS;
-  const holding = new Set(
+  // A cheap filter before the lock of the namespace: a cycle needs a run above the child whose own limit key other children wait for.
+  const blockedIds = new Set(
     await store.runsBlocking(
       tx,
       children.map(({ id }) => id),
     ),
   );
-  const suspects = children.filter(({ id }) => holding.has(id));
+  const candidates = children.filter(({ id }) => blockedIds.has(id));
   const effects: Effects[] = [];
-  const byNamespace = [...Map.groupBy(suspects, (row) => row.namespace_id)];
-  // In the order in which all servers lock them.
+  const byNamespace = [...Map.groupBy(candidates, (row) => row.namespace_id)];
+  // All servers lock namespaces in ascending order, so that they do not deadlock in PostgreSQL.
   for (const [, ofNamespace] of byNamespace.sort(([a], [b]) => a - b)) {
     effects.push(await endFirst(tx, dependencies, ofNamespace));
   }
   return mergeEffects(effects);
 }
 
-/** Ends the first run of a namespace that waits for ever. That may be enough for the others: they look again. */
+/**
+ * Fails the first candidate of one namespace that would wait for ever. That may already break the cycle, so the later candidates are not
+ * failed. A new start timer makes each of them check again.
+ */
 async function endFirst(
   tx: Transaction,
   dependencies: RunDependencies,
-  suspects: readonly RunRow[],
+  candidates: readonly RunRow[],
 ): Promise<Effects> {
-  const [{ namespace_id: namespaceId } = { namespace_id: 0 }] = suspects;
+  const [{ namespace_id: namespaceId } = { namespace_id: 0 }] = candidates;
+  // Without this lock, two servers could each fail one run of the same cycle.
   await store.runDeadlockLock(tx, namespaceId);
-  const holders = await readHolders(tx, namespaceId, suspects.map(keyOf));
+  const holders = await readHolders(tx, namespaceId, candidates.map(keyOf));
   const waitsForEver = findDeadlocks(holders);
-  const index = suspects.findIndex((row) =>
+  const index = candidates.findIndex((row) =>
     waitsForEver({ key: keyOf(row), count: row.limit_count ?? 1 }),
   );
-  const first = suspects[index];
+  const first = candidates[index];
   if (first === undefined) return NO_EFFECTS;
-  const others = suspects.slice(index + 1);
+  const others = candidates.slice(index + 1);
   if (others.length > 0) {
     await timerInsert(
       tx,
@@ -72,7 +80,7 @@ function keyOf(row: RunRow): string {
   return row.limit_key ?? "";
 }
 
-/** The runs that hold these keys, and the keys that can be reached from them. */
+/** By limit key, the runs that have its permits. It follows the keys that their children wait for, until it finds no new key. */
 async function readHolders(
   tx: Transaction,
   namespaceId: number,

@@ -27,10 +27,10 @@ import type { RunDependencies } from "../../runs/transactions/run-dependencies.t
 
 type Wait = Awaited<ReturnType<typeof deadTicketWaits>>[number];
 
-/** Each takes a transaction. Further ones follow in the next sweep. */
+/** The most waits that one sweep ends. Each needs a transaction, and further ones follow in the next sweep. */
 const PASSED_MAX = 100;
 
-/** The steps of one sweep, by the names under which they are set aside. They do not depend on each other. */
+/** The independent steps of one sweep, by name. A step that keeps failing is quarantined under its name, and does not stop the others. */
 export async function keyDeadlockSteps(
   db: Database,
   dependencies: RunDependencies,
@@ -38,6 +38,7 @@ export async function keyDeadlockSteps(
 ): Promise<Readonly<Record<string, () => Promise<void>>>> {
   const waits = waitsToPass(await deadTicketWaits(db)).slice(0, PASSED_MAX);
   return {
+    // Once the run that has passed has no job left under the key, the lent ticket goes back to the run of the dead job.
     "lent keys": async () => announce(await wakeFirst(db, await deadTicketReclaim(db))),
     ...Object.fromEntries(
       [...Map.groupBy(waits, ({ runId }) => runId)].map(([runId, own]) => [
@@ -51,10 +52,12 @@ export async function keyDeadlockSteps(
   };
 }
 
+/** Lets one waiting run pass the dead job of another run, by lending it that job's ticket. Both runs get a warning. */
 async function pass(tx: Transaction, dependencies: RunDependencies, wait: Wait): Promise<Effects> {
   const { runId, holderId, jobId, key } = wait;
   const rows = await runLock(tx, [runId, holderId]);
-  // Either run may have gone on before it was locked.
+  // The cycle was found without locks, and either run may have gone on since. Passing a dead job breaks the order of its key, so it is
+  // allowed only while the deadlock still exists.
   const isStuck = waitsToPass(await deadTicketWaits(tx)).some(
     (one) => one.runId === runId && one.jobId === jobId && one.key === key,
   );
@@ -67,6 +70,7 @@ async function pass(tx: Transaction, dependencies: RunDependencies, wait: Wait):
     warn(state, text);
     return { ...row, state };
   });
+  // The `woken` event makes each run decide, which stores its state with the warning.
   const advanced = await advanceRuns(tx, dependencies, warned, () => [{ kind: "woken" }]);
   return mergeEffects([advanced, await wakeFirst(tx, [key])]);
 }

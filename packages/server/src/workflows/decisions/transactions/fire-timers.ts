@@ -1,4 +1,9 @@
-/** Wakes runs whose timers are due: waits, timeouts, and news of parents and children. */
+/**
+ * Turns due timers into run events, and advances their runs. Timers end waits and timeouts. A timer that is due at once also carries a
+ * notification from one run to another, such as the end of a child or a parent's cancel, so that the sender need not lock the receiver.
+ *
+ * A timer is deleted in the transaction of its decision, so it takes effect exactly once.
+ */
 import type { Database } from "../../../db/db.ts";
 import { reasonOf } from "../../../base/error-reason.ts";
 import type { Among } from "../../../db/among.ts";
@@ -44,13 +49,15 @@ export async function fireDueTimers(
     : (await timerDueRuns(database, limit, among)).map((row) => row.run_id);
   if (due.length === 0) return { count: 0, effects: NO_EFFECTS };
   return database.transaction(async (tx) => {
+    // A run that another transaction has locked is skipped, so that it does not delay the batch. Its timers stay due for the next pass.
     const rows = await runLockFree(tx, due);
+    // A missing run may also have ended, as when a child ends after its parent. Its timers would stay due for ever, and fill every batch.
     if (rows.length < due.length) await timerDeleteOrphans(tx, due);
     return { count: rows.length, effects: await fire(tx, dependencies, rows) };
   });
 }
 
-/** Fails a run that cannot be woken. */
+/** Fails a run whose decision keeps throwing. Its due timers are consumed too, so that the run still learns which children have ended. */
 export function failWaking(
   database: Database,
   dependencies: RunDependencies,
@@ -60,62 +67,66 @@ export function failWaking(
   const failure = { code: "run_broken", message: `The run could not continue: ${reasonOf(error)}` };
   return database.transaction(async (tx) => {
     const rows = await runLock(tx, [id]);
-    const happenings = await takeDue(tx, [id]);
-    return failRuns(tx, dependencies, rows, failure, () => happenings.get(id) ?? []);
+    const events = await takeDue(tx, [id]);
+    return failRuns(tx, dependencies, rows, failure, () => events.get(id) ?? []);
   });
 }
 
-/** Tells locked runs what is due. */
+/** Gives locked runs the events of their due timers. */
 async function fire(
   tx: Transaction,
   dependencies: RunDependencies,
   rows: readonly RunRow[],
 ): Promise<Effects> {
-  const happenings = await takeDue(
+  const events = await takeDue(
     tx,
     rows.map((row) => row.id),
   );
-  const happeningsOf = ({ id }: RunRow): readonly RunEvent[] => happenings.get(id) ?? [];
+  const eventsOf = ({ id }: RunRow): readonly RunEvent[] => events.get(id) ?? [];
+  // A run that waits for its limit tries to get a permit whenever a timer wakes it. A run that is being cancelled ends without one.
   const isWoken = (row: RunRow): boolean =>
-    happeningsOf(row).length > 0 && happeningsOf(row).every(({ kind }) => kind !== "cancelled");
+    eventsOf(row).length > 0 && eventsOf(row).every(({ kind }) => kind !== "cancelled");
   const passed = await passLimits(tx, dependencies.owners, rows, isWoken);
-  const effects = [await advanceRuns(tx, dependencies, passed, happeningsOf)];
+  const effects = [await advanceRuns(tx, dependencies, passed, eventsOf)];
   for (const row of passed) {
+    // An item of `each` wakes its parent when it begins to wait for a signal. The parent may have buffered that signal already.
     const mayHand =
       (row.state.signals ?? row.state.mailbox) !== undefined && row.state.forks !== undefined;
-    const isWokenByItem = happeningsOf(row).some(({ kind }) => kind === "woken");
+    const isWokenByItem = eventsOf(row).some(({ kind }) => kind === "woken");
     if (mayHand && isWokenByItem) effects.push(await handSignals(tx, dependencies, row.id));
   }
-  // Last: what it locks is released soon.
+  // The deadlock check comes last, because it locks the whole namespace against other such checks until the commit.
   const stillWaiting = passed.filter((row) => row.is_waiting && isWoken(row));
   return mergeEffects([...effects, await endDeadlocks(tx, dependencies, stillWaiting)]);
 }
 
+/** Deletes the due timers of locked runs, and returns their run events by run id. */
 async function takeDue(
   tx: Transaction,
   runIds: readonly string[],
 ): Promise<ReadonlyMap<string, readonly RunEvent[]>> {
-  const happenings = new Map<string, RunEvent[]>();
+  const events = new Map<string, RunEvent[]>();
   const timers = await timerTake(tx, runIds);
   const childIds = timers.flatMap((timer) => timer.child_id ?? []);
   const ended = childIds.length === 0 ? [] : await runEndRead(tx, childIds);
   const ends = new Map(ended.map((end) => [end.id, end]));
   for (const timer of timers) {
-    const happening = toHappening(timer, ends);
-    const ofRun = happenings.get(timer.run_id);
-    if (ofRun === undefined) happenings.set(timer.run_id, [happening]);
-    else ofRun.push(happening);
+    const event = toEvent(timer, ends);
+    const ofRun = events.get(timer.run_id);
+    if (ofRun === undefined) events.set(timer.run_id, [event]);
+    else ofRun.push(event);
   }
-  return happenings;
+  return events;
 }
 
 /** @param ends of child runs, by their ids */
-function toHappening(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): RunEvent {
+function toEvent(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): RunEvent {
   const { step, what } = timer;
   switch (what) {
     case "start":
       return { kind: "started" };
     case "resume":
+      // Timers of the kinds `resume` and `cancel` belong to no step. Their `step` column says which variant they are.
       return { kind: RESUME_KINDS[step] ?? "resumed" };
     case "cancel":
       return {

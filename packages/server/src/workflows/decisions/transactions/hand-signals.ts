@@ -1,6 +1,8 @@
 /**
- * Signals for steps inside `each`. They are sent to the run that owns the items and wait in its buffer. An item that begins to wait
- * wakes that run, so whichever comes second finds the other.
+ * Delivers signals and messages to the steps inside an `each`. Those steps run in child runs, the items, but a sender knows only the run
+ * that owns the items. So a signal waits in the owner's buffer, and a waiting item registers a row of `baton.signal_wait`.
+ *
+ * A new signal looks for a waiting item, and an item that begins to wait wakes the owner. Whichever comes second finds the other.
  */
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
@@ -20,6 +22,7 @@ export async function handSignals(
   dependencies: RunDependencies,
   ownerId: string,
 ): Promise<Effects> {
+  // The owner is read again, because a decision in this transaction may just have added a signal to its buffer.
   const owners = await runLock(tx, [ownerId]);
   const effects: Effects[] = [];
   const handed: RunEvent[] = [];
@@ -34,10 +37,11 @@ export async function handSignals(
     }
   }
   for (const owner of owners) effects.push(...(await handMessages(tx, dependencies, owner)));
+  // Each `handed` event removes one signal from the owner's buffer, so that no second item gets it.
   return mergeEffects([...effects, await advanceRuns(tx, dependencies, owners, () => handed)]);
 }
 
-/** The same for its messages. @param owner its state is changed */
+/** Hands the unread messages of a locked run to the items that wait for them. @param owner its `state.mailbox` is changed */
 async function handMessages(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -61,7 +65,7 @@ async function handMessages(
   return effects;
 }
 
-/** The item of a run that has waited longest for a signal. */
+/** Locks the item of a run that has waited longest for a signal. @returns undefined if no item waits for it */
 export async function lockWaitingItem(
   tx: Db,
   ownerId: string,
@@ -72,6 +76,8 @@ export async function lockWaitingItem(
     if (wait === undefined) return undefined;
     const [row] = await runLock(tx, [wait.run_id]);
     const { state = {} } = row ?? {};
+    // A row of `signal_wait` stays when its wait ends. Only the item's state shows whether it still waits. Without this check, the signal
+    // would go to an item that no longer needs it, and the next item would never get it.
     if (runningStep(state, new StepStates(state.steps ?? ""), wait.step) !== undefined) return row;
     await signalWaitDelete(tx, ownerId, signal, wait.number);
   }

@@ -1,4 +1,7 @@
-/** Checkpoints that need a decision: they ask for something, or their run has changed since their worker last heard of it. */
+/**
+ * Writes the checkpoints of durable functions that cannot simply be appended to the history. Such a checkpoint asks for something, such as
+ * a call, a wait or a permit, or its run has changed since the revision that its worker knows.
+ */
 import type { Caller } from "../../../base/scope.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
@@ -17,13 +20,19 @@ import { advanceRuns } from "./advance-runs.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { exchangePermits, type LimitedCheckpoint } from "../../limits/transactions/step-limits.ts";
 
-/** May be repeated when its answer was lost. @param checkpoints of different runs @returns the fences that held, as they were before */
+/**
+ * Gives each run the records of its checkpoint. It may be repeated after a lost response. A checkpoint from an attempt that no longer runs
+ * changes nothing.
+ *
+ * @param given checkpoints of different runs
+ * @returns as `found`, the checkpoints whose fences are valid, each with the facts about its run before this write
+ */
 export async function writeCheckpoints(
   tx: Transaction,
   dependencies: RunDependencies,
   given: readonly ScopedCheckpoint[],
 ): Promise<{ readonly effects: Effects; readonly found: ReadonlyMap<ScopedCheckpoint, FenceRow> }> {
-  // Jobs are locked in the order of their ids.
+  // All transactions lock runs before jobs, and jobs in the order of their ids. Another order could deadlock.
   const checkpoints = given.toSorted((a, b) => (a.jobId < b.jobId ? -1 : 1));
   const [rows, fences] = await Promise.all([
     runLock(
@@ -32,7 +41,7 @@ export async function writeCheckpoints(
     ),
     checkpointLock(tx, checkpoints),
   ]);
-  const happenings = new Map<string, readonly RunEvent[]>();
+  const events = new Map<string, readonly RunEvent[]>();
   const found = new Map<ScopedCheckpoint, FenceRow>();
   const limited: (LimitedCheckpoint & { readonly fence: FenceRow })[] = [];
   await Promise.all(
@@ -41,24 +50,31 @@ export async function writeCheckpoints(
       if (checkpoint === undefined) return;
       found.set(checkpoint, fence);
       const { runId, revision } = checkpoint;
+      // The history may have records that the worker has not read: from a timeout, or from an earlier try of this same checkpoint.
+      // `acceptedRecords` drops what those have overtaken, so that a step does not end twice.
       const unknown = revision === fence.revision ? [] : await recordList(tx, runId, revision);
       const records = acceptedRecords(checkpoint.records, unknown, fence.is_held);
       if (records.some(isLimited)) {
         const { workflow = "" } = rows.find(({ id }) => id === runId) ?? {};
         limited.push({ ...checkpoint, records, workflow, fence });
-      } else happenings.set(runId, happeningsOf(records, fence));
+      } else events.set(runId, eventsOf(records, fence));
     }),
   );
+  // The permits of all checkpoints are exchanged in one call, which locks their namespaces in a fixed order.
   const permits = limited.length === 0 ? undefined : await exchangePermits(tx, limited);
   for (const { runId, records, fence } of limited) {
+    // A record that only returns a permit is not stored. A request for a permit is replaced by its answer.
     const kept = records.flatMap((one) => (one.release ? [] : (permits?.answers.get(one) ?? one)));
-    happenings.set(runId, happeningsOf(kept, fence));
+    events.set(runId, eventsOf(kept, fence));
   }
-  const effects = await advanceRuns(tx, dependencies, rows, ({ id }) => happenings.get(id) ?? []);
+  const effects = await advanceRuns(tx, dependencies, rows, ({ id }) => events.get(id) ?? []);
   return { effects: permits ? mergeEffects([effects, permits.effects]) : effects, found };
 }
 
-/** Does nothing unless the job is the latest of that run, and the caller may run its function. */
+/**
+ * Gives a function's run the wake-up that its worker has sent. Does nothing unless the job is the latest of that run, and the caller may
+ * run its function.
+ */
 export async function wakeFunction(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -74,8 +90,9 @@ export async function wakeFunction(
   return advanceRuns(tx, dependencies, rows, () => [{ kind: "checkpointed", records: [], wakeUp }]);
 }
 
-function happeningsOf(records: readonly CheckedRecord[], fence: FenceRow): readonly RunEvent[] {
+function eventsOf(records: readonly CheckedRecord[], fence: FenceRow): readonly RunEvent[] {
   if (records.length === 0) return [];
   const checkpointed = { kind: "checkpointed", records } as const;
+  // A history that has reached its bound fails the run. The records are stored first, because their steps have already had their effects.
   return fence.is_full ? [checkpointed, { kind: "broken", error: TOO_LARGE }] : [checkpointed];
 }

@@ -1,4 +1,9 @@
-/** Writes what was decided about locked runs, and starts and stops their work. */
+/**
+ * Writes all that a batch of decisions has produced: states, history, jobs, child runs, timers and events. It also cancels the work of
+ * stopped steps, and passes on what a finished run frees: the tick of its schedule, and the permit of its limit.
+ *
+ * Most statements are sent through `tx.unawaited()`. They travel with the commit, and cost no round trip of their own.
+ */
 import { newJobId } from "../../../base/job-id.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
@@ -41,7 +46,10 @@ import { lockForEnds, wakeWaiting } from "../../limits/transactions/run-limits.t
 import type { DecidedRun, RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { subscribeRuns, unsubscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 
-/** @param options `isNew`: the caller inserts the runs with their states */
+/**
+ * @param runs locked, or new
+ * @param options `isNew`: the caller has inserted the runs with their new states, so their rows need no update
+ */
 export async function writeRuns(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -53,6 +61,8 @@ export async function writeRuns(
     .map(({ row, state, stateText, interpreted }) => ({
       id: row.id,
       state: stateText,
+      // A live interpreted run always stores an `ending`, for old servers (see interpreter-decider.ts). If that counted, its children would
+      // see a stopping parent and be cancelled.
       isEnding: state.ending !== undefined && interpreted === undefined,
     }));
   const ended = runs.flatMap(({ row, stateText: state, end }) =>
@@ -62,6 +72,8 @@ export async function writeRuns(
   );
   const endedRuns = runs.filter(({ end }) => end !== undefined);
   const endedRows = endedRuns.map(({ row }) => row);
+  // The schedules and limit keys of ending runs are locked before any job is inserted or cancelled. That is the lock order of all
+  // transactions, and another order could deadlock.
   await lockForEnds(tx, dependencies.owners, endedRows);
   const timedIds = endedRuns
     .filter(({ state }) => state.hasTimers === true)
@@ -76,6 +88,7 @@ export async function writeRuns(
   const timers = [
     ...runs.flatMap(timersOf),
     ...toParents(runs),
+    // An item that begins to wait for a signal wakes its owner, which may have buffered the signal already: see hand-signals.ts.
     ...new Set(waits.map(({ ownerId }) => ownerId)).values().map((id) => resumeTimer(id, "woken")),
   ];
   const steps = runs.flatMap(({ row, decided }) => {
@@ -88,10 +101,12 @@ export async function writeRuns(
   const events = eventsOf(
     runs.flatMap(({ row, end, children: { successorId: id } }) => {
       const ends = end === undefined ? [] : [{ kind: `run_${end.state}` as const, row }];
+      // A successor is the new run that takes over the unique key and the unread messages of a run that ends.
       if (id !== undefined) return [...ends, { kind: "run_started" as const, row: { ...row, id } }];
       return isNew ? [{ kind: "run_started", row }, ...ends] : ends;
     }),
   );
+  // The old count matters too: a run whose last unresolved step was resolved must leave the list.
   const unresolved = runs
     .filter(({ row, state }) => (row.state.unresolvedCount ?? state.unresolvedCount) !== undefined)
     .map(({ row, state }) => [row.id, state.unresolvedCount ?? 0] as const);
@@ -99,6 +114,8 @@ export async function writeRuns(
   const unawaited = tx.unawaited();
   const [inserted] = await Promise.all([
     jobs.length === 0 ? NO_EFFECTS : dependencies.insertJobs(tx, jobs),
+    // The new states share a statement with the history: `recordInsert` below writes them if there are function records, and otherwise
+    // `runAdvance` does.
     live.length === 0 || histories.length > 0
       ? steps.length > 0 && store.runStepInsert(unawaited, steps)
       : store.runAdvance(unawaited, live, steps),
@@ -113,7 +130,7 @@ export async function writeRuns(
     events.length === 0 ? undefined : store.runEventInsert(unawaited, events),
     valuesOwn(unawaited, payloadsOf(runs)),
   ]);
-  // A person has decided a rejection.
+  // Failed runs are listed as a risk for operators. A rejected approval is not, because a person has chosen that outcome.
   const failedIds = ended
     .filter(({ outcome, error }) => outcome === "failed" && error?.code !== "rejected")
     .map(({ id }) => id);
@@ -123,9 +140,9 @@ export async function writeRuns(
   tx.onCommit(() => dependencies.feed.publish(runs));
   const stopped = await stopWork(tx, dependencies, runs);
   const passed = await releaseDeadTickets(tx, runs);
-  const settled = await tellSchedules(tx, dependencies, endedRuns);
+  const settled = await reportToSchedules(tx, dependencies, endedRuns);
   const hasNext = await wakeWaiting(tx, endedRows);
-  // Last: the runs of a tree share its row.
+  // This comes last because all runs of a tree update the same counter row, which stays locked until the commit.
   if (children.length > 0) await runDescendantsAdd(tx, descendantsOf(runs));
   const nowMs = runs[0]?.row.now_ms ?? 0;
   const timerInMs = timers.reduce(
@@ -145,7 +162,10 @@ export async function writeRuns(
   ]);
 }
 
-/** Where the payloads that runs have received are stored. */
+/**
+ * The texts that runs store, and that may refer to large values. Each run becomes an owner of those values, so that they are not deleted
+ * with the job that has produced them.
+ */
 function payloadsOf(runs: readonly DecidedRun[]): readonly Owned[] {
   const payloads: Owned[] = [];
   for (const { row, stateText, end, decided, records = [] } of runs) {
@@ -158,8 +178,8 @@ function payloadsOf(runs: readonly DecidedRun[]): readonly Owned[] {
   return payloads;
 }
 
-/** A tick counts as running until its run ends. Its schedule is locked. */
-async function tellSchedules(
+/** Reports the ends of scheduled runs to their schedules, which are locked. For `overlap`, a tick counts as running until its run ends. */
+async function reportToSchedules(
   tx: Transaction,
   { owners }: RunDependencies,
   runs: readonly DecidedRun[],
@@ -176,6 +196,7 @@ async function tellSchedules(
 
 type RunEvent = Parameters<typeof store.runEventInsert>[1][number];
 
+/** Groups the starts and ends of runs into rows of `baton.event`: one for each kind and namespace. */
 function eventsOf(
   kinds: readonly { readonly kind: RunEvent["kind"]; readonly row: store.RunRow }[],
 ): readonly RunEvent[] {
@@ -195,7 +216,12 @@ function eventsOf(
   });
 }
 
-/** Stops jobs and child runs. Last: the end of a job that did not run yet is decided about from the state as written. */
+/**
+ * Cancels the jobs and child runs of stopped steps. Children get a timer, so they are not locked here.
+ *
+ * Call it after the states are written. A job that has not started ends at once, and its run decides about that end in this same
+ * transaction, from the stored state. With the old state, the run would take the cancellation for a failure of the step.
+ */
 async function stopWork(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -236,6 +262,7 @@ async function stopWork(
   return mergeEffects([cancelled, { timerInMs: children.length > 0 ? 0 : undefined }]);
 }
 
+/** The `step` column of a cancel timer, which passes a forced or repeated cancel on to the child. */
 function cancelKindOf({ isForced, isCancelledAgain }: RunState): number {
   if (isForced === true) return FORCED;
   return isCancelledAgain === true ? CANCELLED_AGAIN : 0;
@@ -261,6 +288,7 @@ function jobsOf(
       }),
     ),
   );
+  // A translated workflow starts its failure workflow through a job. That job has no owner, because the run has ended.
   const spec = end && dialect.failureJob(program, end, row);
   if (spec !== undefined)
     jobs.push({ id: newJobId(row.now_ms), namespaceId: row.namespace_id, owner: undefined, spec });
@@ -277,6 +305,7 @@ function withDefaults(job: JobTarget, { priority, queues = {} }: JobDefaults = {
 }
 
 function timersOf({ row, decided, children, end }: DecidedRun): readonly NewTimer[] {
+  // A run that ends needs no timers of its own. The timers for its children, such as the start of its `onFailure` run, are still needed.
   const own = end === undefined ? decided.flatMap((one) => one.timers) : [];
   return [
     ...own.map(({ step, what, dueMs }) =>
@@ -286,9 +315,10 @@ function timersOf({ row, decided, children, end }: DecidedRun): readonly NewTime
   ];
 }
 
-/** Tells the parents of the runs that end. */
+/** The timers that report the ends of runs to their parents. A parent that has received an earlier end gets no second one. */
 function toParents(runs: readonly DecidedRun[]): readonly NewTimer[] {
-  // Their rows were read before their parents adopted them.
+  // A parent in this batch may just have adopted a child that ends in this batch too. The child's row was read before that, and names the
+  // old execution of the step. The parent would ignore an end for that execution, and wait for ever.
   const adopted = new Map(
     runs.flatMap(({ children }) => children.adopted.map((one) => [one.id, one])),
   );
@@ -297,13 +327,14 @@ function toParents(runs: readonly DecidedRun[]): readonly NewTimer[] {
     const own = row.is_parent_told
       ? undefined
       : { step: row.parent_step, branch: row.parent_branch ?? undefined };
-    const place = adopted.get(row.id) ?? own;
-    return place === undefined
+    const address = adopted.get(row.id) ?? own;
+    return address === undefined
       ? []
-      : [{ ...place, runId: row.parent_id, what: "child_ended", childId: row.id }];
+      : [{ ...address, runId: row.parent_id, what: "child_ended", childId: row.id }];
   });
 }
 
+/** The signals that steps inside an `each` have begun to wait for, each with the run to which senders address it. */
 function waitsOf({ row, decided }: DecidedRun): readonly SignalWait[] {
   const ownerId = row.state.ownerId ?? row.parent_id;
   if (ownerId === null) return [];

@@ -1,4 +1,8 @@
-/** What a run does when no step can go on: deferred commands, compensations, `finally`, and its end. */
+/**
+ * Takes a graph's run through its end, once no step can go on. The order is: compensations if the run does not succeed, then `finally`,
+ * then the repairs that were deferred while the run was ending, then the result. Each call does one of these things, and `decide` calls
+ * again.
+ */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { FailedStep, RunEnd } from "../../runs/domain/decision.ts";
 import { FINALLY } from "../../runs/domain/program-graph.ts";
@@ -22,14 +26,17 @@ const UNDONE = {
   message: "The steps of the run were undone. Retry it to run them again.",
 };
 
-/** @returns whether anything changed */
+/** Does the next thing that the run as a whole has to do. @returns whether anything changed */
 export function advanceRun(run: RunDraft): boolean {
   const { state } = run;
   const [deferred] = state.deferred ?? [];
+  // A repair that only waited for an `each` to cancel its items is applied as soon as that is done, even while other steps run.
   if (deferred !== undefined && !isEnding(run) && !waitsForFork(run, deferred))
     return applyDeferred(run);
+  // Compensation must wait for all running steps. A cancelled job can still succeed, and its effect must then be undone too.
   if (run.runningSteps().length > 0 || !isOver(run, TOP)) return false;
-  // A repeat does not wait for the steps in `finally` that a forced cancel has cut off.
+  // The run waits for its steps in `finally`. A run that its parent repeats does not wait for those that a forced cancel has cut off,
+  // because they would never end.
   if (state.isClosing === true && state.repeat === undefined && !isOver(run, FINALLY)) return false;
   if (state.isRestarting === true) {
     beginAgain(run);
@@ -46,6 +53,7 @@ export function advanceRun(run: RunDraft): boolean {
   return true;
 }
 
+/** Sets the run's end: its state, output and error. Unfinished compensations, its own or a child's, replace the error. */
 export function close(run: RunDraft): void {
   let output: string | undefined;
   try {
@@ -53,6 +61,8 @@ export function close(run: RunDraft): void {
   } catch (error) {
     if (!(error instanceof StepProblem)) throw error;
     const message = `Cannot evaluate the output: ${error.message}`;
+    // If the output that the definition asks for cannot be made, the run fails, and `decide` goes on with its compensations. A default
+    // output that nobody asked for must not fail a run whose steps have succeeded.
     if (run.program.isOutputDefault !== true) {
       return run.stop({ state: "failed", error: { code: "invalid_output", message } });
     }
@@ -62,13 +72,15 @@ export function close(run: RunDraft): void {
     if (run.steps.get(step) === "pending" && !hasLeftovers(run.state)) run.change(step, "skipped");
   }
   run.state.isClosed = true;
+  // A repeat that is still due was prevented by unfinished compensations. It takes place at the next retry.
   run.state.repeat &&= "cancelled";
   showUnresolved(run);
   const end = endOf(run, output);
   const step = stepWithLeftovers(run);
   const ofChild = step === undefined ? undefined : run.failureOf(step);
   const error = hasLeftovers(run.state) ? compensationFailure(run, end) : ofChild;
-  // As a failure it reaches `onFailure` and notifications. A forced cancel stays `cancelled`.
+  // A cancelled run with unfinished compensations ends as `failed`, so that `onFailure` and notifications report it. Only a forced cancel
+  // stays `cancelled`.
   const state = run.state.isForced === true && end.state === "cancelled" ? "cancelled" : "failed";
   const failed = hasLeftovers(run.state)
     ? run.firstFailed([...run.graph.compensations.values()])
@@ -79,7 +91,7 @@ export function close(run: RunDraft): void {
       : { state, output: undefined, error, failedStep: innermostFailed(run, failed) };
 }
 
-/** A block fails with the error of a step in it. */
+/** A block fails with the error of a step in it. Returns the innermost such step. */
 function innermostFailed(run: RunDraft, step: number | undefined): FailedStep | null {
   if (step === undefined) return null;
   const inner = run.firstFailed(run.childrenOf(step));
@@ -101,6 +113,8 @@ function endOf(run: RunDraft, output: string | undefined): RunEnd {
   }
   if (willSucceed(run)) return { state: "succeeded", output, error: undefined };
   const failed = run.firstFailed([...run.childrenOf(TOP), ...run.childrenOf(FINALLY)]);
+  // No step is failed if an operator has repaired `finally` after the compensations ran. The run still must not succeed: its work was
+  // undone.
   const error = failed === undefined ? UNDONE : run.failureOf(failed);
   return { state: "failed", output: undefined, error, failedStep: innermostFailed(run, failed) };
 }

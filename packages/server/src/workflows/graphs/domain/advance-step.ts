@@ -1,4 +1,7 @@
-/** Lets one step do what it can: start, start more items, or end with its steps. */
+/**
+ * Lets one step of a graph do what it can: a pending step starts or is left out, an `each` starts more items, and a block ends when its
+ * steps have ended. `decide` calls it for each touched step. Calling it for a step that cannot go on changes nothing.
+ */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { namesIn } from "../../../base/expression/template-input.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
@@ -18,6 +21,7 @@ import { startWait } from "./wait.ts";
 export function advanceStep(run: RunDraft, step: number): void {
   const { action, compensates } = run.stepAt(step);
   const state = run.steps.get(step);
+  // A compensation is a step of the program too, but only the undo log starts it: see compensate.ts.
   if (compensates !== undefined) return;
   try {
     if (state === "pending") consider(run, step);
@@ -25,6 +29,8 @@ export function advanceStep(run: RunDraft, step: number): void {
     else if (state === "running" && isBlock(action)) endBlock(run, step, action);
   } catch (error) {
     if (!(error instanceof StepProblem)) throw error;
+    // An invalid template or condition fails only this step. The step gets an execution first, so that the history shows it as started and
+    // failed.
     if (run.steps.get(step) !== "running") run.open(step);
     run.fail(step, { code: error.code, message: error.message });
   }
@@ -33,11 +39,12 @@ export function advanceStep(run: RunDraft, step: number): void {
 /** Starts a step, or leaves it out, when what it depends on has ended. */
 function consider(run: RunDraft, step: number): void {
   const { block, if: condition } = run.stepAt(step);
-  const isTurn =
+  // A step in a block can start only while the block runs, and a step in `finally` only after the other steps have ended.
+  const isBlockOpen =
     block === undefined
       ? !run.isFinally(step) || run.state.isClosing === true
       : run.steps.get(block) === "running";
-  if (!isTurn || run.isStopped(step)) return;
+  if (!isBlockOpen || run.isStopped(step)) return;
   const verdict = run.isSkippedByHand(step) ? "skipped" : readiness(run, step);
   if (verdict === "pending") return;
   if (verdict !== "ready") return run.change(step, verdict);
@@ -50,11 +57,15 @@ function consider(run: RunDraft, step: number): void {
   limitAttempt(run, step);
 }
 
-/** Stops a run that has used up its executions. `finally` has a higher limit, which leaves room for compensations. */
+/**
+ * Stops a run that has used up its executions, as in an endless loop. The limit for `finally` is three times as high, so that a run which
+ * was stopped here can still run its compensations and clean up.
+ */
 function isTooLong(run: RunDraft, step: number): boolean {
   const { executions, executionsBefore = 0 } = run.state;
   const isFinally = run.isFinally(step);
   if (executions - executionsBefore < EXECUTIONS_MAX * (isFinally ? 3 : 1)) return false;
+  // Only a forced stop also stops the steps in `finally`.
   if (isFinally) run.state.isForced = true;
   const message = `A run executes at most ${EXECUTIONS_MAX} steps.`;
   run.stop({ state: "failed", error: { code: "run_too_long", message } });
@@ -67,6 +78,7 @@ function start(run: RunDraft, step: number, context: ExpressionContext): void {
   switch (action.kind) {
     case "job":
     case "run": {
+      // If an earlier execution of the step has a failed child run, that child is retried. A new one would repeat its succeeded steps.
       const child = run.state.children?.[step];
       return startWork(run, step, action, context, {
         earlier: child && { ...child, order: "continued" },
@@ -97,7 +109,7 @@ function pass(
   context: ExpressionContext,
 ): void {
   const { values, facts } = run;
-  // Only the outputs are read that these templates name.
+  // A computation of a translated workflow asks for some of these templates by name. Only the outputs that they refer to are read.
   const onDemand = (names: readonly string[]): Readonly<Record<string, unknown>> => {
     const wanted = names.filter((name) => Object.hasOwn(templates, name));
     const some = Object.fromEntries(wanted.map((name) => [name, templates[name]]));
@@ -124,6 +136,7 @@ function end(
   const message =
     reason === null ? `The step ${run.stepAt(step).name} ended the run.` : asText(reason);
   succeed(run, step, undefined);
+  // A run whose compensation has begun cannot succeed. An `end` step in `finally` would otherwise report success for work that was undone.
   if (state === "succeeded" && run.state.undo?.undone !== undefined) return;
   const error = state === "succeeded" ? undefined : { code: `run_${state}`, message };
   run.stop({ state, output, error, by: step });

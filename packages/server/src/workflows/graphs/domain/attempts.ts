@@ -1,9 +1,13 @@
-/** Retries and time limits of steps that are no jobs: see `StepAttempts`. */
+/**
+ * Retries and time limits for steps that are not jobs, such as waits and child runs. The engine retries and times out jobs, but for these
+ * steps the run does it itself, with timers. See `StepAttempts`.
+ */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { retryDelayMs } from "../../../engine/jobs/domain/retry.ts";
 import type { Ended } from "../../runs/domain/decision.ts";
 import type { RunDraft } from "./run-draft.ts";
 
+/** Sets the timeout of the attempt that has just started, unless the step has ended in the same decision. */
 export function limitAttempt(run: RunDraft, step: number): void {
   const timeoutMs = run.stepAt(step).attempts?.timeoutMs ?? 0;
   if (timeoutMs === 0 || run.steps.get(step) !== "running") return;
@@ -19,7 +23,10 @@ export function attemptTimedOut(run: RunDraft, step: number): void {
   else failAttempt(run, step, error);
 }
 
-/** The run times out with a step or branch. That runs again after a retry, also if it is optional. */
+/**
+ * Stops the whole run because a step or branch has timed out. That step or branch is marked as failed even if it is optional, so that a
+ * retry of the run repeats it.
+ */
 export function timeOut(run: RunDraft, step: number, error: JobError, branch = 0): void {
   const fork = run.state.forks[step];
   if (fork === undefined) {
@@ -33,7 +40,7 @@ export function timeOut(run: RunDraft, step: number, error: JobError, branch = 0
   run.stop({ state: "failed", error: { code: "run_timed_out", message }, failed: step });
 }
 
-/** Fails a step, unless it has another attempt. It counts as running until that starts. */
+/** Fails a step, unless it has another attempt. During the backoff it stays `running`, so that the steps after it keep waiting. */
 export function failAttempt(run: RunDraft, step: number, error: JobError, output?: string): void {
   const { state, facts } = run;
   const { action, attempts } = run.stepAt(step);
@@ -44,11 +51,13 @@ export function failAttempt(run: RunDraft, step: number, error: JobError, output
   }
   state.retries = { ...state.retries, [step]: { count, isDelayed: true } };
   run.keepError(step, error);
+  // With a new execution, a late end or timeout of the failed attempt is ignored, and cannot end the next attempt.
   run.nextExecution(step);
   const dueMs = facts.nowMs + retryDelayMs(attempts.retry, count, 0);
   run.timers.push({ step: run.packed(step), what: "step_retry", dueMs });
 }
 
+/** The backoff is over: the step becomes pending, and starts like any other. */
 export function nextAttempt(run: RunDraft, step: number): void {
   const retry = run.state.retries?.[step];
   if (retry !== undefined) retry.isDelayed = false;

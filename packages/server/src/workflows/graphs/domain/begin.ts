@@ -1,3 +1,4 @@
+/** What a run event does to a run that has not started, because it is delayed, paused, or waiting for its limit. */
 import {
   RefusedChange,
   type RunEvent,
@@ -12,7 +13,13 @@ export interface UnstartedRun {
   readonly timers: StartedTimer[];
 }
 
-/** Starts a run if it is due. @param onStart unless it ends at once @returns whether the happening applies @throws RefusedChange */
+/**
+ * Starts the run if nothing keeps it waiting, and otherwise sets the timer for its delay. A signal always applies, so that it is buffered.
+ *
+ * @param onStart called when the run starts, unless it only starts in order to end at once
+ * @returns whether the caller must apply the event
+ * @throws RefusedChange
+ */
 export function begin(
   { state, facts, timers }: UnstartedRun,
   { kind }: RunEvent,

@@ -1,4 +1,4 @@
-/** Groups and switches, and what loops share with them. */
+/** Starts and ends blocks: groups, switches and loops. A block runs until all steps in it have ended. loop.ts has the iterations. */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { canonicalJson } from "../../../base/json/exact-json.ts";
 import type { BlockAction } from "../../definitions/domain/program.ts";
@@ -17,6 +17,7 @@ export function startBlock(
 ): void {
   if (action.kind === "switch") {
     const value = run.values.fill(action.on, context);
+    // Cases are texts. A value that is not a text matches by its JSON, as written or in canonical form.
     const spellings = typeof value === "string" ? [value] : [asText(value), canonicalJson(value)];
     const chosen = spellings.find((text) => action.cases.includes(text)) ?? "default";
     run.values.keep(step, JSON.stringify({ case: chosen }));
@@ -36,16 +37,19 @@ export function endBlock(run: RunDraft, step: number, action: BlockAction): void
   if (!isOver(run, step)) return;
   const inner = run.childrenOf(step);
   const isGood = inner.every((one) => isDone(passedState(run, one)));
+  // In a run that is stopping, an unfinished block is cancelled, so that a retry continues it. A loop counts as unfinished even after a
+  // good iteration: it must not begin the next one.
   if (run.isStopped(step) && (!isGood || action.kind === "loop"))
     return run.settle(step, "cancelled");
   const failure = run.firstFailure(inner);
   if (failure !== undefined) run.fail(step, failure);
+  // No step in the block has failed, but one is blocked by a failure outside. The block passes that on to the steps that depend on it.
   else if (!isGood) run.change(step, "blocked");
   else if (action.kind === "loop") endIteration(run, step, action);
   else succeed(run, step, undefined, { isKept: action.kind === "switch" });
 }
 
-/** Whether a block has progress to go on from. */
+/** Whether a block has progress from which a retry can continue, such as its case or its iteration. */
 export function hasBegun(run: RunDraft, block: number): boolean {
   if (run.stepAt(block).action.kind === "loop") return run.state.loops[block] !== undefined;
   if (run.state.entered?.[block] === true) return true;

@@ -1,6 +1,9 @@
 /**
- * Compensation. Each success of a step with `compensate` pushes the work that undoes it, already filled in, on the run's undo log.
- * So iterations and items need nothing of their own, and a run that fails only pops the log.
+ * Compensation in graphs. Each success of a step with `compensate` pushes an entry on the run's undo log: the work that undoes it, with its
+ * templates already filled in. So each iteration and item is undone with its own values, which the run has forgotten by then.
+ *
+ * A run that does not succeed pops the log, one entry at a time. An entry whose compensation fails stays in `failed`, and the others still
+ * run. Entries that remain at the end are the run's leftovers, which it lists as unresolved.
  */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
@@ -28,7 +31,12 @@ import {
 export const COMPENSATION_FAILED = "compensation_failed";
 export const CHILD_COMPENSATION_FAILED = "child_compensation_failed";
 
-/** @param output JSON text; `isKept`: the step has kept its output already */
+/**
+ * Ends a step as succeeded, and records how to undo it.
+ *
+ * @param output JSON text
+ * @param options `isKept`: the step has stored its output already
+ */
 export function succeed(
   run: RunDraft,
   step: number,
@@ -41,7 +49,12 @@ export function succeed(
   run.values.moveReadBy(step);
 }
 
-/** A step has succeeded, or one of its items. @param names what only the item sees */
+/**
+ * Pushes the undo entry of a step or item that has succeeded, if it has a compensation.
+ *
+ * @param undone the step that the entry will undo
+ * @param names what only the templates of an item see, such as `item` and `index`
+ */
 export function remember(
   run: RunDraft,
   undone: number,
@@ -58,11 +71,11 @@ export function remember(
     context,
     branch === undefined ? Infinity : ITEM_UNDO_CHARACTERS_MAX,
   );
-  const place = stepAddressOf(run, undone, branch);
-  saveEntry(run, logOf(run).count++, { step, place, key: keyOf(run, place), ...undoing });
+  const address = stepAddressOf(run, undone, branch);
+  saveEntry(run, logOf(run).count++, { step, place: address, key: keyOf(run, address), ...undoing });
 }
 
-/** Without an action of its own, a compensation only undoes the steps of items. */
+/** The job or workflow that a compensation runs. Undefined if it only stands for the compensations inside the items of an `each`. */
 function ownAction(run: RunDraft, step: number): JobAction | RunAction | undefined {
   const { action } = run.stepAt(step);
   return action.kind === "job" || (action.kind === "run" && action.isUndoable !== true)
@@ -70,6 +83,10 @@ function ownAction(run: RunDraft, step: number): JobAction | RunAction | undefin
     : undefined;
 }
 
+/**
+ * Fills in the templates of a compensation. A problem is stored instead of thrown: the step has had its effect, and must count as
+ * succeeded. The compensation fails with that problem if it is ever needed.
+ */
 function fillUndoing(
   run: RunDraft,
   action: JobAction | RunAction,
@@ -90,7 +107,10 @@ function fillUndoing(
   }
 }
 
-/** An item whose steps have compensations has ended. */
+/**
+ * An item whose steps have compensations has ended. Pushes an entry that will ask the item's run to undo its steps. An item that has failed
+ * has undone them already, and needs an entry only if one of its compensations has failed.
+ */
 export function rememberChild(
   run: RunDraft,
   undone: number,
@@ -100,6 +120,7 @@ export function rememberChild(
   const hasUndoneItself = state !== "succeeded" && error?.code !== COMPENSATION_FAILED;
   if (step === undefined || childId === undefined || hasUndoneItself) return;
   const earlier = { childId, order: "undone", isRequired: true } as const;
+  // With a required earlier child, no new run can start, so the workflow and the input are placeholders.
   const work = { workflow: { programHash: "" }, input: "null", earlier };
   saveEntry(run, logOf(run).count++, { step, place: stepAddressOf(run, undone, branch), work });
 }
@@ -110,13 +131,17 @@ export function compensateNext(run: RunDraft): boolean {
   if (log === undefined) return false;
   withdrawEntry(run, log);
   if (log.count + log.again.length === 0) return false;
+  // This marks compensation as begun even after a forced cancel, so that the entries which never run count as leftovers.
   log.undone ??= [];
   if (isForced === true) return false;
   startEntry(run, log.again.pop() ?? --log.count);
   return true;
 }
 
-/** Puts back the entry whose work will not report its end. A step in doubt only stays in doubt. */
+/**
+ * Puts the entry that is marked as running back on the log, when its work will not report an end. Otherwise its effect would be neither
+ * undone nor listed. An entry that repeats a step in doubt is not put back: the step stays in doubt, and only an operator may repeat it.
+ */
 export function withdrawEntry({ state: { doubts = {} } }: RunDraft, log: UndoLog): void {
   const number = log.running?.entry;
   delete log.running;
@@ -130,12 +155,14 @@ export function startEntry(run: RunDraft, number: number): void {
   logOf(run).running = { entry: number, step };
   delete logOf(run).doubted?.[number];
   run.open(step);
+  // A step in doubt runs again under its own key, so that the provider returns the first result. A compensation has a key of its own.
   if ("redo" in entry) sendWork(run, step, undefined, entry.redo, key);
   else if ("work" in entry) sendWork(run, step, undefined, entry.work, key && compensationKey(key));
   else
     compensationEnded(run, step, { kind: "ended", step: 0, state: "dead", error: entry.problem });
 }
 
+/** Records the end of the work of the running entry. */
 export function compensationEnded(run: RunDraft, step: number, ended: Ended): void {
   const log = run.state.undo;
   if (log?.running === undefined) return;
@@ -148,11 +175,14 @@ export function compensationEnded(run: RunDraft, step: number, ended: Ended): vo
   const isItem = work?.earlier?.order === "undone";
   if (entry.key !== undefined) keepJobId(run, compensationKey(entry.key), ended);
   if (isItem && entry.place !== undefined) doubtChild(run, entry.place, ended);
+  // An item that has undone all its steps ends as cancelled (see `undoAll`), so for an item that end is the success.
   if (isItem ? state === "cancelled" && error?.code === "run_cancelled" : state === "succeeded") {
     return closeEntry(run, entry, { isUndone: true });
   }
   (log.failed[step] ??= []).push(number);
+  // A refund with `idempotent: false` may have gone through. This mark keeps a retry from sending it again: see `retryCompensations`.
   if (ended.isAtMostOnce === true && isDoubt(error)) (log.doubted ??= {})[number] = ended.step;
+  // The compensation is a workflow, and its run has failed. The next try continues that run, and does not repeat its succeeded steps.
   if (work !== undefined && !isItem && childId !== undefined) {
     const earlier = { childId, order: "continued", isRequired: true } as const;
     saveEntry(run, number, { ...entry, work: { ...work, earlier } });
@@ -161,11 +191,14 @@ export function compensationEnded(run: RunDraft, step: number, ended: Ended): vo
   run.keepError(step, errorOf(ended));
 }
 
-/** A step in doubt has run again. With its result, its entry becomes an ordinary one, and is next. */
+/**
+ * A step in doubt has run again, because its compensation needs its result. If it has succeeded, its entry is replaced by an ordinary one
+ * with that result, which runs next. Otherwise the step stays in doubt.
+ */
 function redoEnded(
   run: RunDraft,
   number: number,
-  { step, place, key = "", names }: Extract<UndoEntry, { readonly redo: unknown }>,
+  { step, place: address, key = "", names }: Extract<UndoEntry, { readonly redo: unknown }>,
   ended: Ended,
 ): void {
   const action = ownAction(run, step);
@@ -176,56 +209,65 @@ function redoEnded(
   }
   delete run.state.doubts?.[key];
   const own = { state: "succeeded", output: readJson(ended.result ?? "null"), error: null };
-  const context = { ...names, [run.stepAt(place?.step ?? 0).name]: own };
-  saveEntry(run, number, { step, place, key, ...fillUndoing(run, action, () => context) });
+  const context = { ...names, [run.stepAt(address?.step ?? 0).name]: own };
+  saveEntry(run, number, { step, place: address, key, ...fillUndoing(run, action, () => context) });
   logOf(run).again.push(number);
   run.state.resolving?.entries.unshift(number);
   run.change(step, "pending");
 }
 
-/** An entry has left the log. The next repair resets its step, under a new key if its effect was undone. */
+/**
+ * Records that an entry has left the log, because it was undone or dismissed. The next repair resets its step.
+ *
+ * An undone step gets a new idempotency key: under the old key, the provider would ignore the new charge as a duplicate of the refunded
+ * one. A dismissed step keeps its key, because its effect may remain.
+ */
 export function closeEntry(
   run: RunDraft,
-  { step, place, key }: UndoEntry,
+  { step, place: address, key }: UndoEntry,
   { isUndone }: { readonly isUndone: boolean },
 ): void {
   const log = logOf(run);
   const { compensates = 0 } = run.stepAt(step);
-  // After a rerun, the place has another effect.
-  const isRenewed = isUndone && place !== undefined && key === keyOf(run, place);
-  if (isRenewed) renew(run, "undone", place);
-  if (place !== undefined) (log.renewed ??= {})[compensates] ||= isRenewed;
+  // If the keys differ, a rerun has renewed the key since this entry was pushed. The current key belongs to another effect, and must stay.
+  const isRenewed = isUndone && address !== undefined && key === keyOf(run, address);
+  if (isRenewed) renew(run, "undone", address);
+  if (address !== undefined) (log.renewed ??= {})[compensates] ||= isRenewed;
   log.undone &&= [...new Set([...log.undone, compensates])];
+  // An operator can dismiss one entry while another entry of the same compensation runs. That step must stay running.
   if (log.running?.step === step) return;
   run.settle(step, log.failed[step] === undefined ? "succeeded" : "failed");
   if (!isUndone && log.failed[step] === undefined) run.change(step, "skipped");
 }
 
-/** An operator has undone what the compensation could not. */
+/** An operator has undone by hand what the compensation could not. All its failed entries count as undone. */
 export function skipCompensation(run: RunDraft, step: number): void {
   const { failed } = logOf(run);
   const entries = (failed[step] ?? []).map((number) => entryAt(run, number, failed[step]));
   delete failed[step];
   for (const entry of entries) {
-    // Of an item, too, the operator has undone all steps.
+    // The entry of an item has no key. The operator has undone all its steps too, so its current key is passed, which `closeEntry` renews.
     const key = entry.key ?? (entry.place && keyOf(run, entry.place));
     closeEntry(run, { ...entry, key }, { isUndone: true });
   }
   run.change(step, "skipped");
 }
 
-/** Lets a run that has undone its steps go on. */
+/** Clears the record that compensation has begun, so that a repaired run can succeed again. */
 export function forgetUndone(run: RunDraft): void {
   const log = run.state.undo;
   for (const step of log?.undone ?? []) {
-    // An earlier release did not note which of its executions it has undone.
+    // An earlier release did not record which executions of the step it has undone, so all of them get new keys.
     if (log?.renewed?.[step] === undefined) renew(run, "undone", { step, path: [] });
   }
   delete log?.undone;
   delete log?.renewed;
 }
 
-/** Queues the failed compensations again. One that is in doubt and not idempotent needs a command that names it. */
+/**
+ * Queues the failed compensations again. One that is in doubt and not idempotent is queued only by a rerun or redrive that names it,
+ * because a plain retry could send a refund twice.
+ */
 export function retryCompensations({ state: { undo: log } }: RunDraft, command?: Repair): void {
   if (log === undefined) return;
   const { failed, doubted = {} } = log;
@@ -240,10 +282,11 @@ export function retryCompensations({ state: { undo: log } }: RunDraft, command?:
       else (log.failed[step] ??= []).push(number);
     }
   }
+  // `again` is popped from its end, so the latest effect is undone first.
   log.again.sort((a, b) => a - b);
 }
 
-/** Undoes an item that has ended, for its parent. */
+/** Makes the run of an item that has ended undo its steps, because its parent is compensating. */
 export function undoAll(run: RunDraft): void {
   const error = { code: "run_cancelled", message: "The parent run has undone this item." };
   run.state.ending = { state: "cancelled", error };
@@ -254,9 +297,11 @@ export function undoAll(run: RunDraft): void {
 }
 
 /**
- * Fails the run if a child has unfinished compensations: neither `optional` nor `failuresMax` may hide that.
+ * Fails the run if a child has ended with unfinished compensations. Neither `optional` nor `failuresMax` may hide that: the run would
+ * succeed while an effect of the child is only half undone.
  *
- * @param isLogged this run's log has the child, and so tries them again. @returns whether it has any
+ * @param isLogged whether this run's undo log has an entry for the child, and so tries its compensations again
+ * @returns whether the child has unfinished compensations
  */
 export function stopForLeftovers(
   run: RunDraft,
@@ -267,6 +312,8 @@ export function stopForLeftovers(
   if (childId === undefined) return false;
   if (error?.code !== CHILD_COMPENSATION_FAILED && error?.code !== COMPENSATION_FAILED)
     return false;
+  // An item in this run's log may still be undone, so its `each` gets an ordinary error. Other leftovers can be finished only in the child,
+  // and their error code must not be overwritten by a later item.
   const isOwn =
     isLogged &&
     error.code === COMPENSATION_FAILED &&
@@ -296,13 +343,13 @@ export function hasLeftovers({ undo: log }: Partial<RunState>): boolean {
   return count > 0 || log.running !== undefined;
 }
 
-/** Whether a run has ended with unresolved steps, none of which stops its parent. */
+/** Whether a run has ended with unresolved steps, but without unfinished compensations. Such a child does not stop its parent. */
 export function hasOnlyDoubts(
   { unresolved = [] }: RunNotices,
   errorCode: string | undefined,
 ): boolean {
   if (unresolved.length === 0 || errorCode === CHILD_COMPENSATION_FAILED) return false;
   if (errorCode !== COMPENSATION_FAILED) return true;
-  // Schema 0139 gave that code to every run with unresolved steps.
+  // Schema 0139 gave `compensation_failed` to every run with unresolved steps, so with that code the list itself must be checked.
   return unresolved.every(({ reason, canUndo }) => reason === "in_doubt" || !canUndo);
 }

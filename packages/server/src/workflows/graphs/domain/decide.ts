@@ -1,9 +1,9 @@
 /**
- * Decides what follows from what happened to a run: which steps start, and whether the run ends. Pure: the caller stores the new
- * state and carries out the rest in one transaction. docs/workflow-reference.md has the rules.
+ * Decides what follows from the run events of a graph: which steps start, and whether the run ends. It has no I/O: the caller stores the
+ * new state and carries out the rest in one transaction. docs/workflow-reference.md has the rules.
  *
- * A decision first records the happenings. Then it advances the steps that may be affected, always the first in the program, until
- * none can go on or its budget is spent. Nothing but the states of steps says what is left to do, so any later decision can do it.
+ * A decision first records the events. Then it advances the touched steps, always the first in the program, until none can go on or its
+ * budget is spent. The stored states of the steps alone say what is left to do, so any later decision can do it.
  */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { advanceRun, close } from "./advance-run.ts";
@@ -34,8 +34,8 @@ import type { Program } from "../../definitions/domain/program.ts";
 import { breakOff, copyState, type RunState } from "../../runs/domain/run-state.ts";
 import { setUnresolved } from "../../runs/domain/unresolved.ts";
 
-/** Happenings that are not commands. */
-const EVENTS: ReadonlySet<RunEvent["kind"]> = new Set([
+/** The run events that are not commands. They do not make a run that has ended go on. */
+const NON_COMMANDS: ReadonlySet<RunEvent["kind"]> = new Set([
   "started",
   "woken",
   "resumed",
@@ -46,26 +46,30 @@ const EVENTS: ReadonlySet<RunEvent["kind"]> = new Set([
 ]);
 
 /**
- * @param state is changed and becomes that of the answer, unless the answer is that values are needed
- * @param known values that an earlier answer asked for
+ * @param state is changed and becomes the state of the answer, unless the answer is that values are needed
+ * @param known the stored values that earlier answers have asked for
  * @throws RefusedChange, UnchangedRun
  */
 export function decide(
   program: Program,
   facts: DialectFacts,
   state: RunState,
-  happenings: readonly RunEvent[],
+  events: readonly RunEvent[],
   known: KnownValues = () => undefined,
 ): Decided | Needs {
-  // Only of runs with values in rows may the decision have to begin once more.
+  // A decision that needs a stored value is abandoned, and called again with that value. It works on a copy, so that the second call does
+  // not apply the events twice. A run without stored values saves the copy.
   const mayNeed = state.hasRows === true || facts.input === undefined;
   const draft = mayNeed ? copyState(state) : state;
   const run = new RunDraft(program, facts, draft, known);
   try {
+    // The run was repaired while it waited for its limit. Its timeout begins when it has a permit.
     if (draft.timeoutAtMs === NOT_YET) run.limitTime();
-    for (const happening of happenings) take(run, happening);
-    const isIdle = run.spent().changes === 0 && happenings.every(({ kind }) => EVENTS.has(kind));
+    for (const event of events) take(run, event);
+    const isIdle = run.spent().changes === 0 && events.every(({ kind }) => NON_COMMANDS.has(kind));
     if (draft.resolving === undefined) {
+      // A closed run is live if its parent has reopened it, and the parent's command is still on its way. A stray timer or signal must not
+      // end the run again, or the parent would take the old failure for the result of its retry.
       if (draft.isClosed !== true || !isIdle) goOn(run);
     } else if (advanceResolving(run, draft.resolving.entries)) {
       delete draft.resolving;
@@ -73,6 +77,7 @@ export function decide(
     }
     if (run.end === undefined) showUnresolved(run);
     draft.running = countRunning(run);
+    // Records which kept steps later steps must not pass yet, so that `writeState` can protect them from a server of 0.4.
     if (draft.kept !== undefined)
       draft.keptWaiting = draft.kept.filter(
         (step) => run.isKept(step) && passedState(run, step) !== "succeeded",
@@ -84,7 +89,10 @@ export function decide(
   }
 }
 
-/** Ends a run about which {@link decide} throws. It evaluates nothing, and only names the steps that stay unresolved. */
+/**
+ * Fails a run about which {@link decide} throws. It evaluates no template and starts nothing. It only lists the steps that stay unresolved,
+ * so that an operator learns which effects may remain.
+ */
 export function decideBroken(
   program: Program,
   facts: DialectFacts,
@@ -107,7 +115,7 @@ export function decideBroken(
     showUnresolved(run);
   } catch (cause) {
     if (cause instanceof UnknownValue) return { kind: "needs", values: cause.refs };
-    // The undo log itself may be what is broken.
+    // The undo log itself may be what is broken. Then every step with a compensation is listed as in doubt, and the log is dropped.
     setUnresolved(
       run.state,
       [...run.graph.compensations.keys()].map((step) => ({
@@ -123,29 +131,29 @@ export function decideBroken(
   return run.result();
 }
 
-function take(run: RunDraft, happening: RunEvent): void {
+function take(run: RunDraft, event: RunEvent): void {
   const onStart = (): void => {
     run.limitTime();
     run.touchAll();
   };
-  if (run.state.isStarted !== true && !begin(run, happening, onStart)) return;
-  switch (happening.kind) {
+  if (run.state.isStarted !== true && !begin(run, event, onStart)) return;
+  switch (event.kind) {
     case "started":
     case "woken":
     case "resumed":
       return run.touchAll();
     case "broken":
-      return run.stop({ state: "failed", error: happening.error });
+      return run.stop({ state: "failed", error: event.error });
     case "ended":
-      return workEnded(run, happening);
+      return workEnded(run, event);
     case "due":
-      return timerDue(run, happening.step, happening.what);
+      return timerDue(run, event.step, event.what);
     case "signalled":
-      return signalled(run, happening);
+      return signalled(run, event);
     case "handed":
-      return void handed(run, happening.signal);
+      return void handed(run, event.signal);
     case "cancelled":
-      return cancel(run, happening);
+      return cancel(run, event);
     case "repeated":
       return repeat(run);
     case "restarted":
@@ -158,10 +166,10 @@ function take(run: RunDraft, happening: RunEvent): void {
     case "redriven":
     case "rerun":
     case "skipped":
-      run.plan = repairGraph(run, happening);
+      run.plan = repairGraph(run, event);
       return;
     case "resolved":
-      return resolve(run, happening);
+      return resolve(run, event);
     case "checkpointed":
     case "commanded":
       throw new RefusedChange("The run has no interpreter.");
@@ -170,11 +178,13 @@ function take(run: RunDraft, happening: RunEvent): void {
 
 function timerDue(run: RunDraft, packed: number, what: TimerKind): void {
   if (what === "run_timeout") {
+    // A repair has restarted the timeout since this timer was set, so the timer is outdated.
     if ((run.state.timeoutAtMs ?? 0) > run.facts.nowMs) return;
     const message = `The run took longer than ${run.program.timeoutMs} ms.`;
     return run.stop({ state: "failed", error: { code: "run_timed_out", message } });
   }
   const step = run.runningStep(packed);
+  // The timer belongs to an execution that has ended or was reset.
   if (step === undefined) return;
   if (what === "step_timeout") attemptTimedOut(run, step);
   else if (what === "step_retry") nextAttempt(run, step);
@@ -182,10 +192,13 @@ function timerDue(run: RunDraft, packed: number, what: TimerKind): void {
   else run.touch(step);
 }
 
+/** Advances the touched steps, and then the run as a whole, until nothing can go on. */
 function goOn(run: RunDraft): void {
   if (run.state.isClosed === true) delete run.state.isClosed;
   const before = run.spent().changes;
   while (run.state.isStarted === true && run.end === undefined && !run.isHeld()) {
+    // The budget is spent, so a timer that is due at once continues in another transaction. If only its time or characters are spent, the
+    // decision first makes one change. Otherwise a run with large values would wake for ever without progress.
     if (run.isSpent() && (run.spent().changes > before || run.facts.budget.changes <= 0)) {
       return void run.timers.push({ step: 0, what: "wake", dueMs: run.facts.nowMs });
     }

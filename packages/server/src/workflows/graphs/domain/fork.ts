@@ -1,4 +1,9 @@
-/** `each`: a job or a child run, called a branch, for each item of a list. */
+/**
+ * Runs an `each` step, which the state calls a fork. It starts a job or a child run, called a branch, for each item of a list, at most
+ * `parallelMax` at a time. When more than `failuresMax` branches have failed, it cancels the others and fails.
+ *
+ * The fork remembers its failed and cancelled branches, so that a retry runs only those and the ones that never started.
+ */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { IN_DOUBT } from "../../../engine/jobs/domain/at-most-once.ts";
@@ -15,7 +20,7 @@ import type { RunDraft } from "./run-draft.ts";
 import { requireReadable, withNames } from "./run-values.ts";
 import { startWork } from "./start-work.ts";
 
-/** Items of one list that a step goes through. */
+/** The most items in the list of an `each` or a loop. */
 const LIST_ITEMS_MAX = 100_000;
 
 /** What continuing a child run counts for in the budget: it takes several statements of its own. */
@@ -62,9 +67,11 @@ export function advanceFork(run: RunDraft, step: number, action: EachAction): vo
   const fork = forkAt(run, step);
   startBranches(run, step, action, fork);
   const isComplete = fork.started === fork.count && (fork.again ?? []).length === 0;
+  // Even a fork that is stopping waits for its cancelled branches. One of them can still succeed, and must then get its undo entry.
   if (fork.running > 0 || (!isComplete && fork.isStopping !== true)) return;
   if (isComplete && fork.failed.length <= (action.failuresMax ?? 0)) {
     if (run.values.isRead(step)) run.state.values[step] = { branchCount: fork.count };
+    // A reset of the running step may have left a doubt for the step as a whole. All items have results, so that doubt is over.
     if (fork.failed.length === 0) endDoubt(run, stepAddressOf(run, step));
     run.settle(step, "succeeded");
     return run.values.moveReadBy(step);
@@ -88,15 +95,19 @@ function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fo
   const earlier = {
     step: run.packed(step),
     order: "continued",
+    // Only a fork that tracks `childless` knows that a branch has had a child. If that child was deleted, the branch fails instead of
+    // repeating the child's effects.
     isRequired: fork.childless !== undefined,
   } as const;
-  // One that cannot start leaves its room to the next.
+  // The budget is checked after each branch, so that every decision starts at least one. A branch that cannot start does not count for
+  // `parallelMax`.
   do {
     const again = fork.again?.shift();
     const branch = again ?? fork.started++;
-    const place = again === undefined ? -1 : (fork.childless?.indexOf(again) ?? -1);
-    if (place >= 0) fork.childless?.splice(place, 1);
-    const hasChild = again !== undefined && action.action.kind === "run" && place < 0;
+    const childlessIndex = again === undefined ? -1 : (fork.childless?.indexOf(again) ?? -1);
+    if (childlessIndex >= 0) fork.childless?.splice(childlessIndex, 1);
+    // A branch that runs again continues its earlier child run, unless it never had one or that child must be replaced.
+    const hasChild = again !== undefined && action.action.kind === "run" && childlessIndex < 0;
     const names = withNames(context, { item: list[branch] ?? null, index: branch });
     const mayRepeat = action.action.kind === "run" && run.state.keys !== undefined;
     run.branchCount += hasChild || mayRepeat ? CONTINUED_CHANGES : 1;
@@ -112,7 +123,8 @@ function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fo
       run.values.keepBranch(step, branch, undefined);
       const failure = { code: error.code, message: error.message };
       if (error.code === IN_DOUBT) {
-        // If it cancelled the others, no repair could finish them without repeating this one.
+        // The item's key is spent, so it fails at every retry. If that failure cancelled the other branches, no repair could finish them
+        // without repeating this one.
         fork.failed.push(branch);
         fork.error = failure;
       } else branchFailed(run, step, action, branch, failure);
@@ -120,7 +132,7 @@ function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fo
   } while (hasNext() && !run.isSpent());
 }
 
-/** @param output JSON text */
+/** Records the end of one branch. @param output JSON text */
 export function branchEnded(
   run: RunDraft,
   step: number,
@@ -142,8 +154,12 @@ export function branchEnded(
       [run.stepAt(step).name]: { state, output: readJson(output ?? "null"), error: null },
     }));
   }
+  // A branch whose child could not start gets a new child at a retry. A branch whose child was deleted does not, because a new child would
+  // repeat its effects.
   if (childId === undefined && error?.code !== "child_run_gone") fork.childless?.push(branch);
   const isCancelled = state === "cancelled" && fork.isStopping === true;
+  // A branch that the fork itself has cancelled does not count as a failure, nor does one that has already stopped the run. A retry runs
+  // both.
   if (stopForLeftovers(run, step, ended, isUndoable) || isCancelled)
     return void (fork.again ??= []).push(branch);
   const isCause = state === "dead" || run.facts.dialect.hasErrorOfItem;

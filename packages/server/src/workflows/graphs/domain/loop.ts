@@ -1,4 +1,7 @@
-/** Loops: iterations, and what is kept of them. */
+/**
+ * Runs a loop step. Each iteration makes the steps in the loop pending again. The outputs of the last `keptMax` iterations are kept for the
+ * loop's own output: small ones in the run's state, and large ones in value rows.
+ */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { namesIn } from "../../../base/expression/template-input.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
@@ -26,7 +29,10 @@ export function startLoop(
   else run.change(step, "running");
 }
 
-/** The steps of a loop have succeeded once. What can fail comes before any change, so that a retry can repeat this. */
+/**
+ * The steps of a loop have succeeded once: begins the next iteration, or ends the loop. All that can fail comes before any change to the
+ * loop. So after an invalid condition, a retry evaluates it again, and neither skips nor repeats an iteration.
+ */
 export function endIteration(run: RunDraft, step: number, action: LoopAction): void {
   const { state, values } = run;
   const loop = state.loops[step];
@@ -46,10 +52,13 @@ export function endIteration(run: RunDraft, step: number, action: LoopAction): v
   loop.kept = kept;
   loop.iteration += 1;
   const end = run.endOf(step);
+  // An operator's skip of a step in the loop applies to one iteration only.
   state.skips &&= state.skips.filter((skipped) => skipped <= step || skipped >= end);
   for (let inner = step + 1; inner < end; inner += 1) {
     run.forget(inner);
+    // An approval link from this iteration must not approve the next one.
     run.voidLinks(inner);
+    // Unlike `change`, this adds nothing to the history. The loop's own change below stands for the new iteration.
     run.steps.set(inner, "pending");
     run.touch(inner);
   }
@@ -74,11 +83,12 @@ function keepIteration(
       : run.values.fill(ranIn(run, step, outputs), context);
   const value = run.values.write(filled);
   if (value.length <= INLINE_CHARACTERS_MAX) return asRecord(readJson(value));
+  // The rows are reused as a ring, so a long loop has at most `keptMax` of them. The state keeps the number of the row.
   run.values.save({ step, what: "output", branch: iteration % keptMax, value });
   return iteration % keptMax;
 }
 
-/** Of the wanted outputs, those of steps that ran in this iteration: the steps of other cases did not. */
+/** Removes the output templates that refer to steps which did not run in this iteration, such as the steps of other cases. */
 function ranIn(run: RunDraft, block: number, outputs: unknown): Readonly<Record<string, unknown>> {
   const leftOut = new Set<string>();
   for (let inner = block + 1; inner < run.endOf(block); inner += 1) {
@@ -99,6 +109,7 @@ function endLoop(run: RunDraft, step: number, action: LoopAction, loop: Loop): v
     : [];
   const kept = loop.kept.map((one) => (typeof one === "number" ? rows[one] : one));
   const loopIndex = iteration - 1;
+  // Only translated Conductor loops have `outputs`. They get Conductor's form, with one member for each iteration.
   const output =
     action.outputs === undefined
       ? { iterations: iteration, last: kept.at(-1) ?? null, kept }

@@ -10,7 +10,8 @@ export function readiness(run: RunDraft, step: number): Readiness {
   const { all = [], any = [] } = run.graph.dependencies[step] ?? {};
   const hasWinner = any.some((need) => run.steps.get(need) === "succeeded");
   let hasFailed = false;
-  // From the last, which is the most likely to be still running.
+  // With `needsAny`, one success is enough, and the other alternatives no longer count. The reverse order is an optimisation: the last
+  // dependency is the most likely to be still running.
   for (const need of (hasWinner ? all : [...all, ...any]).toReversed()) {
     const state = passedState(run, need);
     if (!hasEnded(state)) return "pending";
@@ -23,7 +24,11 @@ export function readiness(run: RunDraft, step: number): Readiness {
   return any.length > 0 && !hasWinner ? "skipped" : "ready";
 }
 
-/** The state of a step for those that depend on it. One that was skipped ahead of its turn passes on what it waits for. */
+/**
+ * The state of a step as the steps that depend on it see it. A step that an operator has skipped or kept has its state before its own
+ * dependencies have ended, so it passes on their state. Otherwise, in `charge`, `notify`, `ship`, skipping `notify` would ship before the
+ * charge.
+ */
 export function passedState(run: RunDraft, step: number): StepState {
   if (run.isKept(step)) {
     const passed = readiness(run, step);

@@ -14,20 +14,20 @@ export interface Received {
 
 export function keepReceived(run: RunDraft, step: number, received: Received): void {
   if (run.facts.dialect.isRepairPlain) return;
-  const place = stepAddressOf(run, step);
+  const address = stepAddressOf(run, step);
   run.values.save({
-    ...rowOf(place),
-    value: JSON.stringify({ ...received, placeId: stepAddressId(run, place) }),
+    ...rowOf(address),
+    value: JSON.stringify({ ...received, placeId: stepAddressId(run, address) }),
   });
 }
 
 export function receivedBefore(run: RunDraft, step: number): Received | undefined {
   if (run.state.keys === undefined) return undefined;
-  const place = stepAddressOf(run, step);
-  const isOfPlace = (row: unknown): row is Received =>
-    asRecord(row)["placeId"] === stepAddressId(run, place);
-  const row = run.values.read(rowOf(place));
-  return isOfPlace(row) ? row : undefined;
+  const address = stepAddressOf(run, step);
+  const isOfAddress = (row: unknown): row is Received =>
+    asRecord(row)["placeId"] === stepAddressId(run, address);
+  const row = run.values.read(rowOf(address));
+  return isOfAddress(row) ? row : undefined;
 }
 
 /**

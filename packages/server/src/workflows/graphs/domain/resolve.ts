@@ -1,4 +1,9 @@
-/** Lists the unresolved steps of a run, and lets operators undo or dismiss them. */
+/**
+ * Lists the unresolved steps of a graph's run, and lets operators undo or dismiss them. A step is unresolved if its effect may remain: its
+ * compensation has failed or never ran, it is in doubt, or a restart has abandoned it.
+ *
+ * A finished run is reopened for an `undo`. It then runs only the requested entries (`state.resolving`), and ends again.
+ */
 import { RefusedChange, UnchangedRun, type RunEvent } from "../../runs/domain/decision.ts";
 import { setUnresolved, type UnresolvedStep } from "../../runs/domain/unresolved.ts";
 import { closeEntry, startEntry, withdrawEntry } from "./compensate.ts";
@@ -7,19 +12,23 @@ import { willSucceed } from "./refusals.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { entryAt, logOf, removeEntry, undoneName, waitingEntries } from "./undo-log.ts";
 
-/** Each is a row as large as a payload. The others are counted, and listed as these are resolved. */
+/**
+ * Listing an undo entry reads a row that can be as large as a payload. Further entries are only counted, and move up as these are resolved.
+ */
 const LISTED_ENTRIES_MAX = 50;
-/** The run's state holds them. */
+/** Bounds the abandoned steps in the run's state. */
 const ABANDONED_MAX = 200;
 
 interface Listed {
   readonly shown: UnresolvedStep;
-  /** Of the undo log. */
+  /** The number of the undo entry that `undo` runs. Absent: the step can only be dismissed. */
   readonly entry?: number | undefined;
   readonly dismiss: () => void;
 }
 
-/** Updates the list in the run's state. Until its end, a run can still account for all but what a restart has left. */
+/**
+ * Updates the list in the run's state. A live run lists only what a restart has abandoned, because it may still resolve the rest itself.
+ */
 export function showUnresolved(run: RunDraft): void {
   const { state } = run;
   if ((state.undo ?? state.doubts ?? state.abandoned ?? state.unresolved) === undefined) return;
@@ -53,6 +62,8 @@ export function openEntries(run: RunDraft): {
     ...Object.values(log.failed)
       .flat()
       .sort((a, b) => b - a),
+    // A run that succeeds keeps its effects, so its untried entries are not open. A restart discards them without undoing them, so there
+    // they are.
     ...(willSucceed(run) && run.state.isRestarting !== true
       ? log.again
       : waitingEntries(log)
@@ -61,13 +72,15 @@ export function openEntries(run: RunDraft): {
   return { first: numbers.slice(0, LISTED_ENTRIES_MAX), count: numbers.length };
 }
 
-/** Unfinished compensations come first, so that a parent sees them in a list that is cut. */
+/** The unresolved steps. Unfinished compensations come first, so that a parent still sees them when the list is cut off. */
 function list(
   run: RunDraft,
   hasEnded: boolean,
 ): { readonly listed: readonly Listed[]; readonly unlistedCount: number } {
   const { doubts = {}, abandoned = [] } = run.state;
   const names = new Set<string>();
+  // Operators choose a step by its name. After a rerun or restart, two effects can have the same name, so later ones get a suffix such as
+  // `#2`.
   const unique = (name: string): string => {
     let free = name;
     for (let number = 2; names.has(free); number += 1) free = `${name}#${number}`;
@@ -79,12 +92,12 @@ function list(
     dismiss: () => void abandoned.splice(index, 1),
   }));
   if (!hasEnded) return { listed: left, unlistedCount: 0 };
-  const doubted = Object.entries(doubts).map(([key, { entry, message, ...place }]): Listed => {
+  const doubted = Object.entries(doubts).map(([key, { entry, message, ...address }]): Listed => {
     const canUndo = entry !== undefined;
     const idempotencyKey =
-      canUndo || run.stepAt(place.step).action.kind === "job" ? key : undefined;
+      canUndo || run.stepAt(address.step).action.kind === "job" ? key : undefined;
     const shown = {
-      step: unique(nameOf(run, place)),
+      step: unique(nameOf(run, address)),
       reason: "in_doubt",
       idempotencyKey,
       message,
@@ -124,6 +137,7 @@ export function resolve(
     throw new RefusedChange(`The run has no unresolved step ${JSON.stringify(name)}.`);
   const { entry, dismiss } = found;
   const entries = state.isClosed === true ? (state.resolving ??= { entries: [] }).entries : [];
+  // The entry is being undone already. A second `undo` must not run the compensation twice, and a dismissal would hide its outcome.
   if (entry !== undefined && (entries.includes(entry) || state.undo?.running?.entry === entry)) {
     throw action === "undo"
       ? new UnchangedRun()
@@ -149,6 +163,8 @@ export function advanceResolving(run: RunDraft, entries: number[]): boolean {
 
 function takeEntry(run: RunDraft, number: number): void {
   const log = logOf(run);
+  // Marks compensation as begun, so that a later retry resets the undone step. A run that has succeeded is not marked, or it would end as
+  // failed.
   if (!willSucceed(run)) log.undone ??= [];
   removeEntry(log, number, entryAt(run, number).step);
 }

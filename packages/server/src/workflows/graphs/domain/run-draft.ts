@@ -1,4 +1,10 @@
-/** A run during one decision: its state, what it has decided so far, and the changes that all kinds of steps share. */
+/**
+ * A graph's run during one decision. The draft has the state that the decision changes, and collects the jobs, child runs and timers to
+ * start. Its methods are the transitions that all kinds of steps share: open, settle, fail, stop and cancel.
+ *
+ * A change touches the steps that it may let go on, and `decide` looks only at touched steps. The marks are not stored: after a wake-up,
+ * all steps are touched.
+ */
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type {
@@ -32,10 +38,10 @@ import {
 import { GraphRun } from "./graph-run.ts";
 import { RunValues } from "./run-values.ts";
 
-/** Errors of failed steps that no other step reads. */
+/** Bounds the errors in the run's state. Beyond it, an error is kept only if another step reads it, or the run's end depends on it. */
 const KEPT_ERRORS_MAX = 100;
 const ERROR_CHARACTERS_MAX = 1_000;
-/** The end of a timeout that has not begun. */
+/** The value of `timeoutAtMs` while the run waits for its limit, so that the wait does not count for its timeout. */
 export const NOT_YET = Number.MAX_SAFE_INTEGER;
 
 /** The state fields that belong to the latest execution of a step. */
@@ -61,7 +67,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
   readonly awaited: AwaitedSignal[] = [];
   end: RunEnd | undefined;
   plan: Decided["plan"];
-  /** Items of `each` that it has started. */
+  /** What the branches that this decision has started count for in its budget. */
   branchCount = 0;
   readonly #stopped: number[] = [];
   readonly #changes: StepChange[] = [];
@@ -113,7 +119,8 @@ export class RunDraft extends GraphRun<DialectFacts> {
 
   /** Touches the block around a step that has ended, and what depends on it or on a step in it. */
   #touchAfter(first: number): void {
-    // It grows while it is walked: a step that was skipped ahead of its turn may end with this one.
+    // The set grows while it is walked. A step that was skipped or kept in advance only passes on the end of its dependencies, so the steps
+    // after it are touched instead. Otherwise they would never start.
     const ended = new Set([first]);
     for (const step of ended) {
       const { block } = this.stepAt(step);
@@ -127,7 +134,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
     }
   }
 
-  /** Whether a step was skipped ahead of its turn, so that later steps still wait for its dependencies. */
+  /** Whether a step was skipped before its dependencies had ended, so that later steps must still wait for those. */
   isPassedOver(step: number): boolean {
     if (this.steps.get(step) !== "skipped") return false;
     return this.isSkippedByHand(step) || this.facts.dialect.isPassedOver(this.stepAt(step));
@@ -142,6 +149,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
     return this.state.skips?.includes(step) === true;
   }
 
+  /** Removes and returns the touched step that comes first in the program. */
   nextTouched(): number | undefined {
     const step = this.#touched.indexOf(1, this.#touchedFrom);
     this.#touchedFrom = step < 0 ? this.#touched.length : step;
@@ -150,6 +158,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
     return step;
   }
 
+  /** The step of a job, timer or child run. Undefined if that execution has ended or was reset, so that late events change nothing. */
   runningStep(packed: number): number | undefined {
     return runningStep(this.state, this.steps, packed);
   }
@@ -159,12 +168,14 @@ export class RunDraft extends GraphRun<DialectFacts> {
     return packStep({ step, execution: this.state.open[step] ?? 0 });
   }
 
-  /** Whether nothing goes on until the run is resumed, or has a permit of its limit. */
+  /**
+   * Whether no step may start, because the run is paused or waits for its limit. A stopped run goes on, so that a cancel needs no resume.
+   */
   isHeld(): boolean {
     return (this.facts.isPaused || this.facts.isWaiting) && this.state.ending === undefined;
   }
 
-  /** Whether a step must not run any more, because its run ends. */
+  /** Whether a step must not run any more, because its run is stopped. Steps in `finally` still run, unless the stop is forced. */
   isStopped(step: number): boolean {
     return (
       this.state.ending !== undefined && (!this.isFinally(step) || this.state.isForced === true)
@@ -196,13 +207,16 @@ export class RunDraft extends GraphRun<DialectFacts> {
     if (hasEnded(state) || state === "cancelled") this.#touchAfter(step);
   }
 
-  /** Adds a job to the history if its step fails in this decision. */
+  /**
+   * Records the job and error in the history, if the step fails in this decision. A retry continues a job in doubt under its id, and the
+   * job's own row then no longer shows this failure.
+   */
   noteFailure(step: number, { jobId, error }: Ended): void {
     const reason = error && storableText(cutText(error.message, ERROR_CHARACTERS_MAX));
     (this.#failures ??= new Map()).set(step, { jobId, reason });
   }
 
-  /** Adds a decision to the history, at the latest change of its step. */
+  /** Adds the decision about an approval to the history, at the latest change of its step. */
   record(step: number, decision: Decision): void {
     const index = this.#changes.findLastIndex((change) => change.step === step);
     const change = this.#changes[index];
@@ -217,7 +231,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
 
   /** Fences off the jobs, timers and child runs that a step has had so far. */
   nextExecution(step: number): void {
-    // The number must fit its column also in compensations and after restarts.
+    // The number wraps around, because `packStep` must fit a 32-bit column, and compensations and restarts can exceed EXECUTIONS_MAX.
     this.state.open[step] = (this.state.executions % EXECUTIONS_MAX) + 1;
     this.state.executions += 1;
   }
@@ -225,7 +239,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
   settle(step: number, state: "succeeded" | "failed" | "ignored" | "cancelled"): void {
     this.change(step, state);
     delete this.state.retries?.[step];
-    // What failed or was cancelled can be continued.
+    // A failed or cancelled step keeps its progress, such as its branches or iteration, so that a retry can continue there.
     if (state === "succeeded" || state === "ignored") this.forget(step);
   }
 
@@ -234,13 +248,18 @@ export class RunDraft extends GraphRun<DialectFacts> {
     for (const name of OF_EXECUTIONS) delete this.state[name]?.[step];
   }
 
-  /** A link is for one request: those made so far cannot decide about what a step asks next. */
+  /** Makes the existing links of an approval step invalid. A link is for one request, and must not approve what the step asks next. */
   voidLinks(step: number): void {
     if (approvalOf(this.stepAt(step)) === undefined) return;
     this.state.linksFrom = { ...this.state.linksFrom, [step]: (this.state.executions += 1) };
   }
 
-  /** @param output JSON text; see {@link RunValues.hasOutput} */
+  /**
+   * Fails a step. With `failFast` that stops the run, unless the step or a block around it tolerates the failure, or the step is in
+   * `finally`.
+   *
+   * @param output JSON text; see {@link RunValues.hasOutput}
+   */
   fail(step: number, error: JobError, output?: string): void {
     const { isOptional = false, isPermissive = false } = this.stepAt(step);
     this.settle(step, isOptional ? "ignored" : "failed");
@@ -277,7 +296,10 @@ export class RunDraft extends GraphRun<DialectFacts> {
       .sort((a, b) => (open[a] ?? 0) - (open[b] ?? 0))[0];
   }
 
-  /** Ends the run before all its steps have run. */
+  /**
+   * Stops the run before all its steps have run. The first cause decides its final state. A step with live work stays `running` until that
+   * work has ended, because a cancelled job can still succeed and must then be undone.
+   */
   stop(ending: Ending): void {
     this.state.ending ??= ending;
     this.touchAll();
@@ -286,16 +308,22 @@ export class RunDraft extends GraphRun<DialectFacts> {
       if (!this.isStopped(step) || isBlock(action)) continue;
       const isBetweenAttempts = this.state.retries?.[step]?.isDelayed === true;
       const isIdle = isBetweenAttempts || !this.cancelWork(step);
+      // No end will arrive for a step without live work, so it is cancelled here. An `each` is ended by `advanceFork`.
       if (isIdle && action.kind !== "each") this.settle(step, "cancelled");
     }
   }
 
-  /** Cancels the jobs and child runs of a step. Those of this decision never start. @returns whether others are still to end */
+  /**
+   * Cancels the jobs and child runs of a step. Those that this same decision has started are withdrawn, and never reach the database.
+   *
+   * @returns whether work from earlier decisions has still to report its end
+   */
   cancelWork(step: number): boolean {
     const { kind } = this.stepAt(step).action;
     if (kind !== "job" && kind !== "run" && kind !== "each") return false;
     const packed = this.packed(step);
     const withdrawn = [...this.jobs, ...this.runs].filter((work) => work.step === packed);
+    // A withdrawn job has had no effect, so it gives back the key that it has spent.
     for (const work of withdrawn) if ("job" in work) work.onWithdrawn?.();
     this.jobs = this.jobs.filter((job) => job.step !== packed);
     this.runs = this.runs.filter((child) => child.step !== packed);
@@ -303,6 +331,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
     if (fork !== undefined) {
       fork.isStopping = true;
       fork.running -= withdrawn.length;
+      // A retry must run the withdrawn branches. Those that were new have no child run that it could continue.
       for (const { branch = 0, ...work } of withdrawn) {
         (fork.again ??= []).push(branch);
         if (!("earlier" in work)) fork.childless?.push(branch);

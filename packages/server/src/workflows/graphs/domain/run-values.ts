@@ -1,4 +1,9 @@
-/** The values of a run: outputs, lists and variables, and the templates that refer to them. */
+/**
+ * Stores and reads the values of a graph's run, such as outputs and lists, and fills in the templates that refer to them.
+ *
+ * Every decision writes the run's whole state. So only small values are kept there, and the others in rows of `baton.run_value`. A decision
+ * has no I/O: when it needs a row that it was not given, it throws `UnknownValue`, and its caller reads the row and decides again.
+ */
 import {
   evaluateExpression,
   type ExpressionContext,
@@ -32,7 +37,7 @@ export const INLINE_CHARACTERS_MAX = 1_024;
  * not grow with each step.
  */
 const INLINE_STEPS_MAX = 64;
-/** What reading a row counts for in the budget beside its size: the decision begins anew for it. */
+/** What reading a row counts for in the budget besides its size, because the decision starts over for each row. */
 const ROW_CHARACTERS = 50_000;
 
 /** The decision needs rows that were not read yet. */
@@ -55,11 +60,11 @@ interface ValuesOfRun {
 
 export class RunValues {
   readonly saved: SavedValue[] = [];
-  /** Read and filled in so far. */
+  /** The characters that this decision has read and filled in, for its budget. */
   characters = 0;
   readonly #run: ValuesOfRun;
   readonly #known: KnownValues;
-  /** Before this decision: what it saves itself is not in a row yet. */
+  /** Whether the run had value rows before this decision. If not, there is nothing to ask the caller for, except a large input. */
   readonly #hadRows: boolean;
   /** By {@link valueKey}: what this decision has read or saved. Each is parsed once. */
   readonly #rows = new Map<string, { readonly text?: string; value?: unknown }>();
@@ -75,11 +80,16 @@ export class RunValues {
     return this.context(this.#run.program.steps[step]?.reads ?? []);
   }
 
-  /** Large values are read when a template asks for them. @param reads steps */
+  /**
+   * The names that a template can use. Large values are getters, so a row is read only if the template needs it.
+   *
+   * @param reads the steps that the template refers to
+   */
   context(reads: readonly number[]): ExpressionContext {
     const { program, facts, state } = this.#run;
     const input = (): unknown => this.#input();
     const links = (): object => this.#links();
+    // The run of an item sees the names of its parent, which has passed them as the item's input.
     const outer = program.isPart === true ? asRecord(input()) : undefined;
     const context = outer
       ? {
@@ -113,7 +123,7 @@ export class RunValues {
     return context;
   }
 
-  /** By the names of approval steps. */
+  /** The placeholders of approval links, by the names of their steps. */
   #links(): Readonly<Record<string, string>> {
     const { program, facts, state } = this.#run;
     const approvals = program.steps.filter(approvalOf);
@@ -158,7 +168,7 @@ export class RunValues {
   hasOutput(step: number): boolean {
     const { program, facts, steps } = this.#run;
     const state = steps.get(step);
-    // Its steps can ask for the case.
+    // The steps inside a running switch can read which case it has chosen.
     if (state === "running") return program.steps[step]?.action.kind === "switch";
     if (state === "failed") return program.steps[step]?.isPermissive === true;
     return state === "succeeded" || (state === "ignored" && facts.dialect.hasOutputWhenIgnored);
@@ -168,13 +178,14 @@ export class RunValues {
     return (this.#run.graph.readers[step]?.length ?? 0) > 0;
   }
 
-  /** @param output JSON text */
+  /** Stores the output of a step if a template reads it, or if no job or child run has it for views. @param output JSON text */
   keep(step: number, output: string | undefined): void {
     const { program, state } = this.#run;
     const own = program.steps[step];
     const isKept = output !== undefined && own !== undefined && isOutputKept(own);
     if (!this.isRead(step) && !isKept) return;
     if (output !== undefined && !this.fitsState(output, state.values)) {
+      // A value in the state has priority over the row, so that of an earlier execution must go.
       delete state.values[step];
       this.save({ step, what: "output", value: output });
     } else {
@@ -182,17 +193,18 @@ export class RunValues {
     }
   }
 
-  /** @param others what the state has of its kind, by step */
+  /** Whether a value may be kept in the state instead of a row. @param others the values of its kind that the state has, by step */
   fitsState(text: string, others: object): boolean {
     if (text.length > INLINE_CHARACTERS_MAX) return false;
     const isLong = this.#run.program.steps.length > INLINE_STEPS_MAX;
     return !isLong || Object.keys(others).length < INLINE_STEPS_MAX;
   }
 
-  /** @param output absent: it has none, or failed */
+  /** Stores the output of one branch of an `each`. @param output absent if the branch has none, or has failed */
   keepBranch(step: number, branch: number, output: string | undefined): void {
     if (!this.isRead(step)) return;
-    // An earlier execution of the step may have left one.
+    // A missing row reads as null. But if the run has rows, an earlier execution may have left an output for this branch, which must be
+    // overwritten.
     if (output === undefined && this.#run.state.hasRows !== true) return;
     this.save({ step, what: "output", branch, value: output ?? "null" });
   }
@@ -210,11 +222,15 @@ export class RunValues {
 
   listOf(step: number): readonly unknown[] {
     const { lists, open, listedAtMs } = this.#run.state;
+    // Servers cache large lists by this version. It changes with each execution, so that a rerun does not go through the old list.
     const version = `${open[step]} ${listedAtMs?.[step]}`;
     return asList(lists[step] ?? this.read({ step, what: "list", version }));
   }
 
-  /** A step succeeded: what it alone had still to read is not likely to be read again. */
+  /**
+   * Called when a step has succeeded. In a long program, it moves the outputs that no unfinished step reads from the state to rows. They
+   * are not deleted, because a rerun may need them.
+   */
   moveReadBy(step: number): void {
     const { program, graph, state, steps } = this.#run;
     if (program.steps.length <= INLINE_STEPS_MAX) return;
@@ -236,7 +252,12 @@ export class RunValues {
     this.#rows.set(valueKey(value), { text: value.value });
   }
 
-  /** @param others are worth reading with it. @throws UnknownValue, StepProblem */
+  /**
+   * The value of a row, or null if there is none.
+   *
+   * @param others rows that are worth reading with it, which saves restarts of the decision
+   * @throws UnknownValue, StepProblem
+   */
   read(ref: ValueRef, others: () => readonly ValueRef[] = () => []): unknown {
     const key = valueKey(ref);
     const own = this.#rows.get(key);
@@ -259,6 +280,7 @@ export class RunValues {
     const ref = { step, what: "branches", branchCount } as const;
     const outputs = [...asList(this.read(ref))];
     let characters = this.#hadRows ? (this.#known(ref)?.characters ?? 0) : 0;
+    // The outputs that this decision has saved are not in rows yet, so they are laid over those that were read.
     for (const { step: saved, what, branch, value } of this.saved) {
       if (saved !== step || what !== "output" || branch === undefined) continue;
       characters += value.length;
@@ -276,7 +298,7 @@ export class RunValues {
 
   #input(): unknown {
     const { input: text, startedMs } = this.#run.facts;
-    // A run that is repeated gets another input before it begins again.
+    // Servers cache a large input by this version. A restart or repeat can replace the input, and changes the version too.
     const version = `${startedMs} ${this.#run.state.executionsBefore}`;
     const ref = { step: 0, what: "input", version } as const;
     if (text !== undefined && !this.#rows.has(valueKey(ref)))
@@ -284,7 +306,7 @@ export class RunValues {
     return this.read(ref);
   }
 
-  /** What others see of a step. @param reads all that they see */
+  /** What a template sees under the name of a step. @param reads all steps that the template sees, whose rows are fetched together */
   #view(step: number, reads: readonly number[]): unknown {
     const { program, steps, state: run } = this.#run;
     const state = shownState(program, steps, step);
@@ -319,7 +341,7 @@ export class RunValues {
   }
 }
 
-/** A context with more names. Unlike a spread, it reads none of the others. */
+/** A context with more names. A spread would call the getters of the context, and so read all its large values. */
 export function withNames(context: ExpressionContext, names: ExpressionContext): ExpressionContext {
   const descriptors = [context, names].map((one) => Object.getOwnPropertyDescriptors(one));
   return Object.defineProperties({}, { ...descriptors[0], ...descriptors[1] });
@@ -329,7 +351,7 @@ export function asRecord(value: unknown): Readonly<Record<string, unknown>> {
   return isJsonObject(value) ? value : {};
 }
 
-/** For a value whose content decides something. @throws StepProblem */
+/** Refuses an opaque value (a large or encrypted one) where the run must look at its content. @throws StepProblem */
 export function requireReadable(what: string, value: unknown): void {
   if (isJsonObject(value) && isOpaque(value)) throw unreadable(what);
 }

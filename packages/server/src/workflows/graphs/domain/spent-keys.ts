@@ -1,6 +1,9 @@
 /**
- * A job with `idempotent: false` spends its key when it starts, and no other job starts under a spent key, whatever has reset its step.
- * A rerun or a compensation brings a new key. An end without an effect frees the key, as does a redrive of that job.
+ * Makes sure that a step with `idempotent: false` runs at most once under each idempotency key, however the run is repaired. Otherwise a
+ * retry could repeat a payment whose first job has timed out.
+ *
+ * Such a job spends its key when it starts, and no other job starts under a spent key. A rerun or a compensation brings a new key. An end
+ * without an effect frees the key, as does a redrive of that job.
  */
 import { IN_DOUBT, isAtMostOnce, isDoubt } from "../../../engine/jobs/domain/at-most-once.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
@@ -11,58 +14,69 @@ import { addToRanges, keyAddress, nameOf, stepAddressOf, type KeySlot } from "./
 import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 
-export function isKeySpent(run: GraphRun, place: StepAddress): boolean {
+export function isKeySpent(run: GraphRun, address: StepAddress): boolean {
   const { spent } = run.state;
   if (spent === undefined) return false;
-  const { line, index } = keyAddress(run, place);
+  const { line, index } = keyAddress(run, address);
   return spent[line]?.some(([first, last]) => first <= index && index <= last) === true;
 }
 
-/** For a job that is about to start. @returns what takes that back @throws StepProblem */
+/**
+ * Spends the key of a job that is about to start, if the job is not idempotent.
+ *
+ * @returns a function that frees the key again, for a job that is withdrawn in the same decision
+ * @throws StepProblem if the key is spent already
+ */
 export function spendKey(
   run: RunDraft,
-  place: StepAddress,
+  address: StepAddress,
   job: JobTarget,
 ): (() => void) | undefined {
-  if (isKeySpent(run, place)) throw new StepProblem(IN_DOUBT, spentText(run, place));
+  if (isKeySpent(run, address)) throw new StepProblem(IN_DOUBT, spentText(run, address));
   if (!isAtMostOnce(job) && run.facts.isAtMostOnce?.(job.task) !== true) return undefined;
-  const address = keyAddress(run, place);
-  addToRanges((run.state.spent ??= {}), address);
-  return () => remove(run.state, address);
+  const slot = keyAddress(run, address);
+  addToRanges((run.state.spent ??= {}), slot);
+  return () => remove(run.state, slot);
 }
 
-/** The end of a job has the last word: its task may have been declared after its start. */
+/**
+ * Decides at the end of a job whether its key is spent: it is if the job is not idempotent, and has succeeded or is in doubt. This
+ * overrides `spendKey`, because the task may have been declared with `idempotent: false` only after the job had started.
+ */
 export function settleKey(run: RunDraft, step: number, ended: Ended): void {
   if (ended.isAtMostOnce !== true && run.state.spent === undefined) return;
-  const place = stepAddressOf(run, step, ended.branch);
-  freeKey(run, place);
+  const address = stepAddressOf(run, step, ended.branch);
+  freeKey(run, address);
   if (ended.isAtMostOnce === true && (ended.state === "succeeded" || isDoubt(ended.error)))
-    addToRanges((run.state.spent ??= {}), keyAddress(run, place));
+    addToRanges((run.state.spent ??= {}), keyAddress(run, address));
 }
 
-export function freeKey(run: RunDraft, place: StepAddress): void {
-  remove(run.state, keyAddress(run, place));
+export function freeKey(run: RunDraft, address: StepAddress): void {
+  remove(run.state, keyAddress(run, address));
 }
 
-/** Why a retry cannot continue a step. An `each` can go on with its other items, unless those are undone again when it fails. */
+/**
+ * The reason to refuse a retry of a step whose key is spent, or undefined. An `each` may be retried for its other items, although the spent
+ * item fails again. That is refused if the run has undone steps, because the failure would only undo those items again.
+ */
 export function spentRefusal(run: RunDraft, step: number): string | undefined {
   const { forks, undo } = run.state;
   const fork = forks[step];
   const branches = fork === undefined ? [undefined] : [...fork.failed, ...(fork.again ?? [])];
   const spent = branches
     .map((branch) => stepAddressOf(run, step, branch))
-    .filter((place) => isKeySpent(run, place));
+    .filter((address) => isKeySpent(run, address));
   const hasOthers = spent.length < branches.length || fork?.started !== fork?.count;
   if (hasOthers && (undo?.undone ?? []).length === 0) return undefined;
   return spent[0] && spentText(run, spent[0]);
 }
 
-export function spentText(run: RunDraft, place: StepAddress): string {
+export function spentText(run: RunDraft, address: StepAddress): string {
   const advice =
-    run.stepAt(place.step).action.kind === "each"
+    run.stepAt(address.step).action.kind === "each"
       ? "Redrive its job to repeat it, rerun the step to repeat all items, or skip the step."
       : "Use rerun to repeat it, or skip to go on without it.";
-  return `${nameOf(run, place)} may have had its effect, and is not idempotent. ${advice}`;
+  return `${nameOf(run, address)} may have had its effect, and is not idempotent. ${advice}`;
 }
 
 function remove({ spent = {} }: RunState, { line, index }: KeySlot): void {

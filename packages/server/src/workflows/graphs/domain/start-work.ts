@@ -1,4 +1,7 @@
-/** Starts the job or the child run of a step, or of one of its items. */
+/**
+ * Starts the job or the child run of a step, or of one of its items: fills in the templates, adds the idempotency key, and puts the work
+ * into the draft. Nothing is inserted before the decision is written.
+ */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson, rounded } from "../../../base/json/exact-json.ts";
 import { checkWorkName, type SpecProblem } from "../../../base/names.ts";
@@ -25,20 +28,23 @@ export function startWork(
   { branch, earlier }: { readonly branch?: number; readonly earlier: EarlierChild | undefined },
 ): void {
   const work = fillWork(run, action, context, run.state.inputs[step]);
-  const place = stepAddressOf(run, step, branch);
-  const key = run.facts.dialect.isRepairPlain ? undefined : keyOf(run, place);
+  const address = stepAddressOf(run, step, branch);
+  // The jobs of translated workflows get no derived key. Their key is their job id.
+  const key = run.facts.dialect.isRepairPlain ? undefined : keyOf(run, address);
   if ("job" in work) {
-    const onWithdrawn = spendKey(run, place, work.job);
+    const onWithdrawn = spendKey(run, address, work.job);
     return sendWork(run, step, branch, onWithdrawn ? { ...work, onWithdrawn } : work, key);
   }
+  // The key and the step address let a reset step find its earlier child again. A detached child is always a new run.
   const found = key !== undefined &&
     work.isDetached !== true && {
-      keyed: { key, placeId: stepAddressId(run, place) },
+      keyed: { key, placeId: stepAddressId(run, address) },
       mayExist: run.state.keys !== undefined,
     };
   sendWork(run, step, branch, { ...work, ...found, ...(earlier && { earlier }) }, undefined);
 }
 
+/** Adds work whose templates are filled in to the draft, under the step's current execution. */
 export function sendWork(
   run: RunDraft,
   step: number,
@@ -46,12 +52,13 @@ export function sendWork(
   work: Work,
   key: string | undefined,
 ): void {
-  const place = { step: run.packed(step), branch };
+  const address = { step: run.packed(step), branch };
   if (!("job" in work))
-    return void run.runs.push({ ...place, ...work, ...(key && { keyed: { key } }) });
+    return void run.runs.push({ ...address, ...work, ...(key && { keyed: { key } }) });
+  // If the earlier job under this key is in doubt, it continues under its id: see `keepJobId`.
   const id = key && run.state.jobIds?.[key];
   run.jobs.push({
-    ...place,
+    ...address,
     job: work.job,
     delayMs: work.delayMs,
     idempotencyKey: key,
@@ -60,17 +67,20 @@ export function sendWork(
   });
 }
 
-/** The run's state holds them. Further jobs keep only their keys. */
+/** Bounds the job ids in the run's state. Further jobs in doubt keep their keys, but get new ids. */
 const JOB_IDS_MAX = 1_000;
 
-/** Keeps the id of a job in doubt for the next job with its key. */
+/**
+ * Keeps the id of a job in doubt for the next job with its key. A handler may use the job id as its idempotency key, and would repeat its
+ * effect under a new id.
+ */
 export function keepJobId({ state }: RunDraft, key: string, { jobId, isInDoubt }: Ended): void {
   if (isInDoubt !== true || jobId === undefined) return void delete state.jobIds?.[key];
   state.jobIds ??= {};
   if (Object.keys(state.jobIds).length < JOB_IDS_MAX) state.jobIds[key] = jobId;
 }
 
-/** @param input a template in place of the action's. @throws StepProblem */
+/** Fills in the templates of an action. @param input the template that a rerun gives instead of the action's input @throws StepProblem */
 export function fillWork(
   run: RunDraft,
   action: JobAction | RunAction,
@@ -111,7 +121,7 @@ function workflowFrom(given: RunAction["workflow"], fill: Fill): StartedChild["w
   };
 }
 
-/** A name that nothing can have would wait for a worker for ever. */
+/** Fills in the name of a task or workflow. An invalid name fails the step, because its job would wait for a worker for ever. */
 function nameFrom(field: string, template: string, fill: Fill): string {
   if (!template.includes("${")) return template;
   const name = fill(template);

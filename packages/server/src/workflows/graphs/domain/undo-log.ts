@@ -1,4 +1,7 @@
-/** The rows of a run's undo log. */
+/**
+ * Reads and writes the entries of a run's undo log. Each entry is a numbered value row. The run's state has only their numbers (`UndoLog`),
+ * so it does not grow with each success. compensate.ts pushes and pops the entries.
+ */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { ValueRef } from "../../runs/domain/decision.ts";
@@ -8,7 +11,7 @@ import type { RunDraft } from "./run-draft.ts";
 import { asRecord } from "./run-values.ts";
 import type { Work } from "./start-work.ts";
 
-/** A decision cannot yield between the items whose ends it records. */
+/** Bounds the entry of one item. A decision records the ends of many items without a break, and large entries would stall the server. */
 export const ITEM_UNDO_CHARACTERS_MAX = 64 * 1024;
 
 export type Undoing =
@@ -21,7 +24,7 @@ export type Undoing =
 export type UndoEntry = Undoing & {
   /** The compensation. */
   readonly step: number;
-  /** What it undoes. Earlier releases stored neither. An item that undoes its own steps has no key. */
+  /** The step address that the entry undoes, and the key of that effect. Earlier releases stored neither. An item's run has no key here. */
   readonly place?: StepAddress | undefined;
   readonly key?: string | undefined;
 };
@@ -34,7 +37,7 @@ export function saveEntry({ values }: RunDraft, number: number, entry: UndoEntry
   values.save({ step: 0, what: "undo", branch: number, value: JSON.stringify(entry) });
 }
 
-/** @param others are read with it */
+/** Reads an entry. @param others entries that are fetched with it, so that the decision does not start over for each */
 export function entryAt(
   { values }: RunDraft,
   number: number,
@@ -51,17 +54,18 @@ function isEntry(value: unknown): value is UndoEntry {
 }
 
 /** The name of what an entry undoes. */
-export function undoneName(run: RunDraft, { step, place }: UndoEntry): string {
-  return nameOf(run, place ?? { step: run.stepAt(step).compensates ?? 0, path: [] });
+export function undoneName(run: RunDraft, { step, place: address }: UndoEntry): string {
+  return nameOf(run, address ?? { step: run.stepAt(step).compensates ?? 0, path: [] });
 }
 
-/** The entries that wait for their turn, the next one last. */
+/** The numbers of the entries that have still to run, the next one last. */
 export function waitingEntries({ count, again }: UndoLog): number[] {
   return [...Array.from({ length: count }).keys(), ...again];
 }
 
-/** Takes an entry out of its turn. */
+/** Removes any entry from the log, for an operator who undoes or dismisses it out of order. */
 export function removeEntry(log: UndoLog, number: number, step: number): void {
+  // `count` stands for all entries below it, and cannot express a gap. So they are listed in `again` first.
   if (number >= 0 && number < log.count)
     Object.assign(log, { again: waitingEntries(log), count: 0 });
   log.again = log.again.filter((one) => one !== number);

@@ -1,4 +1,10 @@
-/** `set`, and how a reset takes it back. */
+/**
+ * Runs `set` steps, and restores the variables when a repair resets such a step. Otherwise a step that adds an amount to a total would add
+ * it twice after a rerun.
+ *
+ * For that, each `set` step and each loop saves the values that it replaces, and `state.setBy` records which execution wrote each variable
+ * last.
+ */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { RUN_VARIABLES_CHARACTERS_MAX } from "../../../base/limits.ts";
@@ -15,7 +21,7 @@ export function setVariables(
   context: ExpressionContext,
 ): void {
   const { state, values } = run;
-  // A variable that is set to an absent field must not keep its value.
+  // Filling in a template drops a member that refers to an absent field. That variable must become null, instead of keeping its old value.
   const nulls = Object.fromEntries(Object.keys(asRecord(template)).map((name) => [name, null]));
   const set = { ...nulls, ...asRecord(values.fill(template, context)) };
   const text = values.write({ ...state.variables, ...set });
@@ -36,7 +42,10 @@ export function setVariables(
   state.variables = { ...asRecord(readJson(text)) };
 }
 
-/** A loop starts, whose steps may set variables. */
+/**
+ * Saves the variables that the steps of a starting loop may set. A reset of the whole loop restores the values from before its first
+ * iteration.
+ */
 export function noteLoopVariables(run: RunDraft, loop: number): void {
   const inner = run.program.steps.slice(loop, run.endOf(loop));
   const names = inner.flatMap(({ action }) =>
@@ -45,7 +54,7 @@ export function noteLoopVariables(run: RunDraft, loop: number): void {
   noteVariables(run, loop, new Set(names));
 }
 
-/** Keeps what these variables are before a step. @returns whether a reset will take them back */
+/** Saves the values and writers that these variables have before a step. @returns whether a reset will restore them */
 function noteVariables(
   { state, values, facts }: RunDraft,
   step: number,
@@ -67,7 +76,7 @@ function noteVariables(
   return true;
 }
 
-/** Gives the variables that these `set` steps and loops wrote last their previous values. */
+/** Restores the variables that these `set` steps and loops wrote last. A variable that another step has written since keeps its value. */
 export function takeBack(run: RunDraft, steps: ReadonlySet<number>): void {
   const { state, values } = run;
   if (state.setBy === undefined) return;
@@ -77,7 +86,7 @@ export function takeBack(run: RunDraft, steps: ReadonlySet<number>): void {
     steps.has(step) && run.stepAt(step).action.kind === kind;
   const inRows = (): readonly { step: number; what: "replaced" }[] =>
     [...steps].filter((step) => isKind(step, "set")).map((step) => ({ step, what: "replaced" }));
-  // A map visits a name again that is deleted and set.
+  // A Map visits a name again when it is deleted and set. So a variable goes back through all its writers that are reset, the latest first.
   for (const [name, by] of setBy) {
     const { step: writer, execution } = unpackStep(by);
     const step = run.blocksAround(writer).findLast((block) => isKind(block, "loop")) ?? writer;
@@ -85,7 +94,7 @@ export function takeBack(run: RunDraft, steps: ReadonlySet<number>): void {
     const before = asRecord(
       state.replaced?.[step] ?? values.read({ step, what: "replaced" }, inRows),
     );
-    // An earlier execution has written it.
+    // The step saves only what its latest execution has replaced. If an earlier execution wrote the variable, its old value is not known.
     if (!(Number(before["execution"]) <= execution)) continue;
     const [old, writers] = [asRecord(before["variables"]), asRecord(before["setBy"])];
     if (Object.hasOwn(old, name)) variables.set(name, old[name]);

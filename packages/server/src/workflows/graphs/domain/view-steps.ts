@@ -1,4 +1,7 @@
-/** The steps of a run as people see them: from its program, its state and its history. */
+/**
+ * Builds the list of a run's steps that the API and the dashboard show. The program gives the steps, and the run's state gives their
+ * current states. Times, iterations and decisions come from the history, because the state forgets them. No decision reads this view.
+ */
 import type { Decision, StepChange } from "../../runs/domain/decision.ts";
 import { graphOf, shownState } from "../../runs/domain/program-graph.ts";
 import {
@@ -43,7 +46,7 @@ export interface StepHistory {
   readonly branches: readonly StepBranches[];
 }
 
-/** How the branches of a step stand, counted from their jobs and runs. */
+/** The counts of a step's branches, taken from their jobs and child runs. */
 export interface StepBranches {
   /** The number of the step. */
   readonly step: number;
@@ -53,7 +56,7 @@ export interface StepBranches {
   readonly failures: readonly BranchFailure[];
 }
 
-/** Of a run that has not begun. */
+/** The history of a run that has not begun. */
 export const NO_HISTORY: StepHistory = {
   entries: [],
   jobs: [],
@@ -78,9 +81,9 @@ export function viewSteps(
       decisions.set(step, decision && { ...decision, at });
       if (iteration !== undefined) iterations.set(step, iteration);
       if (to === "running") {
-        // A loop says so at each iteration.
+        // A loop becomes `running` again at each iteration, within one execution. Its start time stays that of the first iteration.
         const isSame = executions.get(step) === execution;
-        // A compensation has an execution for each thing that it undoes.
+        // A compensation has an execution for each entry that it undoes. Its start time stays that of the first one.
         const isNext = program.steps[step]?.compensates !== undefined && started.has(step);
         if (!isSame && !isNext) started.set(step, at);
         executions.set(step, execution);
@@ -103,7 +106,7 @@ export function viewSteps(
   const stateOf = (number: number): StepState => {
     const shown = shownState(program, states, number);
     if (shown !== "pending" && shown !== "blocked") return shown;
-    // What an `end` step has left out will never run.
+    // After an `end` step has made the run succeed, the remaining steps never run. They are shown as skipped, instead of pending for ever.
     const isLeftOut = state.ending?.state === "succeeded" && number < program.finallyFrom;
     const isSkipped = (isLeftOut && program.dialect === undefined) || state.skips?.includes(number);
     return isSkipped === true ? "skipped" : shown;
@@ -113,7 +116,8 @@ export function viewSteps(
     const fork = state.forks[number];
     const job = jobByStep.get(number);
     const stepState = stateOf(number);
-    // A new iteration makes its steps pending without an entry in the history.
+    // A new iteration makes its steps pending without an entry in the history. The decision of the previous iteration must not be shown
+    // then.
     const decided = stepState === "pending" ? undefined : decisions.get(number);
     const isAsking = stepState === "running" && approvalOf(step) !== undefined;
     return {
@@ -155,7 +159,7 @@ function outputOf(kept: KeptValue | undefined): unknown {
   return kept !== undefined && "value" in kept ? kept.value : undefined;
 }
 
-/** A step that is over has forgotten its branches; their jobs and runs are still there. */
+/** The state forgets the fork of a step that has succeeded. Its counts then come from its jobs and child runs. */
 function viewBranches(
   fork: Fork | undefined,
   found: StepBranches | undefined,

@@ -1,4 +1,9 @@
-/** Waits for times, signals and approvals. */
+/**
+ * Runs the steps that wait for a time, a signal or an approval. A signal that arrives before its step waits is buffered in the run's state.
+ * A decision about an approval is a signal too, but is never buffered: it counts only for the request that is waiting at that moment.
+ *
+ * Functions and Conductor's interpreter use the buffer and the duplicate check of this file too.
+ */
 import { storableText } from "../../../base/cut-text.ts";
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { RUN_SIGNALS_CHARACTERS_MAX } from "../../../base/limits.ts";
@@ -21,7 +26,7 @@ import type { RunDraft } from "./run-draft.ts";
 import { asText } from "./run-values.ts";
 import { approvedStep } from "../../definitions/domain/approval-signal.ts";
 
-/** Signals of one name that wait for a step, and ids of signals that are remembered. */
+/** The most buffered signals of one name, and the number of signal ids that a run remembers to detect duplicates. */
 const KEPT_SIGNALS_MAX = 100;
 
 /** Title and details are stored in the run's state, which each decision writes. */
@@ -38,11 +43,14 @@ export function startWait(
   if (action.request !== undefined) keepRequest(run, step, action.request, context);
   const before = signal === undefined ? undefined : receivedBefore(run, step);
   const request = requestOf(run.state, step);
+  // A wait that a repair has reset gets its earlier signal again, because the sender will not repeat it. An earlier approval counts only if
+  // the title and details are unchanged. Otherwise an approval of 100 could release a payment of 1,000.
   if (before !== undefined && JSON.stringify(before.request) === JSON.stringify(request))
     return receive(run, step, before);
   const buffered = signal === undefined || action.isApproval ? undefined : handed(run, signal);
   if (buffered !== undefined)
     return receive(run, step, { payload: JSON.stringify(buffered.payload) });
+  // The signals for an item of `each` are sent to its parent, so the item must register its wait there.
   if (signal !== undefined && run.program.isPart === true)
     run.awaited.push({ step: run.packed(step), signal });
   if (dueMs === undefined) return;
@@ -65,7 +73,7 @@ function keepRequest(
   state.requests = { ...state.requests, [step]: kept };
 }
 
-/** @throws StepProblem: details are never cut, because approvers would decide without a part of them */
+/** Checks the size of a request. It is never shortened, because approvers would decide without seeing all of it. @throws StepProblem */
 export function checkedRequest(
   title: string | undefined,
   details: string | undefined,
@@ -92,11 +100,13 @@ function dueOf(
     throw new StepProblem("not_an_instant", message);
   }
   const message = `until ${read.warning}`;
+  // An instant that is readable but untidy is used, unless the server is set to refuse untidy input.
   if (read.warning === undefined || run.facts.accepts?.({ field: "until", message }) !== false)
     return read.ms;
   throw new StepProblem("not_an_instant", message);
 }
 
+/** The time of a wait is over. A sleep succeeds, and a wait for a signal fails. */
 export function waitOver(run: RunDraft, step: number): void {
   const { action } = run.stepAt(step);
   const signal = action.kind === "wait" ? action.signal : undefined;
@@ -114,7 +124,7 @@ function waitingFor(run: RunDraft, signal: string): number | undefined {
   });
 }
 
-/** @throws RefusedChange */
+/** Gives a signal to the first step that waits for it, or else buffers it. @throws RefusedChange */
 export function signalled(
   run: RunDraft,
   {
@@ -134,16 +144,18 @@ export function signalled(
     approved !== undefined &&
     (waiting === undefined || isLinkVoid(run.state, waiting, executions))
   ) {
-    // Kept, it would decide about what the approver has not seen yet: the next iteration, or the step after a retry.
+    // If the decision were buffered, it would apply to a request that the approver has not seen: the next iteration, or the step after a
+    // retry.
     throw new RefusedChange(`Step ${approved} is not awaiting approval.`);
   }
+  // The sender names the execution that it has seen waiting. The step may have asked something else since.
   if (execution !== undefined && run.state.open[waiting ?? -1] !== execution)
     throw new RefusedChange(
       "The step has made another request since. Reload it before you decide.",
     );
   remember(run, id);
   if (waiting === undefined) {
-    // A step that waits later did not fail by it.
+    // A signal with an error is meant to fail a step that waits at this moment. It is dropped, so that it cannot fail a later one.
     return error === undefined ? buffer(run, signal, payload) : undefined;
   }
   const step = run.stepAt(waiting);
@@ -165,7 +177,7 @@ function receive(run: RunDraft, step: number, received: Received): void {
   if (received.decision) run.record(step, received.decision);
 }
 
-/** @throws RefusedChange for the duplicate of a decision */
+/** Whether the run has received a signal with this id before. @throws RefusedChange if the duplicate is a decision about an approval */
 export function isDuplicate(
   { state }: Pick<RunDraft, "state">,
   signal: string,

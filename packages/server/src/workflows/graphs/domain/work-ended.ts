@@ -7,12 +7,14 @@ import { branchEnded } from "./fork.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { settleKey } from "./spent-keys.ts";
 
-export function workEnded(run: RunDraft, told: Ended): void {
-  // For its parent, a child that is only in doubt has failed or was cancelled like any other.
-  const code = told.state === "cancelled" ? "run_cancelled" : "run_failed";
-  const hasLostCode = told.hasOnlyDoubts === true && told.error?.code === COMPENSATION_FAILED;
-  const ended = hasLostCode ? { ...told, error: { ...told.error, code } } : told;
+export function workEnded(run: RunDraft, reported: Ended): void {
+  // A child that has only steps in doubt counts as an ordinary failure or cancel. Schema 0139 gave such a child the code
+  // `compensation_failed`, which would stop this run, so that code is replaced.
+  const code = reported.state === "cancelled" ? "run_cancelled" : "run_failed";
+  const hasLostCode = reported.hasOnlyDoubts === true && reported.error?.code === COMPENSATION_FAILED;
+  const ended = hasLostCode ? { ...reported, error: { ...reported.error, code } } : reported;
   const step = run.runningStep(ended.step);
+  // The step was reset or has ended since this work started. The end must not count for its current execution.
   if (step === undefined) return lateEnded(run, ended);
   const { dialect } = run.facts;
   const { action, compensates } = run.stepAt(step);
@@ -25,6 +27,7 @@ export function workEnded(run: RunDraft, told: Ended): void {
   if (action.kind === "each") return branchEnded(run, step, action, ended, output);
   if (ended.state === "succeeded") return succeed(run, step, output);
   if (ended.childId !== undefined && !dialect.isRepairPlain) {
+    // A retry of the run will continue this child, instead of starting a new one that repeats its succeeded steps.
     run.state.children = { ...run.state.children, [step]: { step: ended.step, isRequired: true } };
   }
   if (stopForLeftovers(run, step, ended, false)) return;

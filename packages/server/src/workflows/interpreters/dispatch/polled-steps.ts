@@ -1,6 +1,8 @@
 /**
- * Where jobs belong that are given to workers which poll. All calls of one moment make one statement, and what does not change
- * while a run goes on is remembered: a step of a chain needs none.
+ * Finds the run, step name and loop iteration of a job, which the compatibility APIs send to a worker with the job.
+ *
+ * This file is an optimisation of that lookup. All calls of one event-loop tick share one statement. Runs are cached, so the later steps of
+ * a run usually need no statement.
  */
 import { isolate } from "../../../db/isolate.ts";
 import { unpackStep, type Program } from "../../definitions/domain/program.ts";
@@ -18,18 +20,18 @@ interface RememberedRun extends PolledRun {
 
 interface ReadRuns {
   readonly runs: ReadonlyMap<string, PolledRun>;
-  /** Of the runs that could not be read. */
+  /** By run id, the errors of the runs that could not be read. */
   readonly errors: ReadonlyMap<string, unknown>;
 }
 
-/** A statement that will be sent at the end of this turn of the event loop. */
+/** A statement that will be sent at the end of this event-loop tick. */
 interface Reading {
   readonly runIds: Set<string>;
   readonly runs: Promise<ReadRuns>;
 }
 
 const REMEMBERED_MAX = 10_000;
-/** A run that begins anew can have another program. */
+/** Cached runs expire, because a restart can give a run another version of its workflow. */
 const AGE_MS_MAX = 10_000;
 
 export class PolledSteps {
@@ -41,7 +43,7 @@ export class PolledSteps {
     this.#load = load;
   }
 
-  /** In the order of the jobs; undefined for a run that is over. */
+  /** The step of each job, in the order of the jobs. It is undefined for a run that has ended and is not cached. */
   async find(
     jobs: readonly { readonly runId: string; readonly step: number }[],
   ): Promise<readonly (StepContext | undefined)[]> {
@@ -51,7 +53,7 @@ export class PolledSteps {
     return jobs.map(({ runId, step }, index) => {
       if (read?.errors.has(runId) === true) throw read.errors.get(runId);
       const run = found[index] ?? read?.runs.get(runId);
-      return run && placeOf(run, step);
+      return run && stepContextOf(run, step);
     });
   }
 
@@ -75,11 +77,12 @@ export class PolledSteps {
     }).then(async () => {
       this.#next = undefined;
       const errors = new Map<string, unknown>();
-      const parts = await isolate([...runIds], this.#load, (runId, error) => {
+      // A run that cannot be read fails only the calls that ask for it, and not all calls that share the statement.
+      const chunks = await isolate([...runIds], this.#load, (runId, error) => {
         errors.set(runId, error);
         return [];
       });
-      const loaded = parts.flat();
+      const loaded = chunks.flat();
       for (const run of loaded) this.#remember(run);
       return { runs: new Map(loaded.map((run) => [run.row.id, run])), errors };
     });
@@ -87,7 +90,7 @@ export class PolledSteps {
   }
 
   #remember(run: PolledRun): void {
-    // Where a loop is changes with each of its iterations.
+    // A run with a loop is not cached: its iteration changes, and a worker would get the number of an earlier one.
     if (run.program.steps.some(({ action }) => action.kind === "loop")) return;
     this.#remembered.set(run.row.id, { ...run, readAtMs: performance.now() });
     for (const oldest of this.#remembered.keys()) {
@@ -97,7 +100,7 @@ export class PolledSteps {
   }
 }
 
-function placeOf({ row, program }: PolledRun, packed: number): StepContext {
+function stepContextOf({ row, program }: PolledRun, packed: number): StepContext {
   const { step } = unpackStep(packed);
   return {
     ...runContextOf(row, program),
@@ -120,7 +123,7 @@ export function runContextOf(
   };
 }
 
-/** Of the loop that the step is in. */
+/** The current iteration of the innermost loop around a step. */
 function iterationOf(
   { steps }: Program,
   loops: NonNullable<RunContextRow["loops"]>,

@@ -1,6 +1,7 @@
 /**
- * Runs of another system's workflows are decided by an interpreter of that system's definition, which is the program's `origin`.
- * It keeps its own list of work in a journal. The program's steps are only an outline, by which Baton shows the run.
+ * The contract between Baton and the interpreter of another system's workflows, such as Conductor's. The `Interpreter` decides from that
+ * system's own definition, which is the program's `origin`. It reads and acts only through a `RunHost`, and keeps its list of work in a
+ * journal. The program's steps are only an outline, by which Baton shows the run.
  */
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { JobError, JobState } from "../../../engine/jobs/domain/job.ts";
@@ -11,14 +12,14 @@ import type { Program } from "../../definitions/domain/program.ts";
 import type { RunState, StepState } from "../../runs/domain/run-state.ts";
 
 export interface Interpreter {
-  /** Of the inputs and outputs of its runs. @default the server's */
+  /** The size limit for the inputs and outputs of its runs. @default the server's */
   readonly payloadBytesMax?: number | undefined;
   canRun(program: Program): boolean;
   /** @returns the end of the run, if it has one @throws RefusedChange, UnchangedRun */
-  decide(host: RunHost, happenings: readonly RunEvent[]): Promise<RunEnd | undefined>;
+  decide(host: RunHost, events: readonly RunEvent[]): Promise<RunEnd | undefined>;
 }
 
-/** What jobs and child runs belong to. */
+/** The step address of a job or child run. Its end comes back with this address, by which the interpreter finds the entry. */
 export interface WorkAddress {
   /** The number of the entry. */
   readonly entry: number;
@@ -39,11 +40,11 @@ export interface InterpretedRun {
 
 export interface JobProgress {
   readonly state: JobState;
-  /** Of its attempts, in order, without those that were given back unseen. */
+  /** The worker and start time of each attempt, in order. Attempts that were given back before a worker saw them are left out. */
   readonly leases: readonly { readonly worker: string | null; readonly atMs: number }[];
-  /** Of a live job: how the last one of those has ended. */
+  /** The latest error of an attempt, while the job is live. */
   readonly error: JobError | undefined;
-  /** What came with the last of those that was snoozed, unless one has failed since. Also of a job that has ended. */
+  /** What the worker sent with its latest snooze, unless an attempt has failed since. It stays after the end of the job. */
   readonly snoozed?: JobError | undefined;
 }
 
@@ -58,11 +59,11 @@ export interface RunHost {
   /** What the interpreter keeps in the run's state. Absent before its first decision. */
   memo: object | undefined;
   readonly nowMs: number;
-  /** Of the database's lineage; absent if it was never restored. */
+  /** The epoch of the database's lineage, which a restore changes. Absent if the database was never restored. */
   readonly epoch?: number | undefined;
   readonly payloadBytesMax: number;
   readonly readPayloads: ReadPayloads;
-  /** Counts a change. @returns whether the decision should leave the rest to the next one */
+  /** Counts changes against the budget of the decision. @returns whether the decision should leave the rest to the next one */
   spend(changes: number): boolean;
 
   /** JSON text. */
@@ -72,31 +73,35 @@ export interface RunHost {
   latestVersion(workflow: string): Promise<number | undefined>;
   /** What clients of the compatibility API have stored as environment variables. */
   environment(): Promise<ReadonlyMap<string, unknown>>;
+  /** Whether a connected worker takes this task from this queue. */
   isServed(task: string, queue: string): Promise<boolean>;
   jobs(ids: readonly string[]): Promise<ReadonlyMap<string, JobProgress>>;
   /** The end of a job, if it has one. It is fatal if its handler wanted no further attempt. */
   jobEnd(id: string): Promise<(Ended & { readonly isFatal: boolean }) | undefined>;
-  /** What the parent's interpreter has noted, or undefined. */
+  /** The `memo` of the parent run, if there is one. */
   parentMemo(): Promise<object | undefined>;
-  /** Whether the decider runs its parent, from a translation of schema 0075. */
+  /** Whether the parent runs on steps that schema 0075 has translated, without an interpreter. */
   hasTranslatedParent(): Promise<boolean>;
 
-  /** Keeps what is absent. @param start `input` is JSON text */
+  /** Replaces the run's input or correlation id. An undefined member keeps its value. @param start `input` is JSON text */
   replaceStart(
     start: Readonly<Record<"input" | "correlationId", string | undefined>>,
   ): Promise<void>;
-  /** @param place undefined: the run does not hear of its end @returns its id */
-  startJob(place: WorkAddress | undefined, job: JobTarget, delayMs?: number): string;
+  /**
+   * @param address if undefined, the job has no owner, and the run gets no event for its end
+   * @returns the id of the job
+   */
+  startJob(address: WorkAddress | undefined, job: JobTarget, delayMs?: number): string;
   cancelJob(id: string): void;
   startRun(
-    place: WorkAddress,
+    address: WorkAddress,
     run: ChildStart,
   ): Promise<{ readonly id: string; readonly version: number | undefined } | JobError>;
   /** Waits for an earlier child again, and retries it if it has failed. @returns its end if it has succeeded or is gone */
-  continueRun(place: WorkAddress, id: string): Promise<Ended | undefined>;
+  continueRun(address: WorkAddress, id: string): Promise<Ended | undefined>;
   cancelRun(id: string): void;
   /** Decides again at this time, or earlier. */
   wakeAt(dueMs: number): void;
   /** Shows the state of a step of the outline. */
-  mark(place: WorkAddress, state: StepState, error?: JobError): void;
+  mark(address: WorkAddress, state: StepState, error?: JobError): void;
 }

@@ -1,4 +1,9 @@
-/** The entries of an interpreted run in memory, and what has changed since they were written. */
+/**
+ * The journal of an interpreted run in memory. It tracks the entries that a decision changes, so that only those are written.
+ *
+ * A journal is cached between decisions. Heads and small payloads stay in memory. Large payloads are read on demand and dropped after the
+ * decision, so that a few runs with large outputs cannot fill the cache.
+ */
 import { readJson } from "../../../base/json/exact-json.ts";
 
 /** What an interpreter keeps about one piece of work, without payloads. */
@@ -10,7 +15,7 @@ export interface EntryHead {
 
 export type Side = "input" | "output";
 
-/** Payloads are JSON texts. When read, null means too large to come with the head; when written, unchanged. */
+/** Payloads are JSON texts. In an entry that was read, null means too large to come with the head. In one to write, it means unchanged. */
 export interface Entry extends Readonly<Record<Side, string | null>> {
   readonly head: EntryHead;
 }
@@ -43,7 +48,7 @@ export class Journal {
     }
   }
 
-  /** About what it takes in memory between decisions. */
+  /** An estimate of the memory that the journal needs between decisions. */
   get characters(): number {
     return this.#characters + this.#heads.size * HEAD_CHARACTERS;
   }
@@ -72,7 +77,7 @@ export class Journal {
     this.#removed.add(number);
   }
 
-  /** JSON texts, in the order of the numbers. */
+  /** The inputs or outputs of entries as JSON texts, in the order of `numbers`. Those that are not in memory are read in one call. */
   async texts(numbers: readonly number[], side: Side, read: ReadPayloads): Promise<string[]> {
     const texts = this.#texts[side];
     const missing = numbers.filter((number) => !texts.has(number));
@@ -82,7 +87,7 @@ export class Journal {
     return numbers.map((number) => texts.get(number) ?? "{}");
   }
 
-  /** Ends a decision. @returns what must be written */
+  /** Ends a decision: returns what must be written, and drops the large payloads from memory. */
   takeChanges(): { readonly entries: readonly Entry[]; readonly removed: readonly number[] } {
     const entries = [...this.#changed].flatMap(([number, { input = null, output = null }]) => {
       const head = this.#heads.get(number);

@@ -1,4 +1,7 @@
-/** Operations on the journals of interpreted runs, for the compatibility API whose interpreter writes them. */
+/**
+ * Operations that read the journals of interpreted runs, and add notes to their entries. The compatibility API builds its views of
+ * executions and tasks from them. Only a decision changes the heads and payloads of entries.
+ */
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
 import { IN_NAMESPACE, itself, operation } from "../../../base/operation.ts";
 import { omitted, type Payloads } from "../../../base/payloads.ts";
@@ -34,15 +37,21 @@ export interface EntryAddress extends Omit<StepContext, "step" | "iteration"> {
   readonly job?: JobProgress | undefined;
 }
 
-/** Of one view. Earlier entries are shown without their payloads. */
+/** The most payload bytes in one view. The latest entries get their payloads, and earlier ones are shown without. */
 const SHOWN_BYTES_MAX = 8 * RUN_GATHERED_BYTES_MAX;
-/** A run that changes all the time is shown with entries that are newer than its state. */
+/** How often a view is read to get a consistent one. After that, a busy run is shown with entries that are newer than its state. */
 const READS_MAX = 5;
-/** Of one entry. */
+/** The most notes that one entry keeps. */
 const NOTES_MAX = 1_000;
 
 export const RUN_JOURNALS = {
-  /** @param wanted of its entries @returns undefined for a run without an interpreter @throws AppError run_not_found */
+  /**
+   * An interpreted run with its journal.
+   *
+   * @param wanted how much of the entries to read
+   * @returns undefined for a run without an interpreter
+   * @throws AppError run_not_found
+   */
   journalGet: operation({
     ...IN_NAMESPACE,
     permission: "runs:read",
@@ -61,9 +70,13 @@ export const RUN_JOURNALS = {
     } satisfies Payloads<JournalView>,
     run: journalGet,
   }),
-  /** The entry that a worker works on. @param jobId of a job on its first attempt, which comes without its progress */
+  /**
+   * The entry that a worker works on, and its run.
+   *
+   * @param jobId give it only for a job's first attempt, which has no progress yet. The answer can then come from the cache, without `job`
+   */
   entryPlace: operation({
-    // It tells no more than the task that a worker gets, and changes go through the job.
+    // A worker's permission is enough: the answer shows no more than the task that the worker gets, and changes go through the job.
     ...OF_WORKER,
     run: async (
       context: WorkflowContext,
@@ -72,6 +85,7 @@ export const RUN_JOURNALS = {
     ): Promise<EntryAddress | undefined> => {
       const { db, namespaceId, runs } = context;
       const known = jobId === undefined ? undefined : runs.journals.ofJob(runId, number, jobId);
+      // The cache has the runs of all namespaces. Without this comparison, a caller could read an entry of another namespace.
       if (known?.row.namespace_id === namespaceId)
         return { ...runContextOf(known.row, known.program), head: known.head };
       const entry = await withRetry(db, () => entryFind(db, namespaceId, runId, number));
@@ -122,9 +136,13 @@ async function journalGet(
         : await withRetry(db, () =>
             entryListWhole(db, runId, wanted === "heads" ? 0 : SHOWN_BYTES_MAX),
           );
+    // The run and its entries are read by two statements. If a decision came between them, the view would mix two moments, such as a
+    // running execution whose last task has completed.
     if (revision !== row.revision && reads < READS_MAX) continue;
     const ids = wanted === "payloads" ? entries.flatMap(({ head }) => head.jobId ?? []) : [];
     const jobs = ids.length === 0 ? undefined : await withRetry(db, () => jobProgress(db, ids));
+    // A child without a version has got its definition as data from its parent, so the definition can contain payloads. Callers without
+    // `payloads:read` get only its structure.
     const isGiven = row.parent_id !== null && row.workflow_version === null;
     return {
       ...toSummary(row),

@@ -1,4 +1,7 @@
-/** Statements about the journals of interpreted runs, and about the jobs that their entries name. */
+/**
+ * Statements about `baton.run_entry`, which has one row for each entry of an interpreted run's journal, and about the jobs that the entries
+ * name.
+ */
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import { ms } from "../../../db/clock.ts";
 import type { Db } from "../../../db/db.ts";
@@ -35,7 +38,10 @@ export async function entryList(
   return new Map([...byRun].map(([id, own]) => [id, own.map(toEntry)]));
 }
 
-/** The entries of a run, with the payloads of the latest ones up to `bytesMax`, and the run's revision at that moment. */
+/**
+ * The entries of a run, with the payloads of the latest ones up to `bytesMax`. The run's revision comes from the same snapshot, so that the
+ * caller can check that the entries match the state that it has read.
+ */
 export async function entryListWhole(
   db: Db,
   runId: string,
@@ -58,7 +64,7 @@ export async function entryListWhole(
   return { entries: rows.map(toEntry), revision: rows[0]?.revision };
 }
 
-/** @returns undefined when they have more than `bytesMax` together */
+/** The inputs or outputs of entries, by number. @returns undefined if they exceed `bytesMax` together; none is transferred then */
 export async function entryPayloads(
   db: Db,
   runId: string,
@@ -74,6 +80,7 @@ export async function entryPayloads(
   return new Map(rows.map(({ number, text }) => [number, text ?? ""]));
 }
 
+/** An entry has no namespace column. This condition on its run keeps callers from reaching the entries of another namespace. */
 function ofNamespace(namespaceId: number, runId: string): Statement {
   return sql`(exists (select from baton.run where id = ${runId} and namespace_id = ${namespaceId})
               or exists (select from baton.run_finished where id = ${runId} and namespace_id = ${namespaceId}))`;
@@ -101,6 +108,10 @@ export interface JournalChanges {
   readonly removed: readonly number[];
 }
 
+/**
+ * Writes the changes of decisions about locked runs. A null payload is sent as an empty text, which no JSON is, and keeps the stored
+ * payload. So a change of status need not read and rewrite a large input.
+ */
 export async function entryWrite(tx: Db, journals: readonly JournalChanges[]): Promise<void> {
   const put = journals.flatMap(({ runId, entries }) => entries.map((one) => ({ runId, ...one })));
   const gone = journals.flatMap(({ runId, removed }) =>
@@ -145,7 +156,12 @@ export async function entryNote(
      where run_id = ${runId} and number = ${number} and ${ofNamespace(namespaceId, runId)}`);
 }
 
-/** By id, of those jobs that are still kept. */
+/**
+ * The state and attempts of live and finished jobs, by id. Jobs that retention has deleted are missing.
+ *
+ * `baton.attempt` has the earlier attempts, and the job's own row has the current or last one (`is_own`). A snooze without an error is a
+ * job that was given back before a worker saw it, and does not count as an attempt.
+ */
 export async function jobProgress(
   db: Db,
   ids: readonly string[],

@@ -1,6 +1,9 @@
 /**
- * The journals that this server has decided about last. Each decision stamps the run's state and its journal anew, so a journal here
- * is current exactly if the stamps are equal: not after a rollback, and not after a decision of another server.
+ * This server's cache of journals, which lets most decisions about an interpreted run read no entries.
+ *
+ * Each decision makes a new stamp, and stores it both in the run's state and with the cached journal. A cached journal is used only if the
+ * two stamps are equal. They differ after a rollback, and after a decision on another server. An outdated journal would make the
+ * interpreter start a task twice, or wait for one that was never started.
  */
 import { randomUUID } from "node:crypto";
 
@@ -19,7 +22,7 @@ interface Kept {
   readonly stamp: string;
   readonly journal: Journal;
   readonly characters: number;
-  /** Absent until a decision here. */
+  /** What `ofJob` returns about the run. Absent if the journal was only loaded, and this server has not decided about the run since. */
   readonly run?: { readonly row: KnownRun; readonly program: Program };
 }
 
@@ -32,7 +35,7 @@ export class Journals {
   #stampCount = 0;
   #characters = 0;
 
-  /** Reads, by one statement, the journals of locked runs that are not current here. */
+  /** Reads, in one statement, the journals of locked runs that are missing from the cache or outdated. */
   async load(tx: Db, rows: readonly RunRow[]): Promise<void> {
     const stale = rows.flatMap(({ id, state: { journal } }) =>
       journal === undefined || this.#kept.get(id)?.stamp === journal.stamp
@@ -49,11 +52,15 @@ export class Journals {
     }
   }
 
-  /** The journal of a locked run, for a decision. If that throws, it is gone from here. */
+  /**
+   * Removes the journal of a locked run from the cache, for a decision that changes it. If the decision throws, the half-changed journal is
+   * not put back, although the run's stamp is unchanged.
+   */
   async take(tx: Db, { id, state }: RunRow): Promise<Journal> {
     const kept = this.#remove(id);
     if (state.journal === undefined) return new Journal([]);
     if (kept?.stamp === state.journal.stamp) return kept.journal;
+    // The cache may have evicted the journal since `load`.
     return new Journal((await entryList(tx, [id])).get(id) ?? []);
   }
 
@@ -67,7 +74,10 @@ export class Journals {
     return stamp;
   }
 
-  /** The entry for which a decision here has started this job, without asking the database. */
+  /**
+   * The cached entry that has this job, without asking the database. No stamp is compared: a matching job id shows that the entry is the
+   * one for which the job was started.
+   */
   ofJob(
     runId: string,
     number: number,

@@ -1,4 +1,7 @@
-/** From a request to the run that it starts, with its keys. */
+/**
+ * Turns a validated request into a `KeyedRun`: the run to insert, with its id, limit, delay, and its idempotency and debounce keys. Calls
+ * of the API and app events both use it. It writes nothing.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import { refuse } from "../../../base/pages.ts";
@@ -24,7 +27,7 @@ interface FoundRun {
   readonly compiled: Program | undefined;
 }
 
-/** @param input with the defaults of its schema */
+/** @param input the request's input, with the defaults of its schema filled in */
 export function keyedRun(
   context: { readonly namespaceId: number; readonly idempotencyMs: () => number },
   { request, program, compiled }: FoundRun,
@@ -32,16 +35,19 @@ export function keyedRun(
 ): KeyedRun {
   const { namespaceId } = context;
   const { correlationId, tags, debounce, uniqueKey } = request;
-  // Its interpreter reads the input before the run starts.
+  // Debouncing replaces the input of a waiting run. An interpreter reads the input before the run starts, so it could act on the old one.
   if (debounce !== undefined && compiled?.dialect !== undefined) {
     refuse({ field: "debounce", message: "debounce is not supported for Conductor's workflows" });
   }
+  // A limit in the request replaces the limit of the workflow.
   const own = request.limit ? undefined : compiled && limitOfRun(compiled, program.workflow, input);
   const { limit = own?.limit, whenFull = own?.whenFull ?? "wait" } = request;
   const { traceParent, jobDefaults, depth } = request;
   const inherited = { traceParent, jobDefaults, depth, given: request.given };
   const id = request.entryId ?? newJobId(Date.now());
-  // No caller can give this key.
+  // A start with a debounce or unique key may end up at an existing run. If its transaction is repeated after a lost response, it must find
+  // that outcome, and not replace an input or start a run again. So it always gets an idempotency key. The newline keeps that key apart
+  // from all keys that a caller can give.
   const idempotencyKey = request.idempotencyKey ?? ((debounce ?? uniqueKey) && `\n${id}`);
   const delay = delayOf(request);
   const given = {
@@ -63,7 +69,7 @@ export function keyedRun(
           keepMs: context.idempotencyMs(),
           isFreedAtEnd: request.isKeyFreedAtEnd === true,
         };
-  // The keys of jobs begin with a task's name.
+  // Runs and jobs share the table of debounce keys. The key of a job begins with its task's name, so the leading newline keeps them apart.
   const scoped = debounce && { ...debounce, key: `\n${program.workflow}\n${debounce.key}` };
   return { start, keys: { idempotency, whenFull, debounce: scoped } };
 }
@@ -75,7 +81,11 @@ export interface SubscribedRunDependencies {
   readonly idempotencyMs: () => number;
 }
 
-/** The run that an app event starts. @throws AppError workflow_not_found, invalid_argument, and those of `checkInputs` */
+/**
+ * Validates and prepares the run that an app event starts.
+ *
+ * @throws AppError workflow_not_found, invalid_argument, and those of `checkInputs`
+ */
 export async function subscribedRun(
   { db, runs, workflowLookup, idempotencyMs }: SubscribedRunDependencies,
   namespaceId: number,
@@ -107,6 +117,7 @@ export function refuseWorkflow(name: string, version: number | undefined): never
   throw new AppError("workflow_not_found", `Workflow ${wanted} not found.`, { name, version });
 }
 
+/** Shortens a relative delay by the time that the request has already waited in an outbox. */
 function delayLeft(delay: NonNullable<RunStart["delay"]>, request: RunRequest): typeof delay {
   return "forMs" in delay
     ? { forMs: delayLeftMs({ delayMs: delay.forMs, waitedMs: request.waitedMs }) }

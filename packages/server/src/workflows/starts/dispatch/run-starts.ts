@@ -1,4 +1,7 @@
-/** Starts runs in batches: those that come while a transaction is under way start with the next one. */
+/**
+ * Lets concurrent calls that each start one run share a transaction. Calls that arrive while the batches are being written go into the next
+ * batch. A batch that fails is halved, so that one bad run does not fail the other callers.
+ */
 import { isolateCalls } from "../../../db/isolate.ts";
 import { Batcher, type BatcherOptions } from "../../../base/batcher.ts";
 import { AppError } from "../../../base/errors.ts";
@@ -30,7 +33,9 @@ interface StartCall extends SingleStart {
 export class RunStarts {
   readonly #options: RunBatchOptions;
   readonly #plain: Batcher<StartCall>;
-  /** Apart, because an idempotency key can wait for another transaction. */
+  /**
+   * Starts with idempotency keys have their own batches: a key can wait for another transaction, which would delay the starts without keys.
+   */
   readonly #keyed: Batcher<StartCall>;
   #bulk: Promise<unknown> = Promise.resolve();
 
@@ -51,9 +56,8 @@ export class RunStarts {
   }
 
   /**
-   * Resolves when the run is durable.
+   * Starts a run for which `isBatchable` is true. Resolves when the run is durable.
    *
-   * @param run for which `isBatchable` holds
    * @returns undefined if its presumed version is not the latest: nothing has started
    * @throws AppError idempotency_conflict, resource_exhausted, unavailable
    */
@@ -64,7 +68,9 @@ export class RunStarts {
     });
   }
 
-  /** Starts bulks of runs with limits one after another: they would wait for each other's locks, and hold connections meanwhile. */
+  /**
+   * Starts bulks of runs with limits one at a time. Together they would wait for each other's locks, and each would occupy a connection.
+   */
   afterOthers<Result>(start: () => Promise<Result>): Promise<Result> {
     const starting = this.#bulk.then(start);
     this.#bulk = starting.catch(() => undefined);
@@ -78,7 +84,8 @@ export class RunStarts {
 
   #write(batch: readonly StartCall[]): Promise<void> {
     const { db, runs, announce } = this.#options;
-    // Also for the halves of a batch that fails after a try whose answer was lost.
+    // A try whose response was lost may have committed. Every later try must look for its runs first, also the tries for the halves of the
+    // batch. Otherwise a caller could get an error for a run that has started.
     let wasRepeated = false;
     return isolateCalls(batch, async (calls) => {
       const { answers, effects } = await withRetry(db, (isRepeat) =>

@@ -1,4 +1,7 @@
-/** The operations that start runs. */
+/**
+ * The operations that start runs. Each first validates its requests and finds their programs without a transaction (`prepareRuns`), and
+ * then starts the runs in one. A single run without a limit, unique key or debounce key shares that transaction with other calls.
+ */
 import { setImmediate } from "node:timers/promises";
 
 import { AppError, invalidWorkflow, refuseBadJobs, type BadJob } from "../../../base/errors.ts";
@@ -85,7 +88,10 @@ export const RUN_STARTS = {
       requestId?: RequestId,
     ) => startRuns(context, requests.map(withValidTrace), unread, requestId),
   }),
-  /** Starts the runs of several calls, where that gives each the result that it would get alone. Otherwise it starts and returns none. */
+  /**
+   * Starts the runs of several independent calls that a client has sent together, if that gives each call the result that it would get
+   * alone. Otherwise it starts nothing and returns an empty list, and each call must be made on its own.
+   */
   runStartGroup: operation({
     ...STARTS,
     object: (requests) => namesText(requests.map(workflowName), "runs"),
@@ -98,7 +104,7 @@ export const RUN_STARTS = {
       requests: readonly RunRequest[],
       requestId?: string,
     ): Promise<readonly StartedRun[]> => {
-      // A traced start has a span of its own.
+      // With tracing, each start needs a span of its own.
       if (context.spans !== undefined || requests.length > BULK_RUNS_MAX) return [];
       const { runs, problems } = await prepareRuns(
         context,
@@ -111,7 +117,7 @@ export const RUN_STARTS = {
       );
     },
   }),
-  /** The runs that a call has started. See {@link settleRequest}. */
+  /** After a lost response, returns the runs that the call with this request id has started. See {@link settleRequest}. */
   runStartRecover: operation({
     ...STARTS,
     isChange: false,
@@ -135,6 +141,7 @@ function workflowName(request: RunRequest): string | undefined {
   return "workflow" in request ? request.workflow : itsName(request.definition);
 }
 
+/** Finds the program of a saved workflow, or compiles and stores the definition that the request contains. */
 async function programOf(context: WorkflowContext, request: RunRequest): Promise<RunProgram> {
   const { db, namespaceId } = context;
   if ("workflow" in request) {
@@ -156,7 +163,11 @@ async function programOf(context: WorkflowContext, request: RunRequest): Promise
   return { programId, workflow: definition.name, workflowVersion: undefined };
 }
 
-/** Checks the runs of one call and finds their programs. They start later. @param presumed the program of all of them */
+/**
+ * Validates the requests of one call, and finds their programs. It starts nothing.
+ *
+ * @param presumed the program of all requests, which saves its lookup
+ */
 async function prepareRuns(
   context: WorkflowContext,
   requests: readonly { readonly spec: RunRequest; readonly index: number }[],
@@ -165,6 +176,7 @@ async function prepareRuns(
   const { db, namespaceId } = context;
   const problems: BadJob[] = [];
   const note = (index: number, error: unknown): [] => {
+    // An outage is not the fault of one request. It fails the whole call, so that the caller retries instead of seeing a bad run.
     if (!(error instanceof AppError) || error.code === "unavailable") throw error;
     problems.push({ index, error });
     return [];
@@ -198,14 +210,15 @@ async function prepareRuns(
     })),
     runningVersionsIn(context.db, namespaceId),
   );
-  const runs = found.flatMap((run, place) => {
+  const runs = found.flatMap((run, position) => {
     try {
       const checked =
         opaqueRefusal(run.compiled, run.program.workflow, run.request.input) ??
-        inputs[place] ??
+        inputs[position] ??
         run.request.input;
       if (typeof checked !== "string") return note(run.index, checked);
       return [
+        // A program of schema 0075 keeps the rules of its release: its input is validated, but gets no defaults from the schema.
         keyedRun(context, run, run.compiled?.rules === RULES_OF_0075 ? run.request.input : checked),
       ];
     } catch (error) {
@@ -248,7 +261,12 @@ async function startRun(
   return started;
 }
 
-/** Saves the lookup of the latest version. @returns undefined if nothing has started: only a lookup can justify a refusal */
+/**
+ * An optimisation that saves the lookup of the latest version. It starts the run with the version that this server has seen last, and the
+ * transaction confirms that this version is still the latest.
+ *
+ * @returns undefined if nothing has started. That includes an invalid request, because a newer version might accept it
+ */
 async function startPresumed(
   context: WorkflowContext,
   request: RunRequest,
@@ -290,7 +308,10 @@ async function startRuns(
   return isLimitedBulk(runs) ? context.runStarts.afterOthers(start) : start();
 }
 
-/** Compiles the definitions of one call in turn, equal ones once: all at once would stall the server and take all its connections. */
+/**
+ * Compiles the definitions in one call one at a time, and equal ones only once. All at once would stall the server, and use all its
+ * connections.
+ */
 function oneDefinitionAtATime(
   find: (request: RunRequest) => Promise<RunProgram>,
 ): (request: RunRequest) => Promise<RunProgram> {
@@ -313,7 +334,10 @@ function oneDefinitionAtATime(
   };
 }
 
-/** Runs wait for their limits in the order of their ids, and those of one millisecond are in none. */
+/**
+ * Hands out the ids of a bulk in ascending order. Runs wait for their limits in the order of their ids, and ids from the same millisecond
+ * are in random order. Without this, the runs of a bulk would not start in the order that the caller gave.
+ */
 function withIdsInOrder(runs: readonly KeyedRun[]): readonly KeyedRun[] {
   const ids = runs.map(({ start }) => start.id).sort();
   return runs.map(({ start, keys }, index) => ({

@@ -1,4 +1,13 @@
-/** Starts runs that have keys: one that makes a repeated call safe, and one that limits how many run at the same time. */
+/**
+ * Applies the keys of new runs, and starts the runs that remain. The keys are applied in this order:
+ *
+ * 1. The idempotency key makes a repeated call return the run of the first call.
+ * 2. The debounce key gives the input to an earlier run that has not started yet.
+ * 3. The unique key returns the unfinished run that has the same key.
+ * 4. The limit key bounds how many runs run at the same time: see start-limited-runs.ts.
+ *
+ * The transaction may be repeated after a lost response (`isRepeat`). The runs then have the same ids, by which it finds its earlier work.
+ */
 import assert from "node:assert/strict";
 
 import { AppError } from "../../../base/errors.ts";
@@ -39,7 +48,7 @@ export interface RunKeys {
     | undefined;
   /** What happens when as many runs as allowed have the limit key. `replace` cancels them. */
   readonly whenFull: WhenFull;
-  /** Its key includes the workflow. Needs `idempotency`, by which a repeated write knows that it has replaced a run. */
+  /** Its key includes the workflow. It needs `idempotency`, by which a repeated transaction knows that it has already replaced a run. */
   readonly debounce?: Debounce | undefined;
 }
 
@@ -48,7 +57,7 @@ export interface KeyedRun {
   readonly keys: RunKeys;
 }
 
-/** Whether these runs have several limits, and so wait for most other bulks with limits. */
+/** Whether these runs have several limit keys. Such a bulk takes several locks, and so waits for most other bulks with limits. */
 export function isLimitedBulk(runs: readonly KeyedRun[]): boolean {
   return new Set(runs.flatMap(({ start }) => start.limit?.key ?? [])).size > 1;
 }
@@ -56,7 +65,10 @@ export function isLimitedBulk(runs: readonly KeyedRun[]): boolean {
 /** A run that a call starts alone. */
 export interface SingleStart extends KeyedRun {
   readonly requestId: RequestId | undefined;
-  /** Its version is only remembered as the latest. The first try that confirms it clears this, since that try may commit. */
+  /**
+   * Whether the run's version comes from this server's memory, and may no longer be the latest. The first try that confirms the version
+   * clears the flag. That try may commit, so a repeat must report its run even if a newer version was saved meanwhile.
+   */
   isPresumed: boolean;
 }
 
@@ -90,6 +102,7 @@ export async function startKeyedRuns(
     return answer;
   });
   const replaced = await replaceWaiting(tx, runs, claimed, isRepeat);
+  // A debounced run has got a new input, from which the keys of its `cancelOn` and `signalOn` are computed.
   const renewed = runs.flatMap(({ start }) => {
     const id = replaced.holderIds.get(start.id);
     return id === undefined ? [] : { ...start, id, taken: replaced.rows?.get(id)?.state.taken };
@@ -136,6 +149,8 @@ export function startSingleRuns(
       tx,
       calls.map(({ start }) => start),
     );
+    // A start whose presumed version is outdated stays `isPresumed`, and is left out. Otherwise it would run an old definition after a
+    // deployment.
     for (const call of calls) {
       const { version, program_id: programId } = factsOf(call.start);
       call.isPresumed &&=
@@ -156,7 +171,7 @@ export function startSingleRuns(
   });
 }
 
-/** Debounces the runs that are new. @param answers in the order of `runs` */
+/** Debounces the runs that have won their idempotency keys. @param answers in the order of `runs` */
 async function replaceWaiting(
   tx: Transaction,
   runs: readonly KeyedRun[],
@@ -169,6 +184,7 @@ async function replaceWaiting(
       : [],
   );
   const ids = debounced.map(({ start }) => start.id);
+  // A run that an earlier try has inserted has the debounce key itself, and must not be debounced against itself.
   const present = isRepeat && ids.length > 0 ? await runsPresent(tx, ids) : new Set<string>();
   return replaceDebouncedRuns(
     tx,
@@ -176,7 +192,12 @@ async function replaceWaiting(
   );
 }
 
-/** Claims the unique keys of the runs that are new. The idempotency key of one that finds a holder then leads to that holder. */
+/**
+ * Claims the unique keys of the new runs. If an unfinished run has the key already, the start's idempotency key is moved to that run.
+ * Otherwise a repeated call would get the id of a run that was never inserted.
+ *
+ * @returns by the id of each run that must not start, the run that has its key
+ */
 async function uniqueHolders(
   tx: Transaction,
   runs: readonly KeyedRun[],
@@ -196,7 +217,7 @@ async function uniqueHolders(
   return holderIds;
 }
 
-/** Jobs have keys of their own. */
+/** Runs and jobs share the table of idempotency keys. The prefix lets a run and a job use the same key. */
 function storedKey(key: string): string {
   return `run ${key}`;
 }
@@ -215,8 +236,9 @@ async function newRuns(
   isRepeat: boolean,
 ): Promise<readonly LimitedStart[]> {
   const ids = runs.map(({ start }) => start.id);
-  // An earlier try may have been committed though its answer was lost.
+  // An earlier try may have committed although its response was lost. Its runs must not be inserted again.
   const present = isRepeat ? await runsPresent(tx, ids) : new Set<string>();
+  // That commit may not have reached the synchronous standbys. Without this wait, a failover could lose a run that was confirmed.
   if (present.size > 0) await requireReplicated(tx);
   const fresh = runs.filter(({ start }, index) => {
     const answer = answers[index];
@@ -249,21 +271,27 @@ async function claimKeys(
       const holder = holders.get(key);
       assert(holder !== undefined, "the row of a key is locked since its claim");
       if (holder.job_id === jobId) continue;
+      // This kind of key counts only while its run is unfinished. Nothing frees it at the run's end, so the next start takes it over here.
       if (isFreedAtEnd && (await runOutcome(tx, namespaceId, holder.job_id)) !== "running") {
         await idempotencyRelease(tx, namespaceId, [{ key, jobId: holder.job_id }]);
         await idempotencyClaim(tx, namespaceId, [claim], keepMs);
         continue;
       }
       const duplicate = { runId: holder.job_id, isDuplicate: true };
-      const isSame = isTakenFor(holder, claim) || (await isHeldByEarlierRelease(tx, holder, claim));
+      // The same key with another request is a conflict. If it returned the first run, the caller would believe that its own input is
+      // processed.
+      const isSame = isTakenFor(holder, claim) || (await isTakenByEarlierRelease(tx, holder, claim));
       taken.set(jobId, isSame ? duplicate : conflictOf(given, holder.job_id));
     }
   }
   return runs.map(({ start: { id } }) => taken.get(id) ?? { runId: id, isDuplicate: false });
 }
 
-/** Earlier releases have the run's program in both fingerprints, so the rest of the request must tell. */
-async function isHeldByEarlierRelease(
+/**
+ * Whether an earlier release has stored the key for the same request. Its fingerprints include the run's program, which a deployment may
+ * have changed since. So the request is compared as if it had the program of that run, or a repeated call would get a false conflict.
+ */
+async function isTakenByEarlierRelease(
   tx: Transaction,
   holder: TakenKey,
   { earlierFingerprints }: NonNullable<RunKeys["idempotency"]>,
@@ -273,7 +301,12 @@ async function isHeldByEarlierRelease(
   return earlier !== undefined && isTakenFor(holder, earlier);
 }
 
-/** Who has each key after its first claim. A claim that loses locks the key's row too, which serializes concurrent callers. @returns undefined if all claims have won */
+/**
+ * Claims each key for the first run that names it, and reads which run has each key then. A claim that loses locks the key's row too, which
+ * serializes concurrent callers.
+ *
+ * @returns undefined if all claims have won
+ */
 async function holdersOf(
   tx: Transaction,
   namespaceId: number,
@@ -283,12 +316,12 @@ async function holdersOf(
   firsts.sort((a, b) => (a.key < b.key ? -1 : 1));
   const lost = await idempotencyClaim(tx, namespaceId, firsts, firsts[0]?.keepMs ?? 0);
   if (lost.length === 0 && firsts.length === claims.length) return undefined;
-  const held = await idempotencyTaken(
+  const takenKeys = await idempotencyTaken(
     tx,
     namespaceId,
     firsts.map(({ key }) => key),
   );
-  return new Map(held.map((holder) => [holder.key, holder]));
+  return new Map(takenKeys.map((holder) => [holder.key, holder]));
 }
 
 function conflictOf(key: string, runId: string): AppError {

@@ -1,4 +1,7 @@
-/** Starts runs as far as their limits let them. */
+/**
+ * Starts new runs under their limits. A limit lets at most `count` runs with one key run at the same time. The key is locked while its runs
+ * are counted, so that two servers cannot both fill the last free permit.
+ */
 import type { Transaction } from "../../../db/transaction.ts";
 import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
@@ -21,9 +24,10 @@ export interface LimitedStart {
 }
 
 /**
- * Starts runs in their order. Those for which their limits have no room wait, or end, or replace the others.
+ * Starts runs in their order. If a limit is full, `whenFull` decides: the run waits, is dropped, replaces the others, or is refused.
  *
- * All locks come first: what holds them, or a free slot of a worker, waits for no other transaction.
+ * All locks are taken before any run starts. A first step can reserve a free slot of a worker, and a transaction that has such a
+ * reservation must not wait for another transaction.
  *
  * @throws AppError run_limit_reached
  */
@@ -52,7 +56,7 @@ export async function startLimitedRuns(
     const { key, count, otherIds } = refused;
     throw limitReached(keys.get(key)?.key ?? key, count, otherIds);
   }
-  // First: one that starts and ends at once wakes the next.
+  // The waiting runs are inserted first. A run that starts below may end at once, and wakes only the waiting runs that it can see.
   await insertWaiting(
     tx,
     dependencies,
@@ -64,6 +68,7 @@ export async function startLimitedRuns(
     starts.filter(({ id }) => !waitingIds.has(id)),
   );
   if (cancelledIds.size === 0) return started;
+  // Dropped and replaced runs are cancelled by a timer. Runs are locked before limit keys, so locking a replaced run here could deadlock.
   await timerInsert(
     tx,
     [...cancelledIds].map((runId) => ({ runId, step: 0, what: "cancel" })),
@@ -71,7 +76,10 @@ export async function startLimitedRuns(
   return mergeEffects([started, { timerInMs: 0 }]);
 }
 
-/** Those of runs that may end at once: schedules are locked before limits. */
+/**
+ * Locks the schedules of new runs. A run that ends in its first decision needs that lock, and the lock order puts schedules before limit
+ * keys.
+ */
 async function lockSchedules(
   tx: Transaction,
   { owners }: RunDependencies,
@@ -85,6 +93,7 @@ async function lockSchedules(
   );
 }
 
+/** Inserts runs without a first decision. They are subscribed at once, so that an app event can cancel or signal them while they wait. */
 async function insertWaiting(
   tx: Transaction,
   dependencies: RunDependencies,

@@ -1,4 +1,7 @@
-/** Runs that schedules start: what a tick's job is to other schedules, a run is to these. */
+/**
+ * Lets schedules start runs. A schedule knows only jobs, and may not import workflows. So it hands over the job of a tick, and if the job's
+ * task names a workflow, this file starts a run with the job's id instead.
+ */
 import { AppError } from "../../../base/errors.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { workflowOf } from "../../../engine/jobs/domain/job-target.ts";
@@ -14,8 +17,8 @@ import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
 import { runMapping } from "../../../engine/deployments/domain/templates.ts";
 
 /**
- * Inserts the jobs of ticks, and starts runs in place of those whose task is a workflow. When a run is refused it throws the
- * AppError, which the ledger then tells as the reason why the tick was skipped.
+ * How schedules start, wake and cancel the work of their ticks. `insertJobs` throws the AppError of a run that is refused, which the
+ * schedule records as the reason why the tick was skipped.
  */
 export function withScheduledRuns(dependencies: RunDependencies): OwnedWork {
   const { insertJobs } = dependencies;
@@ -27,6 +30,7 @@ export function withScheduledRuns(dependencies: RunDependencies): OwnedWork {
         if (run instanceof AppError) throw run;
         return run;
       });
+      // The runs come before the plain jobs, because limit keys are locked before any job is inserted.
       const started = await startLimitedRuns(tx, dependencies, runs);
       if (plain.length === 0) return started;
       return mergeEffects([started, await insertJobs(tx, plain)]);
@@ -37,6 +41,8 @@ export function withScheduledRuns(dependencies: RunDependencies): OwnedWork {
         runs.flatMap(([id, run]) => (run instanceof AppError ? [[id, run.message]] : [])),
       );
     },
+    // The caller has locked the schedule, and runs are locked before schedules. So a run is woken or cancelled by a timer, without its
+    // lock.
     wakeRun: (tx, runId) => timerInsert(tx, [resumeTimer(runId, "resumed")]),
     cancelRuns: async (tx, runIds) => {
       await timerInsert(
@@ -47,7 +53,7 @@ export function withScheduledRuns(dependencies: RunDependencies): OwnedWork {
   };
 }
 
-/** By id, the runs of the jobs whose task is a workflow: checked, or refused. */
+/** For each job whose task is a workflow, by the job's id: the validated run, or the reason why it cannot start. */
 async function runsOf(
   tx: Transaction,
   dependencies: RunDependencies,

@@ -10,7 +10,7 @@ import { GRAPH_DECIDER } from "./graph-decider.ts";
 import { INTERPRETER_DECIDER } from "./interpreter-decider.ts";
 import { hasTranslatedParent } from "./translated-parent.ts";
 
-/** @param program absent: the decider that has written the state */
+/** The decider of a run. @param program if absent, the state alone shows which decider has written it */
 export function deciderOf(state: Partial<RunState>, program?: Program): Decider {
   if (program === undefined) {
     if (state.function !== undefined) return FUNCTION_DECIDER;
@@ -22,8 +22,11 @@ export function deciderOf(state: Partial<RunState>, program?: Program): Decider 
 }
 
 /**
- * The same for a decision, which may be the run's first. Programs that 0.1.0 translated can be run by two deciders: their runs keep
- * the one that they began with, and begin with their steps as long as such a server may get them, or if their parent has.
+ * The decider for a decision, which may be the run's first.
+ *
+ * A Conductor definition that 0.1.0 has translated into steps can be run by two deciders, and a started run keeps the one that it began
+ * with. A new run gets the interpreter, with two exceptions that use the translated steps: a server of 0.1.0 is still running, and would
+ * fail an interpreted run; or the run's parent uses translated steps.
  */
 export async function chooseDecider(
   tx: Transaction,

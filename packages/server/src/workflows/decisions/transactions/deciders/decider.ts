@@ -1,6 +1,7 @@
 /**
- * All in which the runs of graphs, of durable functions and of another system's workflows differ. Locks, timers, children and writes
- * are the same for all. `choose-decider.ts` says which decider a run has.
+ * The interface for everything in which graphs, durable functions and interpreted runs differ. Locks, timers, children and writes are the
+ * same for all three. Decisions, views, the guards of repairs and approvals ask a run's decider, so that none of them has to test for the
+ * kind of run. `choose-decider.ts` says which decider a run has.
  */
 import { AppError } from "../../../../base/errors.ts";
 import type { Page } from "../../../../base/page.ts";
@@ -38,10 +39,14 @@ export interface Decider extends StepReader {
     tx: Transaction,
     dependencies: RunDependencies,
     run: LockedRun,
-    happenings: readonly RunEvent[],
+    events: readonly RunEvent[],
     budget: BatchBudget,
   ): Promise<Omit<DecidedRun, "stateText">>;
-  /** For a run that ends without a decision. @returns undefined if it has no effects to account for */
+  /**
+   * Lists the unresolved steps of a run that fails without a decision, so that an operator learns which effects may remain.
+   *
+   * @returns undefined if the run has no effects to account for
+   */
   breakOff(
     tx: Transaction,
     dependencies: RunDependencies,
@@ -50,19 +55,19 @@ export interface Decider extends StepReader {
   ): Promise<Pick<DecidedRun, "state" | "end"> | undefined>;
   /** Whether a run that is retried by hand continues its parent, and may repeat superseded work. */
   reopensParent(dependencies: RunDependencies, program: Program): boolean;
-  /** The steps that may have live work, as by `packStep`. Absent: only the jobs and child runs tell. */
+  /** The step executions that may have live work, packed by `packStep`. If absent, the caller looks up the run's jobs and children. */
   openSteps?(state: RunState): readonly number[];
-  /** A reset of the parent's step applies to all steps of the run, whatever its input. */
+  /** Whether all steps of the run start again when its parent's step is reset, even if the input is the same. */
   readonly isResetWithParent: boolean;
-  /** It records all in a journal, so it also hears of a pause, and of a child whose retry has failed at once. */
+  /** Whether the run has a journal. Such a run also decides at a pause, and when the retry of a child has failed at once. */
   readonly hasJournal: boolean;
-  /** To messages. */
+  /** Whether the run can reply to a message. */
   readonly canReply?: true;
 }
 
 /** What views, guards and approvals ask about the steps of a run. */
 export interface StepReader {
-  /** Where workers run the code of a run: its steps and its code versions, from one read of its history. */
+  /** Only for functions: the run's steps and the code versions that have run them, from one read of its history. */
   readonly stepsWithVersions?: (db: Db, run: StoredRun) => Promise<VersionedSteps>;
   steps(db: Db, run: StoredRun): Promise<readonly StepView[]>;
   /** @param index of the step among `steps` */
@@ -78,30 +83,34 @@ export interface StepReader {
   /** Names the step of a job or a child run. */
   workNames(steps: readonly StepView[]): (id: string, packed: number) => string;
 
-  /** How a repair refers to a step. @throws AppError step_not_found, unless only the decision can tell */
+  /**
+   * Converts a step's name into the form in which a repair refers to it.
+   *
+   * @throws AppError step_not_found, except for functions, whose steps are known only when the decision reads the history
+   */
   placeOf(program: Program, name: string): { readonly step: number; readonly name?: string };
-  /** The reverse, for a stored command, whose `reason` may be that name. */
+  /** The reverse of `placeOf`, for showing a stored command. For a function, the stored `reason` contains the name of the step. */
   commandedStep(
     program: Program,
     step: number | null,
     reason: string | undefined,
   ): Pick<RunHistoryEntryView, "step" | "reason">;
-  /** Whether the program tells what follows a step, and so which approvals a repair affects. */
+  /** Whether the program shows which steps follow a step, and so which approvals a repair affects. */
   readonly isOrderKnown: boolean;
   /** The steps whose child runs a repair affects. */
   parentSteps(program: Program, isAffected: (step: number) => boolean): readonly number[];
 
-  /** What a new link to an approval has as `executions`. @throws AppError step_not_found */
+  /** The `executions` of a new approval link, which tie the link to one request. @throws AppError step_not_found */
   linkExecutions(program: Program, state: Partial<RunState>, name: string): number;
-  /** @returns undefined if the link is for an earlier request */
+  /** What the approval of a link asks. @returns undefined if the link is for an earlier request */
   askedByLink(db: Db, run: LockedRun, link: Approval): Promise<LinkedRequest | undefined>;
-  /** @returns undefined if it has been decided meanwhile */
+  /** What a listed approval asks. @returns undefined if it has been decided meanwhile */
   askedAt(row: ApprovalRow, program: Program | undefined): ListedRequest | undefined;
 }
 
 export type LockedRun = Pick<DecidedRun, "row" | "program">;
 
-/** Live or finished. */
+/** A run that is read for a view. It may be live or finished. */
 export interface StoredRun {
   readonly row: RunFullRow;
   readonly program: Program;
@@ -110,16 +119,16 @@ export interface StoredRun {
 interface ExecutionQuery extends PageOptions {
   readonly name: string;
   readonly limit: number;
-  /** Reads the steps of the run, in turn with others if its history is large. */
+  /** Reads the steps of the run. Large histories queue for this, to bound the server's memory. */
   readonly readSteps: () => Promise<readonly StepView[]>;
 }
 
-/** `attempts` are those that no job has. Only a step that has succeeded has an `output`. */
+/** `attempts` lists only the attempts that belong to no job. Only a step that has succeeded has an `output`. */
 type OwnDetails = Pick<StepDetailsView, "attempts" | "output">;
 type LinkedRequest = Pick<ApprovalView, "approvers" | "title" | "details" | "isWaiting">;
 type ListedRequest = Omit<ApprovalListView["items"][number], "runId" | "workflow" | "mayDecide">;
 
-/** Of a step, as it is shown. */
+/** The most attempts that the details of one step show. */
 export const SHOWN_ATTEMPTS_MAX = 100;
 
 /** @throws AppError step_not_found */

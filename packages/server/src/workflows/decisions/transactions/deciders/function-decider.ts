@@ -1,4 +1,7 @@
-/** Decides about the locked run of a durable function. */
+/**
+ * The decider of durable functions. The rules are in functions/domain, and have no I/O. This file reads what they need, applies the run
+ * events to a `FunctionDraft`, starts a job for the function's code if that has something to react to, and writes what only functions have.
+ */
 import { nextStepForget } from "../../../../engine/lease/store/time-fit.ts";
 import { storableText } from "../../../../base/cut-text.ts";
 import { newJobId } from "../../../../base/job-id.ts";
@@ -64,11 +67,12 @@ export const FUNCTION_DECIDER: Decider = {
   canReply: true,
   reopensParent: () => false,
 
-  async decide(tx, dependencies, { row, program }, happenings) {
-    const stored = happenings.some((one) => needsHistory(row.state.function, one))
+  async decide(tx, dependencies, { row, program }, events) {
+    // An optimisation: most events need only the run's state, so the history is read only for those that need it.
+    const stored = events.some((one) => needsHistory(row.state.function, one))
       ? await recordListForDecider(tx, row.id)
       : undefined;
-    const retriedJobId = happenings.some(({ kind }) => kind === "retried")
+    const retriedJobId = events.some(({ kind }) => kind === "retried")
       ? row.state.function?.jobId
       : undefined;
     const run = draftOf(
@@ -78,22 +82,25 @@ export const FUNCTION_DECIDER: Decider = {
         steps: stepsOf(stored ?? []),
         resets: resetsOf(stored ?? []),
         isSameCode: retriedJobId !== undefined && (await isSameDeployment(tx, retriedJobId)),
-        leftoverChildId: happenings.some(isRepair) ? await leftoverChild(tx, row.id) : undefined,
+        leftoverChildId: events.some(isRepair) ? await leftoverChild(tx, row.id) : undefined,
         isMismatched: row.is_paused && (await runIsMismatched(tx, row.id)),
       },
     );
     const children: Children = { started: [], adopted: [], timers: [] };
-    for (const happening of happenings) {
-      if (run.state.mailbox?.count && happening.kind === "checkpointed")
-        await offerMessages(tx, row, run, happening.records);
-      if (run.own.awaitsPin && happening.kind === "checkpointed" && happening.records.length > 0)
+    for (const event of events) {
+      // A checkpoint may begin a wait for a message that is already in the mailbox. Nothing else would deliver that message.
+      if (run.state.mailbox?.count && event.kind === "checkpointed")
+        await offerMessages(tx, row, run, event.records);
+      if (run.own.awaitsPin && event.kind === "checkpointed" && event.records.length > 0)
         await pinToWorker(tx, dependencies, row, run);
-      takeEvent(run, happening);
+      takeEvent(run, event);
     }
     if (run.runs.length > 0) await callWorkflows(tx, dependencies, row, run, children);
-    if (run.own.hasLimits === true && happenings.some(({ kind }) => kind === "woken"))
+    // A wake-up may mean that a step has reached the front of its limit's queue.
+    if (run.own.hasLimits === true && events.some(({ kind }) => kind === "woken"))
       wakeLimitedSteps(run, await claimTakeDue(tx, row.id, row.now_ms));
-    // Any worker may deliver news. A signal that wins a race would otherwise wait for ever behind a step that never fits.
+    // The function's queued job may be restricted to workers that have time for its next step. New records lift that restriction, because
+    // any worker can react to them. Otherwise a signal that wins a race would wait for ever behind a step that fits no worker.
     if (run.own.job?.hasNextStep === true && run.records.length > 0)
       await nextStepForget(tx, run.own.job.id);
     const mustRun = isDue(run);
@@ -105,8 +112,10 @@ export const FUNCTION_DECIDER: Decider = {
       else activate(run, input, generation);
       routeJob(run, row.workflow);
     }
+    // The run ends, and may leave effects that are neither kept nor undone. Only the history shows them.
     if (run.closing !== undefined) account(run, stored ?? (await recordListForDecider(tx, row.id)));
     await writeAtOnce(tx, row, run);
+    // `continueAsNew` has replaced the input, from which the keys of `cancelOn` and `signalOn` are computed.
     if (run.anew?.input !== undefined)
       await subscribeRuns(tx, dependencies, [
         { id: row.id, programId: row.program_id, taken: row.state.taken },
@@ -117,7 +126,7 @@ export const FUNCTION_DECIDER: Decider = {
       await outgoingInsert(tx.unawaited(), row, id, request);
       effects = { ...effects, dueInMs: 0 };
     }
-    // No job follows a call that an operator has settled, so its dead one would block its ordered key for ever.
+    // When an operator decides the outcome of a call, no new job follows its dead job. That job would block its ordered key for ever.
     for (const { isDecided, kind, workId } of run.records)
       if (isDecided === true && kind === "task" && workId !== undefined)
         effects = mergeEffects([
@@ -127,6 +136,7 @@ export const FUNCTION_DECIDER: Decider = {
     if (run.own.hasLimits === true) await leaveQueues(tx, run);
     const { state, end, jobs, timers, stopped, withdrawn, records, plan } = run;
     if (timers.length > 0) state.hasTimers = true;
+    // A run that was only reopened to resolve a step has started its `onFailure` run at its first end.
     if (end !== undefined && !run.isEndedAgain)
       await startFollower(tx, dependencies, row, program, end, children);
     const decided = [{ jobs, timers, stopped, withdrawn, values: [], changes: [], awaited: [] }];
@@ -178,7 +188,7 @@ function draftOf(
     newId: () => newJobId(row.now_ms),
     ...read,
   };
-  // A transaction that is rolled back to a savepoint decides about the same row again.
+  // The draft gets a copy of the state. After a rollback to a savepoint, the same row is decided again, and must be unchanged.
   return new FunctionDraft(program, facts, readState(copyState(row.state), program));
 }
 
@@ -201,6 +211,7 @@ async function leftoverChild(tx: Transaction, id: string): Promise<string | unde
   return ends.find(({ notices }) => !hasOnlyDoubts(notices ?? {}, COMPENSATION_FAILED))?.id;
 }
 
+/** Starts the child runs that the function calls, and records their ids in its waits. A child that cannot start fails its call at once. */
 async function callWorkflows(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -217,7 +228,10 @@ async function callWorkflows(
   for (const end of ends) takeEvent(run, end);
 }
 
-/** What precedes the writes that all runs share. */
+/**
+ * The writes that only functions need. They must precede `writeRuns`: a restart deletes the old history and timeouts here, and would
+ * otherwise delete the new ones too.
+ */
 async function writeAtOnce(
   tx: Transaction,
   { id, namespace_id: namespaceId }: RunRow,

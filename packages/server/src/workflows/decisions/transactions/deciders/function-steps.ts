@@ -1,4 +1,7 @@
-/** The steps of a durable function. They have no numbers, and only its history knows them. */
+/**
+ * Reads the steps of a durable function for views, repairs and approvals. The function's program does not list them: they have names
+ * instead of numbers, and are known only from the run's history and from the waits in its state.
+ */
 import { RUN_HISTORY_MAX } from "../../../../base/limits.ts";
 import type { Db } from "../../../../db/db.ts";
 import {
@@ -20,9 +23,9 @@ import {
   type VersionedSteps,
 } from "./decider.ts";
 
-/** Of a step. */
+/** The list of a run's steps includes only outputs up to this size. */
 const SHOWN_OUTPUT_BYTES_MAX = 2_048;
-/** An attempt is due, runs and ends. */
+/** One attempt has up to three records: it becomes due, runs and ends. */
 const RECORDS_MAX = 3 * SHOWN_ATTEMPTS_MAX;
 
 export const FUNCTION_STEPS: StepReader = {
@@ -38,6 +41,7 @@ export const FUNCTION_STEPS: StepReader = {
   },
 
   async executions(_reads, _run, { name, readSteps }) {
+    // Each call in a function has a name of its own, so a step has exactly one execution.
     const steps = await readSteps();
     const index = steps.findIndex((one) => one.name === name);
     const shown = steps[requireStep(index, name)];
@@ -59,8 +63,9 @@ export const FUNCTION_STEPS: StepReader = {
   parentSteps: () => [FUNCTION_STEP, CLEAN_UP_STEP],
 
   linkExecutions(_program, state, step) {
-    // The link of a function is for one request, which must have been made.
-    // A retry can repeat the step that sends it while the decision holds. That link decides nothing.
+    // The link of a function is for one request, so the approval must be waiting. The exception is a retry that repeats the step which
+    // sends the link, while the earlier decision still counts. That step must not fail, so it gets a link for execution 0, which decides
+    // nothing.
     const isDecided = state.function?.decisions?.some(({ name }) => name === step) === true;
     const [asked] = waitingApproval(state.function, step) ?? (isDecided ? [0] : []);
     return unpackStep(requireStep(asked, step)).execution;
@@ -68,6 +73,7 @@ export const FUNCTION_STEPS: StepReader = {
 
   async askedByLink(_db, { row: { state, generation } }, link) {
     const [step = 0, wait] = waitingApproval(state.function, link.step) ?? [];
+    // The link must be for the request that is waiting. An older link would approve something that its holder has not seen.
     if (
       wait === undefined ||
       link.generation !== generation ||

@@ -1,5 +1,8 @@
-/** The decider of graphs: gives `decide` the values that it asks for, and the ends of children that cannot start. */
-import { setImmediate as nextTurn } from "node:timers/promises";
+/**
+ * The decider of graphs. The rules are in `decide` of graphs/domain, which has no I/O. This file calls it in a loop: it reads the stored
+ * values that `decide` asks for, starts child runs, and feeds back what is known at once, such as the failure of a child that cannot start.
+ */
+import { setImmediate as nextEventLoopTick } from "node:timers/promises";
 
 import { isAtMostOnce } from "../../../../engine/jobs/domain/at-most-once.ts";
 import { decide, decideBroken } from "../../../graphs/domain/decide.ts";
@@ -28,7 +31,7 @@ export const GRAPH_DECIDER: Decider = {
   openSteps: ({ open }) =>
     Object.entries(open).map(([step, execution]) => packStep({ step: Number(step), execution })),
 
-  async decide(tx, dependencies, { row, program }, happenings, budget) {
+  async decide(tx, dependencies, { row, program }, events, budget) {
     let sinceMs = 0;
     const facts = factsOf(dependencies, row, {
       dialect: dependencies.dialectOf(program),
@@ -41,14 +44,16 @@ export const GRAPH_DECIDER: Decider = {
     let state = readState(row.state, program);
     let end: RunEnd | undefined;
     let plan: DecidedRun["plan"];
+    // A run that is only reopened to resolve a step has started its `onFailure` run at its first end, and must not start a second one.
     const hadEnded =
       state.resolving !== undefined ||
-      (state.isClosed === true && happenings[0]?.kind === "resolved");
-    for (let next = happenings; next.length > 0;) {
+      (state.isClosed === true && events[0]?.kind === "resolved");
+    for (let next = events; next.length > 0;) {
       sinceMs = performance.now();
       const answer = decide(program, facts, state, next, values.known);
       const tookMs = performance.now() - sinceMs;
-      if (tookMs > RUN_BUDGET_MIN.ms) await nextTurn();
+      // `decide` is synchronous. After a long call, the server's other work gets an event-loop tick.
+      if (tookMs > RUN_BUDGET_MIN.ms) await nextEventLoopTick();
       if (answer.kind === "needs") {
         await values.read(tx, answer.values);
         continue;
@@ -62,13 +67,15 @@ export const GRAPH_DECIDER: Decider = {
         answer.runs.length === 0
           ? []
           : await startChildren(tx, dependencies, row, answer.runs, children);
+      // A step may have begun to wait for a message that is already in the mailbox. Nothing else would deliver that message.
       if (next.length === 0 && end === undefined && state.mailbox?.count)
         next = await messageForGraph(tx, row, program, state);
       if (next.length === 0 || answer.values.length === 0) {
         decided.push(answer);
         continue;
       }
-      // The next decision reads them from their rows.
+      // Another call of `decide` follows, which reads large values from their rows. So the new values are written here instead of in
+      // `writeRuns`, and a new reader forgets the old ones.
       await runValueSave(
         tx,
         answer.values.map((value) => ({ ...value, runId: row.id })),
@@ -82,6 +89,7 @@ export const GRAPH_DECIDER: Decider = {
   },
 
   async breakOff(tx, dependencies, { row, program }, error) {
+    // Only steps with compensations can be unresolved.
     if (program.steps.every(({ compensates }) => compensates === undefined)) return undefined;
     const facts = factsOf(dependencies, row, {
       dialect: dependencies.dialectOf(program),

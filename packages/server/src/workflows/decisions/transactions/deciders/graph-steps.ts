@@ -1,4 +1,7 @@
-/** The steps of a run whose program lists them. */
+/**
+ * Reads the steps of a run whose program lists them, for views, repairs and approvals. That is a graph, or the outline of an interpreted
+ * run. It also decides whether an approval link still belongs to the current request of its step.
+ */
 import * as runs from "../../../runs/store/run-read.ts";
 
 import { RUN_HISTORY_MAX } from "../../../../base/limits.ts";
@@ -26,7 +29,7 @@ import { runValueRead, runValueSizes } from "../../../runs/store/run-value.ts";
 import { runEndRead, type RunRow } from "../../../runs/store/run.ts";
 import { requireStep, type StepReader } from "./decider.ts";
 
-/** Failed branches that a step names. */
+/** The most failed branches that the view of one step lists. */
 const FAILURES_MAX = 20;
 
 export const GRAPH_STEPS: StepReader = {
@@ -46,6 +49,7 @@ export const GRAPH_STEPS: StepReader = {
       branches: branches.map(branchesOf),
       timers: waits.map(({ step, due_at: dueAt }) => ({ step, dueAt })),
     });
+    // No job or child run has the output of a wait. If that output was too large for the state, the view shows only its size.
     const inRows = program.steps.flatMap((one, step) =>
       state.hasRows &&
       isOutputKept(one) &&
@@ -71,6 +75,7 @@ export const GRAPH_STEPS: StepReader = {
     const position = positionOf(list, cursor);
     const entries = await read(reads, () => runs.runHistory(reads, run.id, RUN_HISTORY_MAX));
     const executions = executionsOf(program, step, entries);
+    // Other kinds of steps have no jobs or child runs, so only the run's history lists their executions.
     if (!["job", "run", "each"].includes(program.steps[step]?.action.kind ?? "")) {
       const first = Number(position ?? 0);
       return page(list, [...executions.values()].slice(first), limit, () => String(first + limit));
@@ -91,7 +96,7 @@ export const GRAPH_STEPS: StepReader = {
     return { ...found, items };
   },
 
-  // A block that fails with a step in it has no entry of its own.
+  // A block fails whenever a step in it fails. It gets no entry, so that each failure is listed once.
   async incidents(db, { row: run, program }, count) {
     const changes = (await runIncidents(db, run.id, count))
       .toReversed()
@@ -180,7 +185,10 @@ function branchesOf(row: runs.StepBranchesRow): StepBranches {
   return { step, started, running, failed, failures };
 }
 
-/** The outputs of an `each` stay with its items: together they can exceed any message. */
+/**
+ * The output of a succeeded step, from the run's state, its value row, its job or its child run. An `each` has none here: together, the
+ * outputs of its items can exceed the size of any response.
+ */
 async function outputOf(
   db: Db,
   row: runs.RunFullRow,
@@ -195,7 +203,7 @@ async function outputOf(
   return childId && ((await runEndRead(db, [childId]))[0]?.output ?? undefined);
 }
 
-/** Whether the step has been asked anew since the link was made. */
+/** Whether the step has made a new request since the link was made. A stale link would approve something that its holder has not seen. */
 async function isStale(
   db: Db,
   { executions, generation, expiresMs }: Approval,
@@ -204,7 +212,8 @@ async function isStale(
 ): Promise<boolean> {
   if (isLinkVoid(row.state, number, executions)) return true;
   if (generation !== undefined) return generation !== row.generation;
-  // Servers of 0.1.0 counted neither in links nor in runs. Only the time tells.
+  // A link without a generation comes from a server of 0.1.0, which recorded no resets in the run's state either. So the history is
+  // searched for a restart, a reset of the step, or a new iteration of a loop around it, after the time when the link was made.
   const issuedMs = expiresMs - APPROVAL_LINK_MS;
   if (row.generation > 1 && issuedMs < row.started_ms) return true;
   const { end } = graphOf(program);
@@ -217,5 +226,6 @@ async function isStale(
         ? state === "pending"
         : iteration > 1 && step < number && number < (end[step] ?? 0),
     );
+  // A history that was cut off may hide such a change, so the link counts as stale.
   return isReset || history.length === RUN_HISTORY_MAX;
 }

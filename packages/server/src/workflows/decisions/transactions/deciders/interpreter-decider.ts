@@ -1,4 +1,7 @@
-/** Lets the interpreter decide about one locked run. */
+/**
+ * The decider of interpreted runs, which are Conductor's executions. It gives the interpreter the run's journal and a `LockedRunHost`, and
+ * turns what the interpreter has done into the writes that all runs share.
+ */
 import assert from "node:assert/strict";
 
 import { begin } from "../../../graphs/domain/begin.ts";
@@ -30,8 +33,9 @@ export const INTERPRETER_DECIDER: Decider = {
   reopensParent: () => true,
   breakOff: async () => undefined,
 
-  async decide(tx, dependencies, { row, program }, happenings, budget) {
+  async decide(tx, dependencies, { row, program }, events, budget) {
     assert(dependencies.interpreter !== undefined);
+    // Removes FOR_OLD_SERVERS again. Otherwise this server too would treat the run as failing.
     const { ending: _ending, isClosing: _isClosing, ...stored } = readState(row.state, program);
     const state: RunState = { ...stored, isStarted: hasStarted(stored) };
     const journal = await dependencies.journals.take(tx, row);
@@ -44,16 +48,18 @@ export const INTERPRETER_DECIDER: Decider = {
     const timers: StartedTimer[] = [];
     const { started_ms: startedMs, now_ms: nowMs, is_waiting: isWaiting } = row;
     const facts = { startedMs, nowMs, isWaiting, isPaused: row.is_paused };
-    const applying = happenings.filter(
-      (happening) => state.isStarted === true || begin({ state, facts, timers }, happening),
+    // `begin` starts the run if it is due, and filters out the events that do not apply to a run that has not started.
+    const applying = events.filter(
+      (event) => state.isStarted === true || begin({ state, facts, timers }, event),
     );
     const end: RunEnd | undefined = await dependencies.interpreter.decide(
       host,
       applying.map(withoutOpaque),
     );
     budget.ms = untilMs - performance.now();
-    // A run that was ended without its interpreter has lost its timers.
-    const isRevived = happenings.some(({ kind }) => kind === "retried" || kind === "continued");
+    // `journal.wakeMs` says that a timer is set already. A reopened run has lost its timers, even if it was ended without its interpreter
+    // and still has that field. If the field were trusted, the run's timeouts would never fire.
+    const isRevived = events.some(({ kind }) => kind === "retried" || kind === "continued");
     const setMs = isRevived ? undefined : row.state.journal?.wakeMs;
     const wakeMs = end === undefined ? host.setTimer(setMs) : undefined;
     const written = { runId: row.id, ...journal.takeChanges() };

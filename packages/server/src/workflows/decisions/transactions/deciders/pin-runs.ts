@@ -1,4 +1,7 @@
-/** Pins the locked run of a function to the code version of the worker that sends its first records. */
+/**
+ * Pins the locked run of a function to the code version of the worker that sends its first records. From then on only workers with that
+ * version run it, so a deployment cannot replay its history with other code.
+ */
 import type { Transaction } from "../../../../db/transaction.ts";
 import {
   splitCodeVersions,
@@ -14,7 +17,10 @@ import { jobLeased, runPinSet } from "../../../functions/store/run-pin.ts";
 import type { RunRow } from "../../../runs/store/run.ts";
 import type { RunDependencies } from "../../../runs/transactions/run-dependencies.ts";
 
-/** For a checkpoint with records, whose job is locked. That job changes its lane too: its next attempt must have the same version. */
+/**
+ * Pins a run at a checkpoint with records, whose job is locked. That job moves to a lane that requires the version. Otherwise, if its
+ * worker were lost, its next attempt could run on another version.
+ */
 export async function pinToWorker(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -42,7 +48,7 @@ export async function pinToWorker(
   await jobLaneSet(tx.unawaited(), { jobId, attempt }, lane.id);
 }
 
-/** Writes what follows from a decision about the pin. */
+/** Stores a changed pin in the run's row, and records a move to another version in the run's history. */
 export async function writePin(
   tx: Transaction,
   row: RunRow,

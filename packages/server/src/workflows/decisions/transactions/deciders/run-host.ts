@@ -1,4 +1,7 @@
-/** What an interpreter can read and do while it decides about one locked run. */
+/**
+ * The `RunHost` through which an interpreter reads and acts during one decision about a locked run. Reads go to the decision's transaction.
+ * Most actions are only collected: the interpreter's decider hands the jobs, children and timers to `writeRuns` afterwards.
+ */
 import { newJobId } from "../../../../base/job-id.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../../../base/limits.ts";
 import type { Transaction } from "../../../../db/transaction.ts";
@@ -33,11 +36,11 @@ import { startChildren } from "../child-runs.ts";
 import type { Children, RunDependencies } from "../../../runs/transactions/run-dependencies.ts";
 import { hasTranslatedParent } from "./translated-parent.ts";
 
-/** Of the large payloads that one decision reads. */
+/** The most bytes of large payloads that one decision may read. It bounds the server's memory. */
 const READ_BYTES_MAX = 4 * RUN_GATHERED_BYTES_MAX;
 
 const stepNumbers = new WeakMap<Program, ReadonlyMap<string, number>>();
-/** Definitions that this server does not know yet, as far as a transaction has looked for them. */
+/** Task definitions that a transaction has read from the database, because this server's cache did not have them. */
 const lookups = new WeakMap<Transaction, Map<string, TaskDefinition | undefined>>();
 
 export interface HostedRun {
@@ -63,7 +66,7 @@ export class LockedRunHost implements RunHost {
   readonly children: Children = { started: [], adopted: [], timers: [] };
   readonly changes: StepChange[] = [];
   readonly steps: StepStates;
-  /** The earliest time that was asked for. */
+  /** The earliest time that the interpreter has passed to `wakeAt` in this decision. */
   wakeMs = Number.POSITIVE_INFINITY;
 
   readonly #tx: Transaction;
@@ -105,7 +108,7 @@ export class LockedRunHost implements RunHost {
     return this.#dependencies.epoch;
   }
 
-  /** With what `replaceStart` has changed. */
+  /** The run's row, with the input and correlation id that `replaceStart` has set. */
   get row(): RunRow {
     return this.#row;
   }
@@ -130,6 +133,8 @@ export class LockedRunHost implements RunHost {
     const { namespace_id: namespaceId } = this.#row;
     const known = this.#dependencies.knownTask(namespaceId, name);
     if (known !== undefined) return known;
+    // The cache can lag behind a definition that was just registered on another server. The task would then run without its retries and
+    // timeouts, so the database is asked too.
     const found = lookups.get(this.#tx) ?? new Map<string, TaskDefinition | undefined>();
     lookups.set(this.#tx, found);
     const key = `${namespaceId} ${name}`;
@@ -189,35 +194,37 @@ export class LockedRunHost implements RunHost {
     this.run = { ...this.run, correlationId };
   }
 
-  startJob(place: WorkAddress | undefined, job: JobTarget, delayMs?: number): string {
+  startJob(address: WorkAddress | undefined, job: JobTarget, delayMs?: number): string {
     const id = newJobId(this.nowMs);
     this.jobsToInsert.set(id, {
       id,
       namespaceId: this.#row.namespace_id,
-      owner: place && { kind: "run", id: this.run.id, ...this.#packed(place) },
+      owner: address && { kind: "run", id: this.run.id, ...this.#packed(address) },
       spec: { ...job, delayMs, traceParent: this.state.traceParent },
     });
     return id;
   }
 
   cancelJob(id: string): void {
+    // A job of this same decision has no row yet, so it is simply not inserted.
     if (!this.jobsToInsert.delete(id)) this.jobsToCancel.push(id);
   }
 
-  async startRun(place: WorkAddress, run: ChildStart): ReturnType<RunHost["startRun"]> {
+  async startRun(address: WorkAddress, run: ChildStart): ReturnType<RunHost["startRun"]> {
     const { started } = this.children;
     const count = started.length;
-    const [end] = await this.#startChild({ ...run, ...this.#packed(place) });
+    const [end] = await this.#startChild({ ...run, ...this.#packed(address) });
     const child = started[count];
     if (child !== undefined) return { id: child.id, version: child.workflowVersion };
     return end?.error ?? { code: "internal", message: "The workflow did not start." };
   }
 
-  async continueRun(place: WorkAddress, childId: string): Promise<Ended | undefined> {
+  async continueRun(address: WorkAddress, childId: string): Promise<Ended | undefined> {
     const earlier = { childId, order: "continued", isRequired: true } as const;
-    const run = { ...this.#packed(place), workflow: { programHash: "" }, input: "{}", earlier };
+    // With a required earlier child, no new run can start, so the workflow and the input are placeholders.
+    const run = { ...this.#packed(address), workflow: { programHash: "" }, input: "{}", earlier };
     const [end] = await this.#startChild(run);
-    // The end of its parent may not have reached it yet.
+    // When the parent ended, it sent the child a cancel. If that timer has not fired yet, it would stop the child that is being continued.
     if (end === undefined) await timerDeleteCancels(this.#tx, childId);
     return end;
   }
@@ -240,7 +247,12 @@ export class LockedRunHost implements RunHost {
     this.changes.push({ step, state, execution: entry });
   }
 
-  /** Adds the timer of `wakeAt`, unless an earlier one is set. @returns when the run is woken next */
+  /**
+   * Adds a timer for the time of `wakeAt`, unless an existing timer fires no later.
+   *
+   * @param setMs the time of the timer that an earlier decision has set; it has fired if it is not in the future
+   * @returns when the run is woken next
+   */
   setTimer(setMs = Number.POSITIVE_INFINITY): number | undefined {
     const pendingMs = setMs > this.nowMs ? setMs : Number.POSITIVE_INFINITY;
     if (this.wakeMs >= pendingMs) return Number.isFinite(pendingMs) ? pendingMs : undefined;
@@ -253,6 +265,7 @@ export class LockedRunHost implements RunHost {
     return startChildren(this.#tx, this.#dependencies, this.#row, [run], this.children);
   }
 
+  /** The step address as jobs and child runs store it. The number of the entry serves as the execution, so an end finds its entry. */
   #packed({ entry, step, branch }: WorkAddress): { step: number; branch: number | undefined } {
     return { step: packStep({ step: this.#stepNumber(step) ?? 0, execution: entry }), branch };
   }
