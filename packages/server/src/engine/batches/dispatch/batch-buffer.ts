@@ -1,8 +1,12 @@
 /**
- * The first ready jobs of a lane, grouped as one group of workers has declared. It is only a cache: the lease checks the version of each
- * row. Keys are not stored with jobs, because workers can declare different ones at the same time.
+ * The first ready jobs of a lane, grouped into batches as one group of workers has declared. It decides which batches are due.
  *
- * It reads a window of the lane's index, and the input of each job once. The window grows while its first batch is not full.
+ * Batch keys are not stored with jobs, because workers can declare different keys at the same time. So the server must read the jobs to
+ * group them. It reads a window from the head of the ready index, and the input of each job only once. The window grows while its first
+ * batch is not full, because more jobs with that key may be further back.
+ *
+ * The buffer is only a cache, and locks nothing. The lease checks the version of each row, so an outdated buffer cannot start a job twice
+ * or in the wrong batch.
  */
 import { storedBytesOf } from "@baton/sdk/internal";
 
@@ -18,15 +22,20 @@ import type { LeasedItems } from "../transactions/lease-items.ts";
 import { withinBytes } from "../../limits/transactions/permits.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 
-/** A lease ends with the batch that reaches it. If one filled all slots, the database and the workers would only work in turns. */
+/**
+ * One lease takes no further batch once it has this many items. If a single lease filled all slots, the database would idle while the
+ * workers run, and the workers while the database leases.
+ */
 export const LEASE_ITEMS_MAX = 300;
-/** Jobs in the window. It begins with room for ten batches, within the first two bounds. */
+/** Bounds of the window, in jobs. It begins with room for ten batches, between `WINDOW_MIN` and `FIRST_WINDOW_MAX`. */
 const WINDOW_MIN = 200;
 const FIRST_WINDOW_MAX = 2_000;
 const WINDOW_MAX = 20_000;
-/** After a read of more than WINDOW_MIN jobs, so that steady submits do not cause one each. */
+/**
+ * After a read of more than `WINDOW_MIN` jobs, the next read waits this long for each job. Otherwise each submit would cause a large read.
+ */
 const REST_MS_PER_JOB = 0.02;
-/** Before a job that another transaction had locked is tried again. */
+/** How long a job is left out after it was found locked or changed. */
 const MISSED_MS = 100;
 
 export class BatchBuffer {
@@ -40,15 +49,20 @@ export class BatchBuffer {
   /** In the order of the lane. */
   #items = new Map<string, Item>();
   #batches: readonly FormedBatch[] = [];
-  /** Left out until #missedUntilMs. */
+  /** Jobs that were found locked or changed. They are left out until `#missedUntilMs`, so that the other jobs form batches without them. */
   readonly #missedIds = new Set<string>();
   #missedUntilMs = Infinity;
-  /** Of the last read. `part`: a larger window would show more. `most`: the lane has more than can be read. */
+  /**
+   * How much of the lane the last read has seen. `part`: a larger window would show more. `most`: the lane has more jobs, or more bytes of
+   * new input, than one read may take.
+   */
   #seen: "all" | "part" | "most" = "all";
+  /** How many items the buffer had after the last read. */
   #seenCount = 0;
+  /** The lane's `wakeUps` at the last read. If the lane has another number, jobs may have been queued since. */
   #seenWakeUps = -1;
   #restsUntilMs = -Infinity;
-  /** When a limit last held back a job that was due. Such jobs do not wait again when they return. */
+  /** When a limit last parked a job of a due batch. Jobs from before that time do not wait for a full batch again when they are woken. */
   #blockedAtMs = -Infinity;
 
   constructor(db: Db, lane: Lane, declared: TaskBatch, now: () => number) {
@@ -76,14 +90,15 @@ export class BatchBuffer {
     );
   }
 
+  /** When the lane should be read again. Infinity: not until a job is queued. */
   get #readAtMs(): number {
     const isStale = this.#seenWakeUps !== this.#lane.wakeUps;
     return Math.max(this.#restsUntilMs, isStale ? -Infinity : this.#missedUntilMs);
   }
 
-  /** Batches that should start now, as many as one statement leases. */
+  /** Returns the batches that should start now, at most `most`, and no more than one lease takes. */
   async due(most: number, choice: JobChoice): Promise<readonly FormedBatch[]> {
-    // What has fitted at the last read may not fit now.
+    // The worker has a deadline. A job that fitted into its remaining time at the last read may no longer fit.
     if (choice.fit) this.invalidate();
     await this.#refresh(choice);
     const nowMs = this.#now();
@@ -91,9 +106,12 @@ export class BatchBuffer {
     let [count, bytes] = [0, 0];
     for (const batch of this.#batches) {
       if (due.length === most || count >= LEASE_ITEMS_MAX || bytes >= BATCH_BYTES_MAX) break;
-      if (this.#isHeld(batch)) continue;
+      if (this.#waitsForOutage(batch)) continue;
+      // Jobs beyond the window may fill this batch. It is decided once it is the first batch, because the window then grows.
       if (!batch.isFull && this.#seen === "part") break;
+      // A batch waits to fill only if the buffer has seen the whole lane. With `most`, the buffer has no room for more jobs, so it starts.
       if (!batch.isFull && this.#seen === "all" && batch.dueAtMs > nowMs) continue;
+      // This batch is a half of a failed one. During an outage, recording its start makes the other halves wait.
       if (batch.patientUntilMs > -Infinity) this.#lane.outage.tried(nowMs);
       due.push(batch);
       count += batch.items.length;
@@ -102,8 +120,9 @@ export class BatchBuffer {
     return due;
   }
 
-  /** Notes what has become of due batches. */
+  /** Removes the jobs that a lease has started, parked or missed. */
   leased(due: readonly FormedBatch[], { batches, goneIds, missedIds }: LeasedItems): void {
+    // Fewer jobs have started than have left the ready index, so a limit has parked some.
     if (batches.flat().length < goneIds.length) this.#blockedAtMs = this.#now();
     for (const id of [...goneIds, ...missedIds]) this.#items.delete(id);
     if (missedIds.length === 0) {
@@ -113,17 +132,18 @@ export class BatchBuffer {
     }
     this.#miss(missedIds);
     this.#batches = formBatches(this.#items.values());
-    // Another server has probably taken the next ones too.
+    // Another server has probably leased the next jobs too. Read the lane again at once, if the window is small enough to make that cheap.
     if (this.#window === this.#firstWindow) this.invalidate();
   }
 
-  /** The next look reads the lane. */
+  /** Makes the next call of {@link due} read the lane. */
   invalidate(): void {
     this.#seenWakeUps = -1;
     this.#restsUntilMs = -Infinity;
   }
 
-  #isHeld({ patientUntilMs }: FormedBatch): boolean {
+  /** Whether a half of a failed batch must wait, because the lane seems to have an outage. See `Outage`. */
+  #waitsForOutage({ patientUntilMs }: FormedBatch): boolean {
     return this.#lane.outage.nextAtMs(patientUntilMs) > this.#now();
   }
 
@@ -134,8 +154,10 @@ export class BatchBuffer {
 
   async #refresh(choice: JobChoice): Promise<void> {
     const isShort = (): boolean =>
-      this.#batches.find((batch) => !this.#isHeld(batch))?.isFull !== true;
+      this.#batches.find((batch) => !this.#waitsForOutage(batch))?.isFull !== true;
     const mayHaveMore = this.#seen !== "all" || this.#readAtMs < Infinity;
+    // More than half of the buffered jobs are gone, and the rest do not fill the first batch. Read even during the rest after a large read,
+    // or a backlog would start in batches that are not full.
     const isUsedUp = mayHaveMore && isShort() && 2 * this.#items.size < this.#seenCount;
     if (isUsedUp || this.#now() >= this.#readAtMs) await this.#read(choice);
     while (this.#seen === "part" && isShort()) {
@@ -145,6 +167,7 @@ export class BatchBuffer {
   }
 
   async #read(choice: JobChoice): Promise<void> {
+    // `wakeUps` is taken before the read, so a job that is queued during the read causes another one.
     const [startMs, { id: laneId, wakeUps }] = [this.#now(), this.#lane];
     if (startMs >= this.#missedUntilMs) {
       this.#missedIds.clear();
@@ -166,9 +189,11 @@ export class BatchBuffer {
     const firstUnread = unknown[ids.length];
     this.#items = new Map();
     for (const head of heads) {
+      // The read of inputs has reached its size bound here. Stop, so that known jobs further back do not overtake the unread ones.
       if (head === firstUnread) break;
       const item = known.get(head.id);
       if (item?.version === head.version) this.#items.set(head.id, item);
+      // The job has changed or ended between the two reads.
       else this.#miss([head.id]);
     }
     this.#batches = formBatches(this.#items.values());
@@ -178,6 +203,7 @@ export class BatchBuffer {
     if (firstUnread !== undefined || all.length === WINDOW_MAX) this.#seen = "most";
     else this.#seen = all.length === this.#window ? "part" : "all";
     if (this.#seen !== "all") return;
+    // The whole lane fits into the window, so a window that has grown can shrink again.
     this.#window = Math.min(this.#window, Math.max(this.#firstWindow, 2 * all.length));
   }
 
@@ -187,7 +213,8 @@ export class BatchBuffer {
     const { queue, task } = this.#lane;
     const input = row.input ?? "null";
     const sinceMs = nowMs - Math.max(0, row.age_ms);
-    // Measured from the start: after a slow answer, a job that has waited for its limit would seem new, and wait for a full batch again.
+    // The age is subtracted from the start of the read. Measured from its end, after a slow answer, a job that a limit had parked would
+    // seem new, and would wait for a full batch again.
     const isNew = startMs - Math.max(0, row.age_ms) > this.#blockedAtMs;
     const expiresAtMs = nowMs + (row.expires_in_ms ?? Infinity);
     const spec = { task, input, tags: row.tags ?? undefined };
@@ -199,6 +226,8 @@ export class BatchBuffer {
       bytes: row.input_bytes + storedBytesOf(input),
       turn: row.turn ?? undefined,
       patientUntilMs: row.size_max === null ? undefined : (sinceMs + expiresAtMs) / 2,
+      // A new job waits `waitMs` for its batch to fill. An item of a failed batch, which has a `size_max`, does not wait. No job waits more
+      // than half of the time until it expires, and an update of its row never extends its wait.
       dueAtMs: Math.min(
         sinceMs + (row.size_max === null && isNew ? waitMs : 0),
         (sinceMs + expiresAtMs) / 2,

@@ -1,4 +1,10 @@
-/** Leases the jobs of batch tasks, one batch for each reserved slot. A lane whose batches only wait to fill counts as empty. */
+/**
+ * Leases the jobs of batch tasks, one batch for each reserved slot, and delivers them.
+ *
+ * Usually a `BatchBuffer` forms the batches, and `leaseItems` leases them. A long backlog without a batch key and without limits takes a
+ * fast path of one statement. A lane whose batches are only waiting to fill is marked as empty, so that the leaser does not poll it in a
+ * loop. A timer wakes the lane when its first batch is due.
+ */
 import type { Among } from "../../../db/among.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
 import { fullBatchesLease } from "../store/full-batches.ts";
@@ -22,8 +28,8 @@ type Batches = readonly (readonly LeaseRow[])[];
 
 export class BatchLeaser {
   readonly #options: BatchLeaserOptions;
-  /** Each group of workers has declarations of its own, so its lines go with it. */
-  readonly #lines = new WeakMap<TaskBatch, Map<Lane, BatchBuffer>>();
+  /** The buffers for each declaration. Each group of workers has its own declarations, so its buffers are collected with the group. */
+  readonly #buffers = new WeakMap<TaskBatch, Map<Lane, BatchBuffer>>();
   readonly #timers = new Map<Lane, { readonly atMs: number; readonly timer: NodeJS.Timeout }>();
 
   constructor(options: BatchLeaserOptions) {
@@ -37,17 +43,20 @@ export class BatchLeaser {
     slots: readonly ReservedSlot[],
     among: Among | undefined,
   ): Promise<number> {
-    const line = this.#lineOf(lane, declared);
-    const isPlain = line.isLong && declared.key === undefined && !lane.isLimited;
+    const buffer = this.#bufferOf(lane, declared);
+    // Only an optimisation: in a long lane without keys and limits, any jobs can share a batch, so no input needs to be read.
+    const isPlain = buffer.isLong && declared.key === undefined && !lane.isLimited;
     const workerIds = slots.map(({ session }) => session.id);
     const choice = { among, fit: slots[0]?.session.deadline?.fit([lane]) };
     let batches: Batches;
     try {
       batches = isPlain ? await this.#leaseFull(lane, declared, workerIds, choice) : [];
-      if (batches[0]?.length) line.invalidate();
-      else batches = await this.#leaseDue(lane, declared, line, workerIds, choice);
+      // The fast path has leased jobs that the buffer still lists. If it has leased none, the buffer decides.
+      if (batches[0]?.length) buffer.invalidate();
+      else batches = await this.#leaseDue(lane, declared, buffer, workerIds, choice);
     } catch (error) {
-      line.invalidate();
+      // It is unknown whether the lease has committed, so the buffer may be outdated.
+      buffer.invalidate();
       throw error;
     }
     slots.forEach((slot, index) =>
@@ -87,19 +96,20 @@ export class BatchLeaser {
   async #leaseDue(
     lane: Lane,
     declared: TaskBatch,
-    line: BatchBuffer,
+    buffer: BatchBuffer,
     workerIds: readonly number[],
     choice: JobChoice,
   ): Promise<Batches> {
+    // Taken before the read, so that `markEmpty` does nothing if a job is queued meanwhile.
     const { wakeUps } = lane;
-    const due = await line.due(workerIds.length, choice);
+    const due = await buffer.due(workerIds.length, choice);
     if (due.length === 0) {
       lane.markEmpty(wakeUps);
-      this.#wakeAt(lane, line.nextAtMs);
+      this.#wakeAt(lane, buffer.nextAtMs);
       return [];
     }
     const leased = await leaseItems(this.#options.db, lane, declared, due, workerIds);
-    line.leased(due, leased);
+    buffer.leased(due, leased);
     this.#options.announce(leased.effects);
     return leased.batches;
   }
@@ -108,18 +118,20 @@ export class BatchLeaser {
     const { session, reconcileCount } = slot;
     release(slot);
     if (items.length === 0) return;
+    // The jobs are leased to the worker in any case. If its session has closed or was reconciled since the slot was reserved, they are left
+    // to a reconciliation, which delivers what the database has leased to the worker.
     const isCurrent =
       session.isReady && !session.isClosed && reconcileCount === session.reconcileCount;
     if (isCurrent) this.#options.workers.send(session, items);
     else this.#options.workers.reconcile(session.id);
   }
 
-  #lineOf(lane: Lane, declared: TaskBatch): BatchBuffer {
+  #bufferOf(lane: Lane, declared: TaskBatch): BatchBuffer {
     const { db, now } = this.#options;
-    const lines = this.#lines.get(declared) ?? new Map<Lane, BatchBuffer>();
-    const line = lines.get(lane) ?? new BatchBuffer(db, lane, declared, now);
-    this.#lines.set(declared, lines.set(lane, line));
-    return line;
+    const buffers = this.#buffers.get(declared) ?? new Map<Lane, BatchBuffer>();
+    const buffer = buffers.get(lane) ?? new BatchBuffer(db, lane, declared, now);
+    this.#buffers.set(declared, buffers.set(lane, buffer));
+    return buffer;
   }
 
   #wakeAt(lane: Lane, atMs: number): void {

@@ -1,27 +1,30 @@
-/** Decides which ready jobs share a batch. */
+/**
+ * Groups ready jobs into batches. Jobs share a batch only if they have the same batch key and the same maximum size, and fit into one
+ * message together. The maximum size is lower for the items of a failed batch, so those are not mixed with new jobs.
+ */
 import { hash } from "node:crypto";
 
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { OPAQUE_KEY, textOf } from "../../limits/domain/job-limit.ts";
 
-/** Of the inputs of one batch, stored values included. A batch must fit into one message. */
+/** The maximum size of all inputs of one batch, stored values included. A batch must fit into one message. */
 export const INPUT_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface Item {
   readonly id: string;
-  /** Of its row. Debouncing can change the input of a queued job, and so its key. */
+  /** The version of the job's row. Debouncing can change the input of a queued job, and so its key. */
   readonly version: string;
-  /** Undefined: it has none that the server can read. */
+  /** The batch key. Undefined: the job has none that the server can read, so it runs alone. */
   readonly key: string | undefined;
   /** The largest batch that it may be in. */
   readonly sizeMax: number;
   readonly bytes: number;
-  /** Of an ordered key whose jobs can share a batch. The position is a bigint. */
+  /** The job's ticket in an ordered key whose limit counts batches. The position is a bigint, as text. */
   readonly turn?: { readonly key: string; readonly position: string } | undefined;
-  /** Of an item of a batch that has failed: until when it can wait for the end of an outage. */
+  /** Only for an item of a failed batch: the latest time until which it can wait for the end of an outage. */
   readonly patientUntilMs?: number | undefined;
-  /** When it has waited enough, by the monotonic clock. */
+  /** When the job stops waiting for its batch to fill, by the monotonic clock. */
   readonly dueAtMs: number;
 }
 
@@ -30,11 +33,11 @@ export interface FormedBatch {
   bytes: number;
   isFull: boolean;
   dueAtMs: number;
-  /** The least of its items. */
+  /** The earliest `patientUntilMs` of its items. Minus infinity if the batch has a new job, because new jobs do not wait for an outage. */
   patientUntilMs: number;
 }
 
-/** The key of a job, of bounded length. */
+/** The batch key of a job. A long key is hashed to bound the memory, and the prefixes keep a hash from matching a short key. */
 export function keyOf(template: string, context: ExpressionContext): string | undefined {
   const key = textOf(template, context);
   if (key === undefined || key === OPAQUE_KEY) return undefined;
@@ -45,7 +48,7 @@ export function keyOf(template: string, context: ExpressionContext): string | un
 export function formBatches(items: Iterable<Item>): readonly FormedBatch[] {
   const batches: FormedBatch[] = [];
   const latest = new Map<string, FormedBatch>();
-  for (const item of inTurns([...items])) {
+  for (const item of inTicketOrder([...items])) {
     const isAlone = item.key === undefined || item.bytes >= INPUT_BYTES_MAX;
     const kind = isAlone ? "" : `${item.sizeMax} ${item.key}`;
     let batch = latest.get(kind);
@@ -64,11 +67,14 @@ export function formBatches(items: Iterable<Item>): readonly FormedBatch[] {
   return batches;
 }
 
-/** Retries and priorities shuffle the jobs of an ordered key in their lane. A batch that lacked one could not take those behind it. */
-function inTurns(items: readonly Item[]): readonly Item[] {
-  if (items.every(({ turn }) => turn === undefined)) return items;
-  const positionOf = ({ turn }: Item): bigint => BigInt(turn?.position ?? 0);
-  return [...Map.groupBy(items, ({ id, turn }) => turn?.key ?? id).values()].flatMap((own) =>
+/**
+ * Sorts the jobs of each ordered key by their tickets. Retries and priorities can give them another order in the lane. An item starts only
+ * behind its predecessor in the same batch, so a batch in the lane's order would lose all items behind the first gap.
+ */
+function inTicketOrder(items: readonly Item[]): readonly Item[] {
+  if (items.every(({ turn: ticket }) => ticket === undefined)) return items;
+  const positionOf = ({ turn: ticket }: Item): bigint => BigInt(ticket?.position ?? 0);
+  return [...Map.groupBy(items, ({ id, turn: ticket }) => ticket?.key ?? id).values()].flatMap((own) =>
     own.sort((a, b) => Number(positionOf(a) - positionOf(b))),
   );
 }

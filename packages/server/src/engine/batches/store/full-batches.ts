@@ -1,4 +1,4 @@
-/** The short way for a backlog without keys and limits: one statement cuts it into full batches. */
+/** The fast path for a backlog without batch keys and limits: one statement cuts the first ready jobs into full batches, and leases them. */
 import { OPAQUE_MARKER } from "@baton/sdk/internal";
 
 import { bigintArray, textArray } from "../../../db/array-parameter.ts";
@@ -17,7 +17,10 @@ import { leaseTransition } from "../../lease/store/lease-transition.ts";
 import { membershipText } from "../../jobs/store/batch-membership.ts";
 
 /**
- * Leases the first jobs of a lane. It leases none if one of them needs a closer look: its batch was halved, or its input is large.
+ * Leases the first jobs of a lane, in full batches only.
+ *
+ * It leases nothing if one of the jobs needs the rules of `formBatches`: the job's batch was halved, or its input is large or refers to a
+ * stored value. Otherwise a bad item would return to a full batch, or a batch could exceed the size of a message.
  *
  * @returns for each of the wanted batches its jobs in order: `size` of them, or none
  */
@@ -28,11 +31,11 @@ export async function fullBatchesLease(
   wanted: readonly { readonly id: string; readonly workerId: number }[],
 ): Promise<readonly (readonly LeaseRow[])[]> {
   const most = size * wanted.length;
-  const shares = [{ ...lane, most }];
+  const quotas = [{ ...lane, most }];
   const batches = wanted.map(({ id }) => ({ id, size }));
   const rows = await db.query<LeaseRow & { readonly number: number }>(
     sql`
-    with ${openLane(shares)},
+    with ${openLane(quotas)},
     candidate as materialized (
       select ready.id, ready.place, ready.is_plain,
              (row_number() over (order by - ready.priority, ready.queue_position) - 1) / ${size}::integer + 1 as number
@@ -42,7 +45,7 @@ export async function fullBatchesLease(
                       job.options->'batchSizeMax' is null and octet_length(job.input) <= ${Math.floor(INPUT_BYTES_MAX / most)}
                         and strpos(job.input, ${OPAQUE_MARKER}) = 0 as is_plain
                  from baton.job
-                where ${isReadyIn(shares)}
+                where ${isReadyIn(quotas)}
                 order by - job.priority, job.queue_position
                 limit open_lane.most
                   for update skip locked
@@ -59,7 +62,7 @@ export async function fullBatchesLease(
       rows: sql`from assigned where job.ctid = assigned.place and job.ctid = any(array(select place from assigned))`,
     })}
     select leased.*, number::integer from leased join assigned using (id)`,
-    nameFor(shares, "full_batches_lease"),
+    nameFor(quotas, "full_batches_lease"),
   );
   const byNumber = Map.groupBy(rows.toSorted(byPosition), ({ number }) => number);
   return batches.map((batch, index) =>

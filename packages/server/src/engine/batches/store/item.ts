@@ -1,4 +1,7 @@
-/** Statements that find and lock the items of batches. */
+/**
+ * Statements that find and lock the items of batches. The buffer lists the ready jobs with {@link itemsReady}, and reads the details of new
+ * or changed ones with {@link itemsGet}. Neither locks, so the lease compares the versions that {@link itemsLock} returns.
+ */
 import { OPAQUE_MARKER } from "@baton/sdk/internal";
 
 import { uuidArray } from "../../../db/array-parameter.ts";
@@ -19,21 +22,21 @@ export interface ItemHead {
 const headColumns = sql`job.id, job.xmin::text as version, octet_length(job.input) as input_bytes`;
 
 /** The first ready jobs of a lane, in their order. Locks nothing. */
-export function itemsReady(db: Db, share: LaneQuota): Promise<readonly ItemHead[]> {
+export function itemsReady(db: Db, quota: LaneQuota): Promise<readonly ItemHead[]> {
   return db.query(
     sql`
-    with ${openLane([share])}
+    with ${openLane([quota])}
     select ready.id, ready.version, ready.input_bytes
       from open_lane
      cross join lateral (
              select ${headColumns}, job.priority, job.queue_position
                from baton.job
-              where ${isReadyIn([share])}
+              where ${isReadyIn([quota])}
               order by - job.priority, job.queue_position
               limit open_lane.most
            ) as ready
      order by - ready.priority, ready.queue_position`,
-    nameFor([share], "items_ready"),
+    nameFor([quota], "items_ready"),
   );
 }
 
@@ -41,14 +44,16 @@ export interface ItemRow extends ItemHead {
   /** JSON, if it was asked for or may refer to stored values. */
   readonly input: string | null;
   readonly tags: readonly string[] | null;
+  /** The largest batch that the job may be in, after a batch with it has failed. Otherwise null. */
   readonly size_max: number | null;
+  /** The job's ticket, if an ordered limit of the job counts batches. */
   readonly turn: Item["turn"] | null;
-  /** Since it is due. */
+  /** Milliseconds since the job became due. */
   readonly age_ms: number;
   readonly expires_in_ms: number | null;
 }
 
-/** What decides the batches of these jobs. */
+/** Reads what `formBatches` needs to know of these jobs. @param withInput whether the batch key refers to the input */
 export function itemsGet(
   db: Db,
   ids: readonly string[],
@@ -67,7 +72,10 @@ export function itemsGet(
   );
 }
 
-/** Locks those of these jobs that can start, and that no other transaction has locked. */
+/**
+ * Locks those of these jobs that can still start: they are queued, have not expired, and their lane is not paused. It skips jobs that
+ * another transaction has locked.
+ */
 export function itemsLock(
   tx: Db,
   laneId: number,

@@ -1,4 +1,9 @@
-/** Leases batches that were formed without locks, as far as their jobs are unchanged and their limits allow. */
+/**
+ * The transaction that leases batches.
+ *
+ * The batches were formed without locks. So it locks their jobs, and leaves out each batch in which a job has changed. It then locks the
+ * keys of their limits. A limit can cut a batch: the items that get permits start, and the others are parked.
+ */
 import { randomBytes } from "node:crypto";
 
 import type { Database, Db } from "../../../db/db.ts";
@@ -20,9 +25,9 @@ import { awaitsNewLimits, lockKeys } from "../../limits/transactions/permits.ts"
 export interface LeasedItems {
   /** For each batch its jobs that have started, in order. */
   readonly batches: readonly (readonly LeaseRow[])[];
-  /** Jobs that have started, or now wait for a limit. */
+  /** Jobs that have left the ready index: they have started, or a limit has parked them. */
   readonly goneIds: readonly string[];
-  /** Jobs that are changed or locked. Nothing of their batches has started. */
+  /** Jobs that have changed, or that another transaction has locked. No item of their batches has started. */
   readonly missedIds: readonly string[];
   readonly effects: Effects;
 }
@@ -52,6 +57,7 @@ export function leaseItems(
     database.transaction(async (tx) => {
       const { ready, missedIds } = await lock(tx, lane.id, batches, workerIds);
       const keys = await lockKeys(tx, lane.isLimited ? ready : []);
+      // A deployment has replaced a limit of these jobs. They must not start before they have their new permits.
       if (await awaitsNewLimits(tx, ready, keys))
         return {
           batches: batches.map(() => []),
@@ -88,12 +94,14 @@ async function lock(
     const locked: LockedItem[] = [];
     for (const { id, version, key } of items) {
       const row = rows.get(id);
+      // The job is locked elsewhere, or has changed. With another input it may have another key, and would reach the wrong batch.
       if (row?.version !== version) missedIds.push(id);
       else
         locked.push(
           Object.assign(row, { batchId, workerId, lacksKey: key === undefined || undefined }),
         );
     }
+    // A batch with a missed job is left out as a whole. The buffer groups the other jobs again, so no slot goes to a remnant.
     return locked.length === items.length ? locked : [];
   });
   return { ready, missedIds };
@@ -107,19 +115,22 @@ async function startLimited(
 ) {
   const locked = [...found];
   const keys = new Map(locked.map(([name, key]) => [name, forBatches(key, declared)]));
+  // In an ordered key that counts batches, consecutive jobs may start in one batch. Read the order of the tickets under the key's lock.
   const ordered = locked
     .filter(([, { firstId, countsBatches }]) => firstId !== undefined && countsBatches)
     .map(([key]) => ({ key, most: ready.filter(({ permits }) => permits?.[key]).length }));
   for (const { key: name, ids } of ordered.length === 0 ? [] : await ticketQueues(tx, ordered)) {
     const key = keys.get(name);
     const predecessors = new Map(ids.map((id, index) => [id, ids[index - 1]]));
-    // A job that passes a dead one takes no others along.
+    // The two ids differ when the first ticket is a dead job's, and a job of a run may pass it. That job starts without followers, because
+    // the jobs behind it may have no right to pass.
     if (key !== undefined && key.firstId === ids[0]) keys.set(name, { ...key, predecessors });
   }
   const decision = decidePermits(ready, ready.length, keys);
   return Promise.all([start(tx, decision.started, keys), writeDecision(tx, decision, keys)]);
 }
 
+/** Leases the items, and writes their batch into each row, so that any server can count the slot, halve the batch or free its permits. */
 async function start(
   tx: Db,
   items: readonly LockedItem[],
@@ -133,7 +144,7 @@ async function start(
       batch: {
         id: batchId,
         size: own.length,
-        permits: heldTogether(permits, keys),
+        permits: permitsOfBatch(permits, keys),
         lacksKey,
         followsItem:
           Object.keys(permits ?? {}).some(
@@ -151,7 +162,8 @@ async function start(
   return rows.map((row) => Object.assign(row, { batch: batches.get(row.id) }));
 }
 
-function heldTogether(permits: Permits | null, keys: Keys): Permits | undefined {
+/** Those of an item's permits that its batch takes once for all items, because their limits count batches. */
+function permitsOfBatch(permits: Permits | null, keys: Keys): Permits | undefined {
   if (permits === null) return undefined;
   const shared = Object.entries(permits).filter(([key]) => keys.get(key)?.countsBatches === true);
   return shared.length === 0 ? undefined : Object.fromEntries(shared);

@@ -1,4 +1,15 @@
-/** Applies limits to jobs that were submitted before: when the limits change, and when the jobs return to their lines. */
+/**
+ * Applies the current limits to jobs that already exist.
+ *
+ * A job's permits are computed when it is submitted, and stored in its row. So a change of a namespace's limits is followed by a backlog
+ * scan, which reads the unfinished jobs by id and rewrites their permits, lanes and tickets. Its cursor is a row of `baton.limit_change`,
+ * so any server can continue it.
+ *
+ * There are two scans. A server that has not yet learned of the change still submits jobs with the former limits. The second scan begins
+ * when all servers know the change, and covers only the recent jobs.
+ *
+ * The file also updates jobs that a scan cannot reach in time: redriven jobs, jobs whose input changes, and scheduled jobs that become due.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { AppError } from "../../../base/errors.ts";
@@ -28,18 +39,19 @@ import type { Lanes } from "../../queues/dispatch/lanes.ts";
 
 /** Jobs that one transaction looks at. */
 const JOBS_MAX = 1_000;
-/** After this time all servers know of a change, even when they were not told. */
+/** The second scan begins this long after a change. By then all servers have reloaded the limits, even if they missed the announcement. */
 const KNOWN_MS = 35_000;
-/** Between the clocks of servers, which make the ids of jobs. */
+/** The largest expected difference between the clocks of servers. Job ids contain the time of the server that made them. */
 const CLOCKS_MS = 60_000;
+/** A job from an outbox has the id of its entry, which can be this much older than the job. */
 const ENTRY_ID_AGE_MS_MAX = 86_400_000;
 
-/** Transactions that a change of a limit waits for: it holds for this many thousand jobs when the call returns. */
+/** How many transactions of the scan a call waits for. When it returns, the change applies to the oldest `JOBS_MAX` times this many jobs. */
 const AWAITED_MAX = 10;
 
 type Announce = (effects: Effects) => void;
 
-/** One pass: looks at all jobs of namespaces whose limits changed. */
+/** One pass of the background loop: runs all backlog scans that are due, to their ends. */
 export async function applyLimitsOnce(
   db: Database,
   lanes: Lanes,
@@ -50,7 +62,8 @@ export async function applyLimitsOnce(
 }
 
 /**
- * Writes the limits that tasks declare, and applies them to the oldest jobs. A larger backlog stays held until the loop has done the rest.
+ * Writes the limits that tasks declare, and applies them to the oldest jobs. With a larger backlog, the lanes of these tasks stay paused
+ * until the background loop has finished the first scan.
  *
  * @throws AppError invalid_argument, resource_exhausted, unavailable
  */
@@ -68,12 +81,18 @@ export async function defineLimits(
     lanes.limits.define(scope, tasks, { ...defining, announce }),
   );
   announce(effects);
+  // No lane was paused, so no job waits for the scan. The background loop runs it, if one is needed.
   if (effects.isHoldChanged !== true) return;
+  // Let submits that began with the former limits commit first, so that the scan finds their jobs before the lanes resume.
   await sleep(store.PAUSED_MS_MIN);
   await withRetry(db, () => applyLimitsOf(scope.namespaceId, db, lanes, announce));
 }
 
-/** Looks at the oldest jobs of a namespace whose limits have just changed. The next pass looks at the others, unless order depends on all. */
+/**
+ * Runs the beginning of the first scan, for a namespace whose limits have just changed. The background loop does the rest.
+ *
+ * @param isOrdered scans all jobs: a job that has no ticket yet could start out of order after the call has returned
+ */
 export async function applyLimitsOf(
   namespaceId: number,
   db: Database,
@@ -88,11 +107,12 @@ export async function applyLimitsOf(
   }
 }
 
-/** Dead jobs miss the changes of limits, so they get theirs anew when they are redriven. */
+/** Gives redriven jobs the current limits. A backlog scan reads only unfinished jobs, so a dead job still has its former permits. */
 export function limitRedrivenBy(lanes: Lanes): LimitRedriven {
   return async (tx, namespaceId, redriven) => {
     if (redriven.length === 0) return redriven;
-    // A limit that is defined after this read finds the jobs itself.
+    // A scan cannot see these jobs before the commit. With this lock, a change of the limits either has committed, and `load` below reads
+    // it, or waits for the redrive, and its scan finds the jobs.
     await store.limitSearchLock(tx, namespaceId, "redrive");
     await lanes.limits.load(tx);
     if (!lanes.limits.has(namespaceId)) return redriven;
@@ -100,19 +120,20 @@ export function limitRedrivenBy(lanes: Lanes): LimitRedriven {
     const jobs = await withLimits(tx, lanes, await store.jobsLiveById(tx, ids));
     const moved: LimitedJob[] = [];
     for (const job of jobs) {
-      const { queue, task, wants, limits } = job;
+      const { queue, task, wants: selector, limits } = job;
       const isLimited = limits.permits !== undefined;
-      // Throws when there is no room for the lane: the job must not start without its limits.
-      const lane = await lanes.ensure(namespaceId, queue, task, isLimited, wants);
+      // Throws if the namespace cannot have another lane. The redrive then fails, because the job must not start without its limits.
+      const lane = await lanes.ensure(namespaceId, queue, task, isLimited, selector);
       moved.push({ ...job, lane_id: lane.id });
     }
+    // A job that still has its tickets keeps its position. One that was skipped goes behind all other jobs of its keys.
     await apply(tx, lanes, namespaceId, jobs, "last");
-    await placeShared(tx, moved);
+    await takeFairPositions(tx, moved);
     return moved;
   };
 }
 
-/** For a leased job whose input has changed. It keeps the permits that it has taken, so it frees no other job. */
+/** Recomputes the permits of a leased job whose input has changed. The job keeps the permits that it has, so no other job is woken. */
 export async function limitAgain(
   tx: Db,
   lanes: Lanes,
@@ -123,13 +144,14 @@ export async function limitAgain(
   await apply(tx, lanes, namespaceId, await withLimits(tx, lanes, jobs), "created");
 }
 
-/** Queues scheduled jobs that are due. Those in lines that keys share get the next places of their keys. */
+/** Queues the scheduled jobs that are due. Under a fair share, each gets the next position of its key. */
 export function promoteFairly(
   db: Database,
   lanes: Lanes,
   most: number,
   among: Among,
 ): ReturnType<typeof jobPromote> {
+  // Only an optimisation: without any fair share, one statement does it all.
   if (!lanes.limits.hasShares) return jobPromote(db, most, among);
   const mayBeShared = (laneId: number): boolean => {
     const lane = lanes.byId(laneId);
@@ -140,15 +162,15 @@ export function promoteFairly(
       const moved = await jobPromote(tx, most, among);
       const ids = moved.filter((job) => mayBeShared(job.lane_id)).map(({ id }) => id);
       const jobs = ids.length === 0 ? [] : await store.jobsLiveById(tx, ids);
-      // Without permits, a job is in a lane that keys do not share.
+      // A job without permits is in a lane for unlimited jobs, which has no fair share.
       const limited = jobs.filter(({ permits }) => permits !== null);
-      await placeShared(tx, await withLimits(tx, lanes, limited));
+      await takeFairPositions(tx, await withLimits(tx, lanes, limited));
       return moved;
     }),
   );
 }
 
-async function placeShared(tx: Db, queued: readonly LimitedJob[]): Promise<void> {
+async function takeFairPositions(tx: Db, queued: readonly LimitedJob[]): Promise<void> {
   const jobs = queued.map(({ id, lane_id: laneId, limits: { share } }) => ({
     id,
     laneId,
@@ -158,7 +180,7 @@ async function placeShared(tx: Db, queued: readonly LimitedJob[]): Promise<void>
   await takePositions(tx, jobs, states, await findPositions(tx, jobs));
 }
 
-/** @returns whether there was a change */
+/** Runs one transaction of a backlog scan. @returns false if `lock` has found no scan to continue */
 async function applyBatch(
   db: Database,
   lanes: Lanes,
@@ -175,6 +197,7 @@ async function applyBatch(
   return effects !== undefined;
 }
 
+/** Updates the next jobs of a locked scan, or ends the scan if no job is left. */
 async function applyNext(
   tx: Transaction,
   lanes: Lanes,
@@ -182,18 +205,20 @@ async function applyNext(
 ): Promise<Effects> {
   const { namespace_id: namespaceId, after } = change;
   await store.limitSearchLock(tx, namespaceId, "search");
-  // Another server may have changed them.
+  // Reload the cache: another server may have made the change, and the scan would then write the former permits again.
   await lanes.limits.load(tx);
   const jobs = withinBytes(await store.jobsLive(tx, namespaceId, after, JOBS_MAX));
   const last = jobs.at(-1);
   if (last !== undefined) {
     await store.limitChangeAdvance(tx, { ...change, after: last.id });
+    // The page can contain jobs of other namespaces. They only advance the cursor.
     const own = jobs.filter((job) => job.queue !== null);
+    // A job that cannot be updated is quarantined, so that it does not stop the scan and keep the lanes paused for ever.
     const laneIds = await isolate(
       own,
       (some) =>
-        tx.savepoint(async (part) =>
-          apply(part, lanes, namespaceId, await withLimits(part, lanes, some), "created"),
+        tx.savepoint(async (savepoint) =>
+          apply(savepoint, lanes, namespaceId, await withLimits(savepoint, lanes, some), "created"),
         ),
       async ({ id }, error) => {
         await quarantineNote(tx, {
@@ -205,13 +230,16 @@ async function applyNext(
         });
         return [];
       },
-      // A lane for which there is no room yet is worth waiting for: its jobs must not start without their limits.
+      // These errors fail the transaction, so the scan tries again. An AppError means that a lane cannot be created at the moment.
+      // Quarantining the job would let it start without its limits.
       (error) => isDatabaseTrouble(error) || error instanceof AppError,
     );
     return { requeuedLaneIds: laneIds.flat() };
   }
   if (change.is_again) await store.limitChangeDelete(tx, namespaceId);
   else {
+    // The first scan is complete. Setting `is_again` makes the trigger `limit_change_release` resume the paused lanes. The second scan
+    // begins at the lowest id that a job can have if it was submitted after the change.
     const from = jobIdBefore(
       change.at_ms - ((await outboxIsUsable(tx)) ? ENTRY_ID_AGE_MS_MAX : CLOCKS_MS),
     );
@@ -226,10 +254,10 @@ interface ChangedJob {
   readonly name: Pick<store.LiveJob, "queue" | "task" | "wants"> & { readonly isLimited: boolean };
 }
 
-/** A job with what the present limits say of it. */
+/** A job with what the current limits require of it. */
 type LimitedJob = store.LiveJob & { readonly limits: PermitsOfJob };
 
-/** Reads only the inputs that limits depend on, and not more at once than the memory carries. */
+/** Computes the permits of jobs. It reads only the inputs that templates refer to, in chunks of a bounded size. */
 async function withLimits(
   tx: Db,
   lanes: Lanes,
@@ -238,11 +266,11 @@ async function withLimits(
   const limitsOf = (job: store.LiveJob) => lanes.limits.of(job.namespace_id, job.queue, job.task);
   const found: LimitedJob[] = [];
   while (found.length < jobs.length) {
-    const part = withinBytes(jobs.slice(found.length));
-    const reading = part.filter((job) => limitsOf(job).readsInput).map(({ id }) => id);
+    const chunk = withinBytes(jobs.slice(found.length));
+    const reading = chunk.filter((job) => limitsOf(job).readsInput).map(({ id }) => id);
     const rows = reading.length === 0 ? [] : await store.jobInputOf(tx, reading);
     const inputs = new Map(rows.map(({ id, input }) => [id, input]));
-    for (const job of part) {
+    for (const job of chunk) {
       const spec = {
         task: job.task,
         input: inputs.get(job.id) ?? "null",
@@ -256,32 +284,39 @@ async function withLimits(
   return found;
 }
 
+/**
+ * Writes the new permits, lanes, tickets and cap memberships of jobs.
+ *
+ * @param placement of a job that has no ticket yet, see {@link ticketTake}
+ * @returns the lanes that may have new ready jobs
+ */
 async function apply(
   tx: Db,
   lanes: Lanes,
   namespaceId: number,
   jobs: readonly LimitedJob[],
-  place: Parameters<typeof ticketTake>[2],
+  placement: Parameters<typeof ticketTake>[2],
 ): Promise<readonly number[]> {
-  // They count where new jobs do not wait, even when what they take is as before.
+  // A job must be a member of its caps even if its permits are unchanged: only the limit's `whenFull` may have changed.
   const cappedIds: string[] = [];
   const changed = jobs.flatMap((job) => {
-    const { id, queue, task, wants } = job;
-    // As for jobs that the engine starts itself, there is no caller to tell of a problem.
+    const { id, queue, task, wants: selector } = job;
+    // `problem` is ignored. The job was accepted earlier, so it cannot be refused, and no caller is there to get an error.
     const { permits, caps } = job.limits;
     if (caps !== undefined) cappedIds.push(id);
     const before = job.permits ?? undefined;
-    // What a running job has taken, it keeps.
+    // A running job keeps the permits that it has taken, because the end of its attempt gives back only what its row lists.
     const after = job.is_running && before !== undefined ? { ...before, ...permits } : permits;
     if (isSame(after, before)) return [];
-    return [{ id, permits, name: { queue, task, wants, isLimited: permits !== undefined } }];
+    return [{ id, permits, name: { queue, task, wants: selector, isLimited: permits !== undefined } }];
   });
   const orderedIds = jobs.flatMap((job) => (job.has_turn || job.limits.orderedKeys ? job.id : []));
-  // A job that ended meanwhile would keep its turn for ever.
+  // Lock the jobs before they get tickets. Otherwise a job could end at this moment without seeing its new ticket, and nothing would delete
+  // that ticket: it would block its key for ever.
   if (orderedIds.length > 0)
     await jobLockMany(tx, [...orderedIds, ...changed.map(({ id }) => id)], LIVE_STATES);
   const moved = changed.length === 0 ? [] : await move(tx, lanes, namespaceId, changed);
-  if (orderedIds.length > 0) await ticketTake(tx, orderedIds, place);
+  if (orderedIds.length > 0) await ticketTake(tx, orderedIds, placement);
   if (cappedIds.length > 0) await memberAdd(tx, cappedIds);
   const running = moved.filter((job) => job.is_running);
   const { requeuedLaneIds = [] } =
@@ -290,7 +325,7 @@ async function apply(
   return [...new Set([...ready.map((job) => job.lane_id), ...requeuedLaneIds])];
 }
 
-/** Gives jobs other permits, and lanes that belong to them. */
+/** Writes the new permits of jobs, and moves each job to the matching lane. Jobs with and without limits are in different lanes. */
 async function move(
   tx: Db,
   lanes: Lanes,
@@ -302,8 +337,8 @@ async function move(
     changed.map(({ name }) => name),
   );
   const moved = changed.flatMap(({ id, permits, name }) => {
-    const { queue, task, isLimited, wants } = name;
-    const lane = lanes.find(namespaceId, queue, task, isLimited, wants);
+    const { queue, task, isLimited, wants: selector } = name;
+    const lane = lanes.find(namespaceId, queue, task, isLimited, selector);
     return lane === undefined ? [] : [{ id, permits, laneId: lane.id }];
   });
   return store.jobPermitsPut(tx, moved);

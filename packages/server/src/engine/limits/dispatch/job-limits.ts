@@ -1,4 +1,9 @@
-/** What this server knows of limits of jobs: a cache that submits read. */
+/**
+ * This server's cache of the job limits of all namespaces, and the code that stores the limits which tasks declare.
+ *
+ * Submits compute the permits of new jobs from the cache, without a query. The cache can be outdated for a moment, which the backlog scan
+ * in apply-limits.ts makes up for. Leases do not use it: they read counts and rates from the database.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { JOB_LIMIT_MAX, JOB_LIMITS_MAX } from "../../../base/limits.ts";
 import { isPermittedForAll, type Caller, type Scope } from "../../../base/scope.ts";
@@ -34,7 +39,7 @@ import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/
 import { wakeWaitingJobs } from "../transactions/wake-keys.ts";
 import { renamedLimits, renamedOrders } from "../domain/renamed-order.ts";
 
-/** Pairs of queue and task whose limits are kept at hand. */
+/** How many pairs of queue and task have their `LimitedJobs` cached. */
 const LANES_KEPT_MAX = 10_000;
 
 const UNLIMITED = new LimitedJobs([]);
@@ -42,9 +47,9 @@ const UNLIMITED = new LimitedJobs([]);
 export interface Defining {
   /** Names of limits to leave as they are, present or absent. */
   readonly kept?: ReadonlySet<string>;
-  /** The definitions are of code that could have declared an order, so omitting one ends it. */
+  /** The definitions come from code that could have declared an order. So if they omit one, that order ends. */
   readonly isComplete?: boolean;
-  /** An election asks for this change, not a command. Limits that end then keep their state for a return. */
+  /** The change comes from the election of a manifest, not from a command. Removed limits then save their state, in case of a rollback. */
   readonly isElected?: boolean;
   /** Called directly after the commit. Waking the jobs that wait for the limits can take seconds. */
   readonly announce?: (effects: Effects) => void;
@@ -54,11 +59,11 @@ export class JobLimits {
   readonly #db: Database;
   #limits: ReadonlyMap<number, readonly StoredLimit[]> = new Map();
   readonly #found = new Map<string, LimitedJobs>();
-  /** The end of the last change of each namespace. */
-  readonly #turns = new Map<number, Promise<unknown>>();
+  /** For each namespace, a promise that settles when its last queued change has ended. See {@link inTurn}. */
+  readonly #lastChanges = new Map<number, Promise<unknown>>();
   #hasShares = false;
   #readCount = 0;
-  /** The number of the read that gave the limits. */
+  /** The sequence number of the read whose result is in the cache. */
   #knownRead = 0;
 
   constructor(db: Database) {
@@ -66,7 +71,7 @@ export class JobLimits {
   }
 
   /**
-   * Reads them, and again later to learn what other servers changed.
+   * Reads all limits into the cache. It is called again whenever another server may have changed them.
    *
    * @param db the caller's transaction, if it has one: the pool may have no second connection for it
    */
@@ -74,7 +79,7 @@ export class JobLimits {
     this.#readCount += 1;
     const read = this.#readCount;
     const limits = await limitList(db);
-    // An answer that was overtaken may lack a limit that is known by now.
+    // A read that began later has already finished. This older result may lack a new limit, and jobs would be submitted without it.
     if (read < this.#knownRead) return;
     this.#knownRead = read;
     this.#limits = Map.groupBy(limits, ({ namespaceId }) => namespaceId);
@@ -83,18 +88,18 @@ export class JobLimits {
   }
 
   /**
-   * Runs a statement or transaction that changes a namespace's limits, after those before it. They all lock one row: waiting
-   * for it in PostgreSQL, a few of them would take all connections from the jobs.
+   * Runs the changes of a namespace's limits one at a time on this server. They all lock the same row. If they waited for it in PostgreSQL,
+   * a few of them would occupy all connections, and jobs could neither start nor end.
    */
   inTurn<Result>(namespaceId: number, change: () => Promise<Result>): Promise<Result> {
-    const result = (this.#turns.get(namespaceId) ?? Promise.resolve()).then(change);
-    this.#turns.set(namespaceId, Promise.allSettled([result]));
+    const result = (this.#lastChanges.get(namespaceId) ?? Promise.resolve()).then(change);
+    this.#lastChanges.set(namespaceId, Promise.allSettled([result]));
     return result;
   }
 
   /**
-   * Makes the limits that definitions of tasks bring what they are now. If the jobs of a task need other permits, its lanes are held
-   * until `applyLimitsOf` or the loop has changed them all.
+   * Makes the stored limits of these tasks match their declarations. If the jobs of a task need other permits, the task's lanes are paused
+   * until `applyLimitsOf` or the background loop has updated all its jobs.
    *
    * @returns what to announce
    * @throws AppError invalid_argument, resource_exhausted
@@ -109,6 +114,7 @@ export class JobLimits {
     // Not from the cache: another server may have applied another manifest a moment ago.
     const stored = await limitList(this.#db, namespaceId);
     const known = stored.filter(({ name, ofTask = "" }) => names.has(ofTask) && !kept.has(name));
+    // Only an optimisation: most workers declare what is already stored.
     if (signOf(known) === signOf(given)) return NO_EFFECTS;
     const paused = await this.#pausedFor(namespaceId, caller, stored);
     const declared = given.map((limit) =>
@@ -123,7 +129,7 @@ export class JobLimits {
     const ordered = isComplete
       ? declared
       : await this.#keepingOrder(namespaceId, declared, replaced);
-    // Deleting a limit resumes its paused keys.
+    // Deleting a limit would resume its paused keys. If the caller may not resume them, the limit stays although the code omits it.
     const omitted = paused.filter(
       ({ name, ofTask = "" }) => names.has(ofTask) && !ordered.some((one) => one.name === name),
     );
@@ -135,8 +141,10 @@ export class JobLimits {
     requireRoom(stored, names, wanted);
     await requireOrderKept(this.#db, wanted);
     const write = async (tx: Db, end: EndLimit) => {
+      // The ids of the deleted limits, each with the task that declared it.
       const ended = new Map<number | undefined, string | undefined>();
       for (const pair of renamedLimits(replaced, wanted)) {
+        // Another limit may have the new name, such as an unordered one that the ordered limit replaces.
         ended.set(await end(pair.to), undefined);
         await limitRename(tx, namespaceId, pair);
       }
@@ -145,22 +153,23 @@ export class JobLimits {
         if (names.has(ofTask) && !kept.has(name) && !wanted.some((one) => one.name === name))
           ended.set(await end(name), ofTask);
       const written = await taskLimitPut(tx, namespaceId, wanted);
-      const held = wanted
+      const pausedTasks = wanted
         .filter((limit) => needsOtherPermits(limit, before))
         .map(({ task }) => task);
-      const isHeld = await limitChangePause(tx, namespaceId, held);
-      // Jobs of a held task stop waiting for a deleted limit when they get their new permits.
+      const isPaused = await limitChangePause(tx, namespaceId, pausedTasks);
+      // Wake the jobs that are parked for a deleted limit, unless their task is paused. The scan queues those when it gives them new
+      // permits.
       const freed = [...ended].flatMap(([id, task = ""]) =>
-        held.includes(task) ? [] : (id ?? []),
+        pausedTasks.includes(task) ? [] : (id ?? []),
       );
-      return { isHeld, ids: [...freed, ...written] };
+      return { isHeld: isPaused, ids: [...freed, ...written] };
     };
-    const { isHeld, ids } = await this.inTurn(namespaceId, () =>
+    const { isHeld: isPaused, ids } = await this.inTurn(namespaceId, () =>
       changeLimits(this.#db, namespaceId, write, isElected),
     );
     await this.load();
-    // A restored pause may be over already.
-    const effects: Effects[] = [{ isLimitChanged: true, isHoldChanged: isHeld, dueInMs: 0 }];
+    // `dueInMs: 0`, because a pause that was restored with its limit may already have expired.
+    const effects: Effects[] = [{ isLimitChanged: true, isHoldChanged: isPaused, dueInMs: 0 }];
     announce?.(mergeEffects(effects));
     for (const id of ids) effects.push(await wakeWaitingJobs(this.#db, id, JOB_LIMIT_MAX));
     return mergeEffects(effects);
@@ -178,7 +187,10 @@ export class JobLimits {
     return stored.filter(({ name }) => paused.includes(name));
   }
 
-  /** Older SDKs and clients know no orders, so for them one ends only where a definition says so. */
+  /**
+   * Keeps the ordered limits that the declarations omit, or declare without `ordered`. Older SDKs and clients do not know that field, so
+   * one old worker would otherwise end the order. Only `ordered: false` ends it here.
+   */
   async #keepingOrder(
     namespaceId: number,
     declared: readonly TaskLimit[],
@@ -198,9 +210,9 @@ export class JobLimits {
   }
 
   /**
-   * Learns that a limit was defined or deleted, and lets the jobs go on that it held up.
+   * Reloads the cache after a limit was set or deleted, and wakes the jobs that are parked for it.
    *
-   * @param most jobs of each key that can go on now
+   * @param most how many jobs of each key may be able to start
    * @returns what to announce
    */
   async changed(limitId: number, most: number): Promise<Effects> {
@@ -216,12 +228,12 @@ export class JobLimits {
     return signOf(declared) === signOf(this.all(namespaceId).filter(({ name }) => names.has(name)));
   }
 
-  /** Whether keys share a line, in any namespace. */
+  /** Whether any limit of any namespace has a weight. */
   get hasShares(): boolean {
     return this.#hasShares;
   }
 
-  /** Whether a namespace has any. */
+  /** Whether a namespace has any limit. */
   has(namespaceId: number): boolean {
     return this.#limits.has(namespaceId);
   }
@@ -230,7 +242,7 @@ export class JobLimits {
     return this.#limits.get(namespaceId) ?? [];
   }
 
-  /** Whether any is of a concurrency limit. A rate or a quota keeps no handlers apart. */
+  /** Whether any of these permits belongs to a concurrency limit. A rate or a quota does not promise that handlers never overlap. */
   areCounted(namespaceId: number, permits: Permits = {}): boolean {
     const ids = Object.keys(permits).map(limitIdOf);
     return (this.#limits.get(namespaceId) ?? []).some(
@@ -259,7 +271,11 @@ export class JobLimits {
     );
   }
 
-  /** Caches nothing, so the names may be unchecked. */
+  /**
+   * Whether an ordered limit covers a queue and task. Unlike {@link of}, it caches nothing, so the names need not be validated.
+   *
+   * @param ignoresDeclared leaves out the limits that the task itself declares
+   */
   isOrdered(
     namespaceId: number,
     queue: string,
@@ -276,7 +292,10 @@ export class JobLimits {
   }
 }
 
-/** A lease reads the count and the rate from the limit itself. All else decides which permits a job has. */
+/**
+ * Whether a limit is new, or has changed so that existing jobs need other permits. A lease reads the count and the rate from the limit's
+ * row, so new numbers change no job. All other fields do.
+ */
 function needsOtherPermits(limit: JobLimit, before: readonly JobLimit[]): boolean {
   const isCounted = ({ count, rate }: JobLimit): boolean => (count ?? rate) !== undefined;
   const former = before.find(({ name }) => name === limit.name);
@@ -291,16 +310,21 @@ function covers(limit: JobLimit, queue: string, task: string): boolean {
   return (limit.queue ?? queue) === queue && (limit.task ?? task) === task;
 }
 
-/** @throws AppError unavailable */
+/** Refuses an ordered limit while a server of an older release is running that would ignore the order. @throws AppError unavailable */
 export async function requireOrderKept(db: Db, limits: readonly JobLimit[]): Promise<void> {
   if (!limits.some(({ ordered }) => ordered)) return;
   const isShared = limits.some(({ sharedAs }) => sharedAs !== undefined);
-  // Shared orders have come with the same release.
+  // Shared orders came in the same release as at-most-once jobs, so the flag of that feature identifies the older servers.
   if (!(await (isShared ? hasServerWithoutAtMostOnce : hasServerWithoutOrder)(db))) return;
   throw upgradeUnfinished(`use ${isShared ? "sharedAs" : "an ordered limit"}`);
 }
 
-/** A member's dead job blocks all others, so a caller with some tasks must not join the order of other ones. @throws AppError permission_denied */
+/**
+ * Refuses to let a caller that is restricted to some tasks join a shared order of other tasks. A dead job blocks its key for all members,
+ * so the caller could otherwise stop jobs that it has no access to.
+ *
+ * @throws AppError permission_denied
+ */
 function requireOwnOrders(
   { tasks }: Caller,
   stored: readonly JobLimit[],
@@ -321,7 +345,7 @@ function requireOwnOrders(
 
 type TaskLimit = JobLimit & { readonly task: string };
 
-/** The limits that a definition brings, under names that differ in their namespace. */
+/** The validated limits that a task declares. Each name is prefixed with the task's, so that it is unique in the namespace. */
 export function limitsOfTask({ name: task, limits = [] }: TaskDefinition): readonly TaskLimit[] {
   const problem = checkTaskLimits(limits);
   if (problem !== undefined) {
@@ -338,8 +362,8 @@ export function limitsOfTask({ name: task, limits = [] }: TaskDefinition): reado
 }
 
 /**
- * A limit of other tasks' jobs can have the name of a declared one. If the caller may not replace it, both apply: the declared
- * one gets a name that no call can give.
+ * A stored limit for other jobs can have the same name as a declared limit. If the caller may not change limits, the declaration must not
+ * replace it. Both then apply, and the declared limit gets a name that no call can give.
  */
 function besideForeign(
   caller: Caller,
@@ -351,15 +375,19 @@ function besideForeign(
   return isForeign && !isPermittedForAll(caller, "queues:change") ? renamed(limit) : limit;
 }
 
-/** A pause holds the jobs that take permits of its key. If some would no longer take them, both limits apply. */
+/**
+ * A paused key stops only the jobs that take its permits. With another key template or queue, or without a count and a rate, a new
+ * declaration would let those jobs start, although the caller may not resume them. The declared limit then gets another name, and both
+ * apply.
+ */
 function besidePaused(limit: TaskLimit, paused: readonly StoredLimit[]): TaskLimit {
   const namesake = paused.find(({ name }) => name === limit.name);
   if (namesake === undefined) return limit;
-  const holdsSameJobs =
+  const pausesSameJobs =
     limit.key === namesake.key &&
     (limit.queue ?? namesake.queue) === namesake.queue &&
     (limit.count ?? limit.rate) !== undefined;
-  return holdsSameJobs ? limit : besidePaused(renamed(limit), paused);
+  return pausesSameJobs ? limit : besidePaused(renamed(limit), paused);
 }
 
 function renamed(limit: TaskLimit): TaskLimit {
@@ -381,7 +409,7 @@ function requireRoom(
   );
 }
 
-/** Tells whether limits are the same, whatever their order. */
+/** A signature that is equal for equal sets of limits, whatever their order. */
 function signOf(limits: readonly JobLimit[]): string {
   const rows = limits.map((limit) => {
     const { name, count, rate } = limit;

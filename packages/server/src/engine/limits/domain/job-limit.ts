@@ -1,6 +1,8 @@
 /**
- * Limits of jobs: at most so many with one key run at the same time. A limit says for which jobs it is and how their keys are made;
- * a job takes permits of the keys of all limits that are for it.
+ * Validates the definitions of job limits, and computes which permits a job needs.
+ *
+ * A limit says which jobs it covers, and has a template that gives each job a key. A job needs permits of one key in each limit that covers
+ * it. The result is stored in the job's row, so a lease evaluates no template.
  */
 import { hasOpaque } from "@baton/sdk/internal";
 
@@ -30,11 +32,11 @@ import { RUNNING_QUOTA } from "./running-quota.ts";
 import type { JobLimit, JobRate } from "./limit-view.ts";
 import type { Cap } from "./when-full.ts";
 
-/** A limit as the tables know it. */
+/** A limit as it is stored in `baton.job_limit`. */
 export interface StoredLimit extends JobLimit {
   readonly id: number;
   readonly namespaceId: number;
-  /** The task whose definition brought it. */
+  /** The task that declares the limit in its code. Absent: a command has set the limit, or it is a shared order or a quota. */
   readonly ofTask?: string | undefined;
 }
 
@@ -46,12 +48,13 @@ export function limitIdOf(key: string): number {
   return Number.parseInt(key, 10);
 }
 
-/** What keys and numbers can be made of. */
+/** The names that the templates for `key`, `permits` and `weight` may refer to. */
 const NAMES = ["input", "tags", "queue", "task"] as const;
 
 /** The first problem of a definition, or undefined. */
 export function checkJobLimit(limit: JobLimit): SpecProblem | undefined {
   const { name, queue, task, key, count, rate, permits, weight } = withImpliedCount(limit);
+  // NaN if `permits` is a template. Its value is then checked for each job.
   const whole = Number(permits ?? 1);
   return (
     checkName("name", name) ??
@@ -68,6 +71,7 @@ export function checkJobLimit(limit: JobLimit): SpecProblem | undefined {
   );
 }
 
+/** Gives an ordered limit its count of 1, which users need not write. */
 export function withImpliedCount(limit: JobLimit): JobLimit {
   return limit.ordered === true ? { ...limit, count: 1 } : limit;
 }
@@ -144,7 +148,7 @@ function checkWhenFull({ whenFull = "wait", count }: JobLimit): SpecProblem | un
   return checkWhole("count", count, UNFINISHED_MAX, `, as whenFull is ${JSON.stringify(whenFull)}`);
 }
 
-/** NaN: it is a template. */
+/** NaN means that the weight is a template, which has no value until there is a job. */
 function checkWeight(weight: number): SpecProblem | undefined {
   if (Number.isNaN(weight)) return undefined;
   return checkWhole("weight", weight, WEIGHT_MAX);
@@ -173,6 +177,7 @@ export function checkLimitTemplate(
   const badText = checkText(field, template, EXPRESSION_CHARACTERS_MAX);
   if (badText !== undefined) return badText;
   const problem = checkTemplate(template, NAMES);
+  // The template checker begins its message with "input". Name the limit's field instead.
   return problem && { field, message: `${field}${problem.message.slice("input".length)}` };
 }
 
@@ -184,50 +189,62 @@ function checkPermits(permits: number, count: number): SpecProblem | undefined {
   };
 }
 
-/** What a job takes, and what is wrong with that. */
+/** What the limits require of one job, and the first problem that they find in it. */
 export interface PermitsOfJob {
-  /** Undefined: no limit is for it. */
+  /** Undefined: no limit applies to the job. Empty: the job only has a fair share. */
   readonly permits: Permits | undefined;
   readonly share?: FairShare | undefined;
-  /** Of limits that do not let it wait. */
+  /** The job's keys in limits whose `whenFull` is not `wait`. */
   readonly caps?: readonly Cap[] | undefined;
-  /** Those of its keys in which it takes a turn. */
+  /** The keys in which the job gets a ticket. */
   readonly orderedKeys?: readonly string[] | undefined;
-  /** Whether it may share a batch with the jobs before it in these. */
+  /** Whether the job may share a batch with earlier jobs of its ordered keys. All its ordered limits must count batches. */
   readonly batchesTurns?: boolean;
-  /** One of these is a list that counts as one key, which may not be meant. */
+  /** Whether an ordered key is a list that counts as one key. The user may have meant one key for each member. */
   readonly hasListKey?: boolean;
-  /** The permits are those of the closest job without the problem. */
+  /**
+   * Why a submit refuses the job. Steps, scheduled jobs and jobs that are older than the limit cannot be refused, so `permits` is usable
+   * even then: the key is cut to its maximum length, and the number of permits is clamped.
+   */
   readonly problem?: SpecProblem | undefined;
   /** The problem is that a limit needs the content of an opaque value. */
   readonly isOpaque?: boolean;
 }
 
-/** New jobs are refused for it. Those that are older than the limit share this key. */
+/**
+ * Replaces a key that is inside a large or encrypted value, which the server cannot read. A submit refuses such a job. Jobs that are older
+ * than the limit all share this key.
+ */
 export const OPAQUE_KEY: string = `(${OPAQUE_WORDS})`;
 
-/** The same for jobs that lack the key of an ordered limit. */
+/** Replaces the missing key of an ordered limit. A submit refuses such a job, and jobs that cannot be refused share this key. */
 const MISSING_KEY = "(no value)";
 
 const NO_PERMITS: PermitsOfJob = { permits: undefined };
-/** Of all jobs that other limits bring into a shared line: with ordinary places, they would go ahead of all keys. */
+/**
+ * The fair share of a job that has no key in the weighted limit, but is in the same lane because of another limit. With an ordinary queue
+ * position, such jobs would overtake the jobs of all keys.
+ */
 const SHARE_WITHOUT_KEY: FairShare = { key: "", weight: 1 };
 
-/** Finds out what jobs of one queue and task take. */
+/** Computes the permits of the jobs of one queue and task. */
 export class LimitedJobs {
   readonly #limits: readonly StoredLimit[];
   readonly #orderIds: ReadonlyMap<string, number>;
-  readonly #batchesTurns: boolean;
+  readonly #batchesTickets: boolean;
   /** Whether what jobs take depends on their inputs. */
   readonly readsInput: boolean;
-  /** Whether keys share the line. */
+  /** Whether one of the limits has a weight, so that the jobs get fair-share positions. */
   readonly isShared: boolean;
   readonly hasRate: boolean;
 
-  /** @param limits that are for them, in any order @param sharedOrders of their namespace */
+  /**
+   * @param limits those that cover the queue and task, in any order
+   * @param sharedOrders all shared orders of the namespace
+   */
   constructor(limits: readonly StoredLimit[], sharedOrders: readonly StoredLimit[] = []) {
     this.#orderIds = new Map(sharedOrders.map(({ name, id }) => [name, id]));
-    this.#batchesTurns = limits.every(({ ordered, counts }) => !ordered || counts === "batches");
+    this.#batchesTickets = limits.every(({ ordered, counts }) => !ordered || counts === "batches");
     this.#limits = limits;
     this.hasRate = limits.some(({ rate }) => rate !== undefined);
     this.isShared = limits.some(({ weight }) => weight !== undefined);
@@ -250,11 +267,14 @@ export class LimitedJobs {
     let orderedKeys: string[] | undefined;
     const caps: Cap[] = [];
     for (const limit of this.#limits) {
+      // Usually, a limit does not apply to a job that lacks its key. Under an ordered limit of a task or queue, such a job would run out of
+      // order unnoticed, so the missing key is a problem. A limit of the whole namespace also sees unrelated jobs, and skips them.
       const needsKey = limit.ordered === true && (limit.task ?? limit.queue) !== undefined;
       const listed: string[] | undefined = limit.ordered === true ? [] : undefined;
       const value =
         textOf(limit.key ?? "", context, listed) ?? (needsKey ? MISSING_KEY : undefined);
       if (value === undefined) continue;
+      // A limit that only has a weight gives the job a position, and no permits.
       const isCounted = (limit.count ?? limit.rate) !== undefined;
       const taken = Number(textOf(limit.permits ?? "1", context) ?? 1);
       const key = storableKey(value);
@@ -268,6 +288,7 @@ export class LimitedJobs {
       const most = Number.isNaN(taken) ? 1 : Math.max(1, Math.floor(taken));
       if (limit.weight !== undefined) {
         const weight = Math.round(Number(textOf(limit.weight, context) ?? 1));
+        // A job has one position, so the first limit with a weight decides.
         share ??= {
           key: `${limit.id}:${key}`,
           weight: Math.min(WEIGHT_MAX, Math.max(1, weight || 1)),
@@ -278,13 +299,15 @@ export class LimitedJobs {
       const own = Math.min(permitsMax(limit), most);
       permits[ofKey] = own;
       if (listed !== undefined) {
-        // A list can be the parts of one key, such as tenant and account. As keys of their own, they would serialise the tenant.
+        // The members of a list are keys of their own only under `sharedAs`. Otherwise the list may be one composite key, such as [tenant,
+        // account], and a ticket for each member would run all jobs of the tenant one at a time.
         const members = limit.sharedAs === undefined ? [] : listed.slice(0, KEY_CHARACTERS_MAX);
         hasListKey ||= limit.sharedAs === undefined && listed.length > 0;
-        const turns = this.#turnsOf(limit, [key, ...members.map(storableKey)]);
-        for (const turn of turns) permits[turn] = 1;
-        orderedKeys = [...new Set([...(orderedKeys ?? []), ...turns])];
+        const ticketKeys = this.#ticketKeysOf(limit, [key, ...members.map(storableKey)]);
+        for (const ticketKey of ticketKeys) permits[ticketKey] = 1;
+        orderedKeys = [...new Set([...(orderedKeys ?? []), ...ticketKeys])];
       }
+      // The user has not defined the quota as a limit, so it does not count towards the maximum number of limits of a job.
       if (limit.name !== RUNNING_QUOTA) keyCount += 1;
       const { name, whenFull = "wait" } = limit;
       if (whenFull !== "wait") caps.push({ key: ofKey, limit: name, permits: own, whenFull });
@@ -297,7 +320,7 @@ export class LimitedJobs {
       share,
       caps: caps.length === 0 ? undefined : caps,
       orderedKeys,
-      ...(orderedKeys && this.#batchesTurns && { batchesTurns: true }),
+      ...(orderedKeys && this.#batchesTickets && { batchesTurns: true }),
       ...(hasListKey && { hasListKey }),
       problem,
     };
@@ -306,7 +329,8 @@ export class LimitedJobs {
       : found;
   }
 
-  #turnsOf({ id, sharedAs }: StoredLimit, values: readonly string[]): readonly string[] {
+  /** The ordered keys for these values: in the limit itself and, with `sharedAs`, in its shared order too. */
+  #ticketKeysOf({ id, sharedAs }: StoredLimit, values: readonly string[]): readonly string[] {
     const orderId =
       sharedAs === undefined ? undefined : this.#orderIds.get(sharedOrderName(sharedAs));
     return (orderId === undefined ? [id] : [id, orderId]).flatMap((one) =>
@@ -314,6 +338,7 @@ export class LimitedJobs {
     );
   }
 
+  /** Reports the first template that needs the content of a large or encrypted value. */
   #opaqueProblem(context: ExpressionContext): Pick<PermitsOfJob, "problem" | "isOpaque"> {
     for (const { name, key = "", permits = "", weight = "" } of this.#limits) {
       const template = [key, permits, weight].find((one) => textOf(one, context) === OPAQUE_KEY);
@@ -325,18 +350,24 @@ export class LimitedJobs {
   }
 }
 
-/** When the key template of an ordered limit changes, a job keeps its former keys too: the jobs that it waits for may have no others. */
+/**
+ * Adds the former ordered keys of an unfinished job to its new permits, after the key template of an ordered limit has changed.
+ *
+ * The earlier jobs that it waits for may have only the former key: a dead job never gets new keys. Without the former key, the job would
+ * overtake them.
+ */
 export function withFormerKeys(now: PermitsOfJob, before: Permits | null): PermitsOfJob {
   const permits = { ...now.permits };
   for (const key of now.orderedKeys ?? []) {
     const former = Object.keys(before ?? {}).filter((one) => limitIdOf(one) === limitIdOf(key));
+    // The new template finds no key in this job. Its former key is enough: the placeholder would order it behind unrelated jobs.
     if (former.length > 0 && key === `${limitIdOf(key)}:${MISSING_KEY}`) delete permits[key];
     for (const one of former) permits[one] = 1;
   }
   return now.orderedKeys ? { ...now, permits } : now;
 }
 
-/** The first problem of the limits that a task brings, or undefined. */
+/** The first problem of the limits that a task declares, or undefined. */
 export function checkTaskLimits(limits: readonly JobLimit[]): SpecProblem | undefined {
   const problem = checkLimitCount(limits.length) ?? limits.map(checkJobLimit).find(Boolean);
   if (problem !== undefined) return problem;
@@ -370,6 +401,7 @@ function checkOrderedJob(
   );
 }
 
+/** Cuts a key to its maximum length, and removes or replaces the characters that PostgreSQL cannot store. */
 function storableKey(value: string): string {
   return value.slice(0, KEY_CHARACTERS_MAX).replaceAll("\0", "").toWellFormed();
 }
@@ -419,8 +451,8 @@ export function textOf(
     for (const [index, value] of values.entries()) {
       if (listed === undefined || !Array.isArray(value)) continue;
       for (const member of value.slice(0, KEY_CHARACTERS_MAX).filter((one) => one !== null)) {
-        const parts = values.with(index, member);
-        listed.push(fillText(template, () => shown(parts.shift()), true));
+        const substitutes = values.with(index, member);
+        listed.push(fillText(template, () => shown(substitutes.shift()), true));
       }
     }
     return text;

@@ -1,88 +1,101 @@
-/** Decides which jobs may start when their limits are nearly reached. */
+/**
+ * Decides which jobs get permits and start, and when the others can try again. The caller has locked the keys, and writes the result.
+ *
+ * A job starts only if all its keys allow it, and then takes the permits of all of them. A key blocks a job if it is paused or closed, if
+ * too few permits are free, if its rate is used up, or if it is ordered and the job's ticket is not the first. A blocked job takes nothing,
+ * and the jobs behind it are still considered. The limits of steps use the same arithmetic, through {@link waitMs} and {@link after}.
+ */
 import type { Permits } from "./job-limit.ts";
 import type { JobLimit, JobRate } from "./limit-view.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
 
-/** A key as its row says while it is locked. */
+/** The state of a key and the settings of its limit, read while the key is locked. */
 export interface PermitKey {
   /** Absent: any number of jobs. */
   readonly count?: number | undefined;
   readonly inUse: number;
   /** The items of a batch take its permits once. */
   readonly countsBatches?: boolean | undefined;
+  /** Whether the limit covers only one task, see {@link forBatches}. */
   readonly isOfOneTask?: boolean | undefined;
-  /** Of an ordered key: the only job that may start. */
+  /** In an ordered key, the only job that may start. Absent: the key is not ordered, or has no tickets. */
   readonly firstId?: string | undefined;
-  /** If it counts batches: for the jobs behind that one, the job before each. They may start with it. */
+  /** In an ordered key that counts batches, the id of the job directly before each job. A job may start in that job's batch. */
   readonly predecessors?: ReadonlyMap<string | undefined, string | undefined> | undefined;
-  /** Of a rate that counts items, see {@link forBatches}. */
+  /**
+   * Set by {@link forBatches} for a rate that counts items. `permits` is how many the rate grants to one batch at once. `returningTimes`
+   * multiplies the number of parked jobs that are woken for it.
+   */
   readonly together?: { readonly permits: number; readonly returningTimes: number };
-  /** Snoozed jobs in whose places no other job may start. */
+  /** The ids of the snoozed jobs that have a reservation in this key. */
   readonly keptBy?: readonly string[] | undefined;
-  /** Whether jobs may wait for it. */
+  /** Whether jobs may be parked for the key. It can still be true after the last of them has left. */
   readonly hasWaiting?: boolean | undefined;
-  /** Whether jobs wait for their turns in it. */
+  /** Whether jobs are parked until their tickets in this key are first. */
   readonly hasFollowers?: boolean | undefined;
   readonly rate?: JobRate | undefined;
-  /** Milliseconds until the next start is planned, see {@link waitMs}; negative when that is past; absent: none has started. */
+  /** Milliseconds until the rate plans the next start, see {@link waitMs}. Negative: that time has passed. Absent: no job has started. */
   readonly nextInMs?: number | undefined;
-  /** Milliseconds until it opens again. */
+  /** Milliseconds until the key opens again, after a handler has thrown `RateLimited`. */
   readonly closedForMs?: number | undefined;
   /** Whether a pause keeps its jobs from starting. */
   readonly isHeld?: boolean | undefined;
-  /** The permits that a job wants for which too few were free. */
+  /** How many permits the largest job needs that was parked because too few were free. */
   readonly larger?: number | undefined;
-  /** Permits that smaller jobs have taken since then. */
+  /** How many permits smaller jobs have taken since a large job was parked. */
   readonly overtaken?: number | undefined;
   /** The time of the database's clock, in milliseconds since 1970: for rates that count in windows. */
   readonly clockMs?: number | undefined;
 }
 
-/** When jobs that wait for a key can return, and how many. */
+/** When the jobs that are parked for a rate or a closed key are woken, and how many of them. */
 export interface Opening {
   readonly inMs: number;
   readonly jobs: number;
 }
 
 export interface PermitDecision<Job> {
-  /** As many as there are slots, in their order. */
+  /** The jobs that start, in their order. There is at most one for each slot. */
   readonly started: readonly Job[];
-  /** Those before the last one that was looked at whose keys do not let them start. */
+  /** The jobs to park, each with its new `waits_for`. Jobs that were not examined, because the slots ran out, are in neither list. */
   readonly blocked: readonly { readonly job: Job; readonly key: string }[];
   /** By how much the permits in use grow. */
   readonly taken: ReadonlyMap<string, number>;
-  /** Of keys with rates, or that are closed. */
+  /** The new times of the keys that have a rate or are closed. */
   readonly times: ReadonlyMap<
     string,
     { readonly nextInMs: number | undefined; readonly opening: Opening | undefined }
   >;
-  /** Keys for which that changed, and what it is now. */
+  /** The new `larger` and `overtaken` of the keys in which they have changed. */
   readonly overtaken: ReadonlyMap<string, Pick<PermitKey, "larger" | "overtaken">>;
 }
 
-/** A job that waits for its turn waits for this and the key. It sorts after all keys, and is a literal in statements. */
+/**
+ * A job that is parked behind an earlier ticket has this prefix and the key in `waits_for`, so free permits do not wake it. The prefix
+ * sorts after all keys. SQL statements repeat it as a literal.
+ */
 export const TICKET_PREFIX = "~";
 
-/** Jobs that wait for a rate return in groups, so that a thousand a second are not a thousand transactions. */
+/** Jobs that wait for a fast rate are woken in groups, once in this time. Otherwise 1,000 starts a second would take 1,000 transactions. */
 const GROUP_MS = 100;
-/** When smaller jobs have taken all permits of a key this number of times, others wait until the larger one has its own. */
+/** Prevents starvation: once smaller jobs have taken this many times `count` permits, they wait until the large job has its permits. */
 const OVERTAKEN_TIMES = 10;
-/** The share of a rate that larger batches may cost. */
+/** The fraction of a rate that may be given up to get larger batches, see {@link forBatches}. */
 const RATE_LOSS_MAX = 0.1;
-/** A batch mixes no keys, so more jobs must return before some fill one. */
+/** A batch has jobs of only one batch key. With such a key, this many times more parked jobs are woken, so that some fill a batch. */
 export const KEYED_TIMES = 10;
-/** Jobs that return when a closed key opens. */
+/** The most parked jobs of one lane that are woken when a closed key opens or a new window begins. */
 const OPENING_JOBS_MAX = 1_000;
 
-/** Whether a job may take permits. One that wants more than there are, as their number was lowered, runs alone. */
+/** Whether a job may take these permits. A job that needs more than the whole count, because the count was lowered, runs alone. */
 export function isFree(key: PermitKey, permits: number): boolean {
   return waitMs(key, permits) === 0;
 }
 
 /**
- * How long a key keeps a job from starting: 0 when it does not, infinite when others must end.
+ * Returns how long a key keeps a job from starting: 0 if the job may start, and infinity if other jobs or a pause must end first.
  *
- * Rates are those of the generic cell rate algorithm, which needs one instant for each key.
+ * Rates follow the generic cell rate algorithm, which stores one instant for each key.
  *
  * @see ITU-T I.371, annex A.1
  */
@@ -95,22 +108,30 @@ export function waitMs(key: PermitKey, permits: number): number {
   if (rate.isWindowed === true) return windowWaitMs(key, rate, permits);
   const everyMs = rate.perMs / rate.count;
   const burst = burstOf(rate);
-  // Rounding must not make a job wait for nothing.
   const aheadMs = Math.max(0, nextInMs) + (Math.min(permits, burst) - burst) * everyMs;
+  // Half a millisecond of tolerance, so that a rounding error does not park a job that is due.
   return aheadMs <= 0.5 ? 0 : aheadMs;
 }
 
-/** Whether too few permits are left. */
+/** Whether too few permits are free. An unused key always has enough, or a job that needs more than a lowered count would never start. */
 function isTaken({ count, inUse }: PermitKey, permits: number): boolean {
   return count !== undefined && inUse > 0 && inUse + permits > count;
 }
 
-/** Whether the permits that are left are kept for a larger job. That one may be gone: so it holds only while others run. */
+/**
+ * Whether the free permits are saved for a large job that smaller jobs have overtaken for too long. The large job may have been cancelled
+ * since. So permits are saved only while other jobs run, or the key would be blocked for ever.
+ */
 function isSaved({ count = 0, inUse, larger = 0, overtaken = 0 }: PermitKey, permits: number) {
   return inUse > 0 && permits < larger && overtaken >= count * OVERTAKEN_TIMES;
 }
 
-/** Milliseconds since the window began. The next start is planned as far into it as jobs have started in it. */
+/**
+ * Milliseconds since the current fixed window began.
+ *
+ * A windowed rate needs no counter. Each permit moves the planned start by `perMs / count` from the beginning of the window, so the
+ * distance between the two says how much of the window is used.
+ */
 function windowAgeMs({ clockMs = 0 }: PermitKey, { perMs }: JobRate): number {
   return clockMs % perMs;
 }
@@ -119,27 +140,32 @@ function windowWaitMs(key: PermitKey, rate: JobRate, permits: number): number {
   const everyMs = rate.perMs / rate.count;
   const ageMs = windowAgeMs(key, rate);
   const usedMs = Math.max(0, (key.nextInMs ?? -ageMs) + ageMs);
-  // The rate may have been lowered since the job was accepted.
+  // The rate may have been lowered since the job was accepted. A job that needs more than a whole window runs alone in one.
   const plannedMs = usedMs + Math.min(permits, rate.count) * everyMs;
   return plannedMs < rate.perMs + everyMs / 2 ? 0 : rate.perMs - ageMs;
 }
 
-/** At least what returns together. */
+/** The burst of a rate. It is at least the number of jobs that are woken together, or a fast rate would park most of them again. */
 function burstOf({ count, perMs, burst = 1 }: JobRate): number {
   return Math.max(burst, Math.floor((count * GROUP_MS) / perMs));
 }
 
 /**
- * A rate that spaced the items of a batch would let each run alone. So it saves up what it allows within the batch's wait.
+ * Adapts a rate that counts items to a batch handler.
  *
- * A period can hold a whole burst on top of the rate, so what the burst gains the rate must lose. That needs all jobs of the key to follow
- * one rule: those of other tasks would use the full rate, and take each permit before a batch has enough.
+ * An evenly spaced rate grants one permit at a time, so each batch would have one item. The adapted key saves up what the rate allows
+ * within the batch's `waitMs`, and grants it at once.
+ *
+ * A period can contain a whole burst on top of the rate. So the rate is lowered by as much as the burst is raised, and no period has more
+ * starts than with single jobs. That works only for a limit of one task. The jobs of other tasks would use the full rate, and take each
+ * permit before a batch has enough.
  */
 export function forBatches(key: PermitKey, batch: TaskBatch): PermitKey {
   const { rate, count = Infinity } = key;
   if (rate === undefined || rate.isWindowed === true) return key;
   if (key.countsBatches === true || key.isOfOneTask !== true) return key;
   const burst = burstOf(rate);
+  // A burst that the user has set is never raised.
   const gainMax = rate.burst === undefined ? Math.floor(rate.count * RATE_LOSS_MAX) : 0;
   const inWait = Math.floor((rate.count * batch.waitMs) / rate.perMs);
   const permits = Math.min(batch.size, count, inWait, burst + gainMax);
@@ -152,7 +178,7 @@ export function forBatches(key: PermitKey, batch: TaskBatch): PermitKey {
   };
 }
 
-/** The permits that rates have granted to batches for items that are still to start. */
+/** Within one decision, the permits that rates have granted to batches and that their items have not used yet. */
 class Grants {
   readonly #wanted = new Map<string, number>();
   readonly #left = new Map<string, number>();
@@ -167,10 +193,15 @@ class Grants {
     }
   }
 
-  /** {@link isFree} for an item: the first asks the rate for all that start together. @param id of its batch and the key */
+  /**
+   * {@link isFree} for an item of a batch. The first item asks the rate for all items that start together, and the others use that grant.
+   *
+   * @param id identifies the batch and the key
+   */
   isFree(id: string, key: PermitKey, permits: number): boolean {
     if (!isFree({ ...key, rate: undefined }, permits)) return false;
-    // Small batches would take each permit as it comes, and the waiting jobs would never find enough.
+    // While jobs are parked for the key, even a small batch must wait until the rate allows a full grant. Otherwise small batches would
+    // take each permit as it comes, and the parked jobs would never find enough.
     const asked =
       key.hasWaiting === true
         ? Math.max(permits, key.together?.permits ?? 0)
@@ -196,9 +227,9 @@ interface Candidate {
 }
 
 /**
- * Starts jobs in their order as long as there are slots and permits.
+ * Starts jobs in their order, as long as there are slots and permits.
  *
- * @param keys those that have a limit: a key that is absent lost its own
+ * @param keys the locked keys. A key that is missing belongs to a deleted limit, and blocks no job
  */
 export function decidePermits<Job extends Candidate>(
   jobs: readonly Job[],
@@ -210,10 +241,14 @@ export function decidePermits<Job extends Candidate>(
   const blocked: { job: Job; key: string }[] = [];
   const taken = new Map<string, number>();
   const overtaken = new Map<string, Pick<PermitKey, "larger" | "overtaken">>();
+  // Pairs of a batch and a key that counts batches. The first item has taken the permits for the whole batch.
   const paid = new Set<string>();
   const grants = new Grants(jobs);
+  // The batch of each item that has started.
   const batchIds = new Map<string | undefined, string>();
-  const hasTurn = ({ id, batchId }: Job, key: PermitKey | undefined): boolean =>
+  // In an ordered key, only the job with the first ticket may start, or an item whose predecessor has just started in the same batch. An
+  // item whose predecessor is blocked, or is in another batch, would run before it or beside it.
+  const isNextInOrder = ({ id, batchId }: Job, key: PermitKey | undefined): boolean =>
     (key?.firstId ?? id) === id ||
     (batchId !== undefined && batchIds.get(key?.predecessors?.get(id) ?? "") === batchId);
   for (const job of jobs) {
@@ -221,7 +256,8 @@ export function decidePermits<Job extends Candidate>(
     const all = Object.entries(job.permits ?? {});
     const wanted =
       paid.size === 0 ? all : all.filter(([name]) => !paid.has(`${job.batchId} ${name}`));
-    const early = all.find(([name]) => !hasTurn(job, keys.get(name)));
+    // The order is checked in all keys, including those whose permits the batch already has.
+    const early = all.find(([name]) => !isNextInOrder(job, keys.get(name)));
     if (early !== undefined) {
       blocked.push({ job, key: TICKET_PREFIX + early[0] });
       continue;
@@ -238,6 +274,7 @@ export function decidePermits<Job extends Candidate>(
       const [name, permits] = full;
       blocked.push({ job, key: name });
       const key = now.get(name);
+      // Remember that a job with several permits is waiting, so that smaller jobs cannot overtake it for ever.
       if (key !== undefined && permits > (key.larger ?? 1) && isTaken(key, permits)) {
         const larger = { larger: permits, overtaken: key.overtaken ?? 0 };
         now.set(name, { ...key, ...larger });
@@ -261,6 +298,7 @@ export function decidePermits<Job extends Candidate>(
       }
     }
   }
+  // No attempt ends when a rate allows the next start or a closed key opens. So such a key needs a time at which its jobs are woken.
   const awaited = Map.groupBy(blocked, ({ key }) => key);
   const times = new Map<string, { nextInMs: number | undefined; opening: Opening | undefined }>();
   for (const name of new Set([...taken.keys(), ...awaited.keys()])) {
@@ -276,7 +314,10 @@ export function decidePermits<Job extends Candidate>(
   return { started, blocked, taken, times, overtaken };
 }
 
-/** Kept places are in use, except for the jobs that keep one: there may be more of these than a lowered limit allows. */
+/**
+ * The key as one job sees it: each reservation counts as a permit in use. A job that has a reservation itself ignores all of them. After
+ * the count was lowered there can be more reservations than permits, and those jobs would block each other for ever.
+ */
 function seenBy(jobId: string | undefined, key: PermitKey): PermitKey {
   const { keptBy = [], inUse } = key;
   return keptBy.length === 0 || keptBy.includes(jobId ?? "")
@@ -289,17 +330,24 @@ export function after(before: PermitKey, permits: number): PermitKey {
   const { rate, nextInMs = Number.NEGATIVE_INFINITY, larger } = before;
   const key = { ...before, inUse: before.inUse + permits };
   if (larger !== undefined) {
+    // The saving ends when a large job starts. It also ends when a small job starts in spite of it, which happens only in an unused key:
+    // the large job has not come back, and may be gone.
     const isOver = permits >= larger || isSaved({ ...before, inUse: 1 }, permits);
     key.larger = isOver ? undefined : larger;
     key.overtaken = isOver ? 0 : (before.overtaken ?? 0) + permits;
   }
   if (rate === undefined) return key;
   const everyMs = rate.perMs / rate.count;
+  // Unused time is not saved up: an even rate continues from this moment, and a windowed rate from the beginning of its window.
   const earliestMs = rate.isWindowed === true ? -windowAgeMs(key, rate) : 0;
   return { ...key, nextInMs: Math.max(earliestMs, nextInMs) + permits * everyMs };
 }
 
-/** When the next jobs can start; undefined: when others end. @param permits of the smallest one */
+/**
+ * When the jobs that are parked for a key should be woken. Undefined: the end of an attempt or of a pause wakes them.
+ *
+ * @param permits what the smallest of these jobs needs
+ */
 function openingOf(key: PermitKey, permits: number): Opening | undefined {
   if (key.isHeld === true) return undefined;
   const inMs = waitMs({ ...key, inUse: 0 }, permits);

@@ -1,3 +1,9 @@
+/**
+ * Recognises the limits that a deployment renames.
+ *
+ * Tickets, used rates and paused keys belong to a limit's row. If a rename deleted one row and created another, that state would be lost.
+ * So the row is renamed instead. Code does not say that it renames a limit, so these functions pair removed limits with added ones.
+ */
 import { isDeepStrictEqual } from "node:util";
 
 import type { JobLimit } from "./limit-view.ts";
@@ -10,8 +16,8 @@ export interface Renamed {
 }
 
 /**
- * Pairs each ordered limit that ends with one of the same task that begins, by their keys first. Turns belong to a limit's row, so as a
- * new row it would forget the dead jobs that block its keys.
+ * Pairs each ordered limit that is removed with one that is added to the same task. Limits with the same key template are paired first. As
+ * a new row, the limit would forget the dead jobs that block its keys, and the jobs behind them would start.
  */
 export function renamedOrders(
   before: readonly JobLimit[],
@@ -63,7 +69,7 @@ export function renamedLimits(
   return pairs;
 }
 
-/** The same for the shared orders that end while one of their members begins another. */
+/** Pairs a shared order that loses its last member with the new shared order that one of its members joins: `sharedAs` was renamed. */
 export function renamedSharedOrders(
   before: readonly StoredLimit[],
   after: readonly StoredLimit[],
@@ -75,6 +81,7 @@ export function renamedSharedOrders(
   return before.flatMap(({ id, sharedAs: from }) => {
     const to = from && after.find((one) => one.id === id)?.sharedAs;
     if (from === undefined || to === undefined || now.has(from) || old.has(to)) return [];
+    // Mark both names as used, so that further members do not rename the order again.
     now.add(from);
     old.add(to);
     return { from: sharedOrderName(from), to: sharedOrderName(to) };

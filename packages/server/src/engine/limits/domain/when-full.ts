@@ -1,14 +1,16 @@
 /**
- * Decides what becomes of new jobs whose limits are reached, where that is not waiting. All jobs with the key count that have not ended,
- * so that the answer does not depend on how fast workers are.
+ * Decides what happens to new jobs at a cap: a limit whose `whenFull` is `refuse`, `drop` or `replace`.
+ *
+ * A cap counts all unfinished jobs of the key, and not only the running ones. Otherwise the second submit of a double click would be
+ * refused or accepted depending on how fast the workers are. The caller has locked the keys, and carries out the decision.
  */
 import { RUN_OPTIONS } from "@baton/sdk/internal";
 
-/** At the limit, a new job waits, is refused, ends at once as cancelled, or takes the place of the oldest one. */
+/** At the limit, a new job waits, is refused, ends at once as cancelled, or replaces the oldest job. */
 export const WHEN_FULL = RUN_OPTIONS.whenFull.choices;
 export type WhenFull = (typeof WHEN_FULL)[number];
 
-/** A limit of a job that does not let it wait. */
+/** A job's key in a limit whose `whenFull` is not `wait`. */
 export interface Cap {
   readonly key: string;
   /** The limit's name. */
@@ -31,9 +33,9 @@ export interface CapMember {
   readonly jobId: string;
   readonly task?: string | undefined;
   readonly permits: number;
-  /** Whether a new job may take its place: steps of workflows and jobs of schedules belong to others, and some end already. */
+  /** Whether a new job may replace it. Steps of workflows and jobs of schedules belong to their owners, and are never replaced. */
   readonly isReplaceable: boolean;
-  /** Whether it was told to stop. */
+  /** Whether its cancellation has been requested. */
   readonly isStopping: boolean;
 }
 
@@ -43,7 +45,7 @@ export interface CapKey {
   readonly members: readonly CapMember[];
 }
 
-/** Why a job does not stay. */
+/** A cap that has no room for a new job. */
 export interface ReachedCap extends Cap {
   readonly count: number;
   /** Permits of the unfinished jobs. */
@@ -51,17 +53,19 @@ export interface ReachedCap extends Cap {
 }
 
 export interface CapDecision {
-  /** By ids of new jobs. */
+  /** `refused` and `dropped` are keyed by the ids of new jobs. */
   readonly refused: ReadonlyMap<string, ReachedCap>;
   readonly dropped: ReadonlyMap<string, ReachedCap>;
-  /** By ids of jobs that make room; some may be new themselves. */
+  /** Keyed by the ids of the jobs to cancel. Some of them can be new jobs of the same call. */
   readonly replaced: ReadonlyMap<string, ReachedCap & { readonly byJobId: string }>;
 }
 
 /**
- * Decides about new jobs in their order. Sums are kept, not made anew: a bulk may bring thousands of jobs for a key with thousands.
+ * Decides about new jobs in their order. Each job that is accepted counts against the jobs after it.
  *
- * @param keys those whose limits exist
+ * It keeps running sums, because a bulk can bring thousands of jobs for a key that already has thousands.
+ *
+ * @param keys the keys whose limits still exist
  */
 export function decideCaps(
   jobs: readonly (Submitter & { readonly id: string; readonly caps: readonly Cap[] })[],
@@ -77,6 +81,7 @@ export function decideCaps(
     const drop = reached.find(({ whenFull }) => whenFull === "drop");
     if (refusal !== undefined) refused.set(id, refusal);
     else if (drop !== undefined) dropped.set(id, drop);
+    // A job that one cap refuses or drops must not cancel other jobs through another cap.
     if ((refusal ?? drop) !== undefined) continue;
     for (const cap of reached) {
       for (
@@ -85,6 +90,7 @@ export function decideCaps(
         still = tallies.reachedBy(cap)
       ) {
         const jobId = tallies.replaceOldest(cap.key, callerTasks);
+        // No job is left that this caller may replace. The new job is accepted, and waits for a permit.
         if (jobId === undefined) break;
         replaced.set(jobId, { ...still, byJobId: id });
       }
@@ -101,16 +107,16 @@ interface KeyTally {
   readonly members: CapMember[];
   /** Permits of all members. */
   taken: number;
-  /** The same without those that stop or are replaced. */
+  /** Permits of the members that are neither stopping nor replaced. */
   staying: number;
-  /** By the caller's tasks: members before this one make no room any more. */
+  /** For each set of tasks that a caller is restricted to, the index at which the search for a job to replace continues. */
   readonly next: Map<Submitter["callerTasks"], number>;
 }
 
 /** The unfinished jobs of keys, with the sums of their permits. */
 class KeyTallies {
   readonly #tallies = new Map<string, KeyTally>();
-  /** What each job that stays takes. */
+  /** For each job that is neither stopping nor replaced, its permits in each key. Replacing the job frees all of them. */
   readonly #staying = new Map<string, { readonly tally: KeyTally; readonly permits: number }[]>();
 
   constructor(keys: ReadonlyMap<string, CapKey>) {
@@ -137,12 +143,18 @@ class KeyTallies {
   reachedBy(cap: Cap): ReachedCap | undefined {
     const tally = this.#tallies.get(cap.key);
     if (tally === undefined) return undefined;
-    // Of those that are replaced already, some still run: they make room only for jobs that wait for that.
+    // `replace` ignores jobs that are already stopping: the new job only waits for their end, and need not cancel another job. For `refuse`
+    // and `drop`, such jobs count until they have ended.
     const taken = cap.whenFull === "replace" ? tally.staying : tally.taken;
     return taken + cap.permits <= tally.count ? undefined : { ...cap, count: tally.count, taken };
   }
 
-  /** Makes the oldest job with a key give way that can. @returns its id; undefined when there is none */
+  /**
+   * Marks the oldest job of a key as replaced. It skips jobs that have an owner, that are already stopping or replaced, or whose task the
+   * caller has no access to.
+   *
+   * @returns the job's id; undefined when there is no such job
+   */
   replaceOldest(key: string, callerTasks: Submitter["callerTasks"]): string | undefined {
     const tally = this.#tallies.get(key);
     if (tally === undefined) return undefined;
@@ -159,7 +171,7 @@ class KeyTallies {
   }
 }
 
-/** One sentence. Example: `The limit "imports" is reached for "42": 5 of 5 are unfinished.` */
+/** One sentence. Example: `The limit "imports" is reached for "42": unfinished jobs take 5 of 5.` */
 export function reachedText({ limit, key, taken, count }: ReachedCap): string {
   const value = key.slice(key.indexOf(":") + 1);
   const ofKey = value === "" ? "" : ` for ${JSON.stringify(value)}`;

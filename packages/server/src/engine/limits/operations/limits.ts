@@ -1,4 +1,4 @@
-/** Operations on limits of jobs. */
+/** Operations that list, set and delete limits of jobs, and skip a dead job that blocks an ordered key. */
 import { cutText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
 import { JOB_LIMIT_MAX, JOB_LIMITS_MAX, NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
@@ -23,7 +23,7 @@ import { checkJobId, OF_JOB, requireJob } from "../../jobs/operations/job-policy
 import { skipDeadJob } from "../transactions/wake-ordered-keys.ts";
 
 export const LIMITS = {
-  /** By name, with the keys that are used most. */
+  /** Lists the limits by name, each with its blocked keys and its most used keys. */
   limitList: operation({
     ...IN_NAMESPACE,
     permission: "queues:read",
@@ -48,7 +48,8 @@ export const LIMITS = {
       }),
   }),
   /**
-   * Creates or replaces. It holds at once for new jobs and the oldest 10,000, and within seconds for all others.
+   * Creates or replaces a limit. When the call returns, the limit applies to new jobs and to the oldest 10,000, and within seconds to all
+   * others. An ordered limit applies to all jobs when the call returns.
    *
    * @throws AppError invalid_argument, resource_exhausted
    */
@@ -72,7 +73,7 @@ export const LIMITS = {
       return { ...stored, keys: [] };
     },
   }),
-  /** Lets all jobs go on that wait for it. @throws AppError limit_not_found */
+  /** Deletes a limit, and wakes all jobs that are parked for it. @throws AppError limit_not_found */
   limitDelete: operation({
     ...IN_NAMESPACE,
     permission: "queues:change",
@@ -81,14 +82,14 @@ export const LIMITS = {
     run: async (context: EngineContext, name: string): Promise<void> => {
       const { db, namespaceId } = context;
       if (name === RUNNING_QUOTA) throw limitNotFound(name);
-      // Deleting an inactive limit forgets its state.
+      // An inactive limit has no row, but deleting it forgets its saved state, and is no error. Check first: `remove` deletes the evidence.
       const isInactive = await withRetry(db, () => inactiveLimitExists(db, namespaceId, name));
       if (await remove(context, name))
         await context.manifests.noteChange(context, { kind: "limit", name });
       else if (!isInactive) throw limitNotFound(name);
     },
   }),
-  /** Lets the keys of ordered limits go on that a dead job blocks. @throws AppError job_not_found, job_not_dead */
+  /** Skips a dead job, so that the jobs behind it in its ordered keys can start. @throws AppError job_not_found, job_not_dead */
   jobSkip: operation({
     ...OF_JOB,
     permission: "jobs:change",
@@ -107,6 +108,7 @@ export const LIMITS = {
         return { wasBlocking: true };
       }
       const { state } = await requireJob(context, jobId);
+      // The job may have been skipped before, so a repeated call succeeds.
       if (state === "dead") return { wasBlocking: false };
       const message = `Cannot skip job ${jobId}: it is ${state}, not dead. To skip an unfinished job, cancel it.`;
       throw new AppError("job_not_dead", message, { jobId, state });
@@ -136,6 +138,7 @@ async function put(
       `Limit ${JSON.stringify(limit.name)}`,
       stored?.updatedAt?.toISOString(),
     );
+    // A put replaces all fields. A caller that only changes the rate, or an older client, must not end the order by omitting the field.
     if (stored?.ordered === true && limit.ordered === undefined) {
       const message = `Limit ${JSON.stringify(limit.name)} is ordered. Set ordered to true to keep the order, or to false (--no-ordered) to end it.`;
       throw new AppError("invalid_argument", message, { field: "ordered" });

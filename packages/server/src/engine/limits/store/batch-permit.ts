@@ -1,4 +1,9 @@
-/** Permits that the items of a batch hold together. The transaction must have locked their keys. */
+/**
+ * Statements about `baton.batch_permit`: the permits that a whole batch has taken in a key whose limit counts batches.
+ *
+ * The items of a batch end separately, and possibly on different servers. The row counts the items that still run, so that the permits are
+ * given back once, with the last item. The transaction must have locked the keys.
+ */
 import { integerArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -20,7 +25,7 @@ function byBatchAndKey(items: readonly Membership[]): Statement {
        group by 1, 2`;
 }
 
-/** Notes items that start. */
+/** Records the permits and the number of items of batches that start. */
 export async function batchPermitTake(tx: Db, items: readonly Membership[]): Promise<void> {
   await tx.query(
     sql`insert into baton.batch_permit (key, batch_id, permits, item_count) ${byBatchAndKey(items)}`,
@@ -28,7 +33,7 @@ export async function batchPermitTake(tx: Db, items: readonly Membership[]): Pro
   );
 }
 
-/** Notes items that end. @returns the permits that no item needs any more */
+/** Subtracts the items that have ended. @returns the permits of each batch and key whose last item has ended */
 export function batchPermitLeave(
   tx: Db,
   items: readonly Membership[],
@@ -53,7 +58,10 @@ export function batchPermitLeave(
 
 const RETURNING_MAX = 2_000;
 
-/** How many waiting jobs of a lane return to their line when a key has room for so many batches. */
+/**
+ * An expression for how many parked jobs of a lane to wake when a key has permits for `room` batches. With one job for each permit, each
+ * batch would have a single item.
+ */
 export function jobsForBatches(room: Statement, laneId: Statement): Statement {
   return sql`greatest(${room}, (
     select least(${RETURNING_MAX}::integer,

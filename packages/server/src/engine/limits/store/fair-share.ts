@@ -1,10 +1,13 @@
-/** Statements about the places of keys in lines that they share by weight. */
+/**
+ * Statements about fair shares. `baton.share_place` has the next position of each key in a lane, and `baton.shared_lane` has the lane's
+ * virtual time: the highest position that was leased. engine/limits/domain/fair-share.ts explains both.
+ */
 import { bigintArray, integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { KEY_LOCK } from "./permit.ts";
 
-/** Makes transactions that place jobs of these keys take turns. @param locks ascending */
+/** Locks fair-share keys until the transaction ends, so that two submits do not give out the same positions. @param locks ascending */
 export async function fairShareLock(tx: Db, locks: readonly number[]): Promise<void> {
   await tx.query(
     sql`
@@ -13,14 +16,14 @@ export async function fairShareLock(tx: Db, locks: readonly number[]): Promise<v
   );
 }
 
-/** Where the next job of a key stands in the line of a lane. */
+/** The position that the next job of a key gets in a lane. */
 export interface FairPosition {
   readonly laneId: number;
   readonly key: string;
   readonly position: number;
 }
 
-/** The next places of keys that have had one in these lanes. */
+/** The next positions of these keys in these lanes. A key that is new or was pruned has none. */
 export function fairShareGet(
   tx: Db,
   laneIds: readonly number[],
@@ -35,20 +38,25 @@ export function fairShareGet(
   );
 }
 
-/** Notes the next places of keys that this transaction has locked. */
-export async function fairSharePut(tx: Db, places: readonly FairPosition[]): Promise<void> {
+/** Writes the next positions of keys that this transaction has locked. */
+export async function fairSharePut(tx: Db, positions: readonly FairPosition[]): Promise<void> {
   await tx.query(
     sql`
     insert into baton.share_place (lane_id, key, next_position)
-    select unnest(${integerArray(places.map(({ laneId }) => laneId))}::integer[]),
-           unnest(${textArray(places.map(({ key }) => key))}::text[]),
-           unnest(${bigintArray(places.map(({ position }) => position))}::bigint[])
+    select unnest(${integerArray(positions.map(({ laneId }) => laneId))}::integer[]),
+           unnest(${textArray(positions.map(({ key }) => key))}::text[]),
+           unnest(${bigintArray(positions.map(({ position }) => position))}::bigint[])
     on conflict (lane_id, key) do update set next_position = excluded.next_position`,
     "share_put",
   );
 }
 
-/** Forgets places that their line has passed, and those of empty lines. @returns how many of at most `limit` */
+/**
+ * Deletes the next positions that are not ahead of their lane's virtual time, because such a key begins at that time anyway. It also
+ * deletes those of lanes without ready or parked jobs, where no other key is left to be fair to.
+ *
+ * @returns how many of at most `limit`
+ */
 export async function fairSharePrune(db: Db, limit: number): Promise<number> {
   const rows = await db.query(sql`
     with line as materialized (
@@ -71,7 +79,10 @@ export async function fairSharePrune(db: Db, limit: number): Promise<number> {
   return rows.length;
 }
 
-/** How far the lines of these lanes have gone. A line that is new begins where the others are. */
+/**
+ * Returns the virtual time of each lane. A lane that has none begins at the next ordinary queue position, so jobs that were queued before
+ * the fair share stay ahead.
+ */
 export async function sharedLaneGet(
   tx: Db,
   laneIds: readonly number[],
@@ -95,29 +106,29 @@ export async function sharedLaneGet(
   return new Map(rows.map((row) => [row.lane_id, row.position]));
 }
 
-/** Notes that jobs were leased from lines that keys share; other lanes are left alone. */
-export async function sharedLaneMove(tx: Db, places: ReadonlyMap<number, number>): Promise<void> {
+/** Advances the virtual times of lanes to these positions, never backwards. A lane without a fair share has no row, and is left alone. */
+export async function sharedLaneMove(tx: Db, positions: ReadonlyMap<number, number>): Promise<void> {
   await tx.query(
     sql`
     update baton.shared_lane
        set position = greatest(shared_lane.position, given.position)
-      from unnest(${integerArray([...places.keys()])}::integer[], ${bigintArray([...places.values()])}::bigint[])
+      from unnest(${integerArray([...positions.keys()])}::integer[], ${bigintArray([...positions.values()])}::bigint[])
              as given(lane_id, position)
-     where shared_lane.lane_id = any(${integerArray([...places.keys()])}::integer[])
+     where shared_lane.lane_id = any(${integerArray([...positions.keys()])}::integer[])
        and shared_lane.lane_id = given.lane_id`,
     "shared_lane_move",
   );
 }
 
-/** Gives jobs that this transaction has queued their places. */
-export async function jobPositionSet(tx: Db, places: ReadonlyMap<string, number>): Promise<void> {
+/** Sets the queue positions of jobs that this transaction has queued. */
+export async function jobPositionSet(tx: Db, positions: ReadonlyMap<string, number>): Promise<void> {
   await tx.query(
     sql`
     update baton.job
        set queue_position = given.position
-      from (select unnest(${uuidArray([...places.keys()])}::uuid[]) as id,
-                   unnest(${bigintArray([...places.values()])}::bigint[]) as position) as given
-     where job.id = any(${uuidArray([...places.keys()])}::uuid[])
+      from (select unnest(${uuidArray([...positions.keys()])}::uuid[]) as id,
+                   unnest(${bigintArray([...positions.values()])}::bigint[]) as position) as given
+     where job.id = any(${uuidArray([...positions.keys()])}::uuid[])
        and job.id = given.id`,
     "job_place",
   );

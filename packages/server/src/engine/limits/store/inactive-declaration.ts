@@ -20,7 +20,7 @@ export async function inactiveDeclarationPut(
         on conflict (namespace_id, kind, name) do update set task = excluded.task, left_at = excluded.left_at`);
 }
 
-/** Without those that have returned. */
+/** Lists the tasks and limits that have left the code, except those that have returned since. */
 export function inactiveDeclarationList(db: Db, namespaceId: number): Promise<readonly Inactive[]> {
   return queryViews(
     db,

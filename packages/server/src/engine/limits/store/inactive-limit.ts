@@ -1,8 +1,11 @@
 /**
- * Statements that save the state of a limit that leaves the code, and restore it when a limit of that name returns.
+ * Statements that save the state of a limit that leaves the code, and restore it when a limit of that name and task returns.
  *
- * The returning limit has a new id. Permits in use and the turns of unfinished jobs are therefore not restored: they are counted again
- * when the limit is applied to the backlog.
+ * Suppose that a deployment removes a limit by mistake, and is rolled back. Without the saved state, a daily rate could be used twice,
+ * paused keys would resume, and jobs would pass the dead jobs that blocked their ordered keys.
+ *
+ * The returning limit has a new id, so keys are saved without it. Permits in use and the tickets of unfinished jobs are not restored: the
+ * backlog scan computes them again.
  */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -11,6 +14,7 @@ import type { StateKind } from "../domain/limit-state.ts";
 import { splitKeyName } from "../../pauses/domain/pause.ts";
 import { INACTIVE_DAYS } from "../../../base/limits.ts";
 
+/** Saves these kinds of state. It saves the tickets of unfinished jobs too, because such a job can die while the limit is inactive. */
 export async function inactiveSave(
   tx: Db,
   { id, namespaceId, name, task = "" }: StoredLimit,
@@ -43,7 +47,12 @@ export async function inactiveNames(tx: Db, namespaceId: number): Promise<readon
   return rows.map(({ name }) => name);
 }
 
-/** A job blocks its key again if it is dead by now, unless its run has handled the failure or was repaired meanwhile. */
+/**
+ * Moves the saved state of these kinds back to the limit.
+ *
+ * A ticket is restored only if its job is dead. The job of a run must also have been dead when the ticket was saved, and the run must not
+ * have been repaired since. Otherwise the run may have gone past the failure, and nothing would free the key.
+ */
 export async function inactiveRestore(
   tx: Db,
   { id, namespaceId, name, task = "" }: StoredLimit,
@@ -87,7 +96,7 @@ export async function inactiveRestore(
     on conflict do nothing`);
 }
 
-/** For a command that deletes a limit, or a task with its limits. */
+/** Forgets the saved state, for a command that deletes a limit, or a task with its limits. */
 export async function inactiveDelete(
   db: Db,
   namespaceId: number,
@@ -102,7 +111,12 @@ export async function inactiveDelete(
      where namespace_id = ${namespaceId} and (limit_name = ${of.name ?? null}::text or task = ${of.task ?? null}::text)`);
 }
 
-/** @param keyName see {@link splitKeyName} @returns whether it was paused */
+/**
+ * Resumes a key of an inactive limit, so that the pause does not return with the limit.
+ *
+ * @param keyName see {@link splitKeyName}
+ * @returns whether the key was paused
+ */
 export async function inactivePauseDelete(
   tx: Db,
   namespaceId: number,

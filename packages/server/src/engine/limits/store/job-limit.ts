@@ -1,4 +1,7 @@
-/** Statements about limits of jobs. Those about their permits: permit.ts. */
+/**
+ * Statements about `baton.job_limit`, the definitions of limits. A write that changes which permits jobs need also requests a backlog scan,
+ * in the same statement (limit-change.ts). The statements about keys and their permits are in permit.ts.
+ */
 import { COUNT_MAX } from "../../../base/limits.ts";
 import { integerArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
@@ -36,7 +39,10 @@ function rateText({ rate }: JobLimit): string | null {
   return rate === undefined ? null : JSON.stringify(rate);
 }
 
-/** All but its name, count and rate, without defaults. */
+/**
+ * The JSON of the column `definition`: all fields except the name, count and rate. Defaults are left out and the order of the fields is
+ * fixed, so equal definitions have equal texts. A difference in the text starts a backlog scan.
+ */
 export function definitionOf(limit: JobLimit): string {
   const { queue, task, key, permits, weight, whenFull, ordered, whenDead, counts } = limit;
   return JSON.stringify({
@@ -58,7 +64,11 @@ export async function limitPausedList(db: Db, namespaceId: number): Promise<read
   return rows.map(({ name }) => name);
 }
 
-/** By name. @param namespaceId gives those that its users defined; absent: those of all namespaces, and their quotas */
+/**
+ * Lists limits by name.
+ *
+ * @param namespaceId lists the limits of this namespace, without its quota. Absent: those of all namespaces, with their quotas
+ */
 export async function limitList(db: Db, namespaceId?: number): Promise<readonly StoredLimit[]> {
   const rows = await db.query<LimitRow>(sql`
     select ${columns}
@@ -69,10 +79,11 @@ export async function limitList(db: Db, namespaceId?: number): Promise<readonly 
 }
 
 /**
- * Creates or replaces a limit. Its keys keep the permits in use.
+ * Creates or replaces a limit. A replaced limit keeps its id, and so its keys keep their permits in use. If only the numbers of the count
+ * or rate change, no backlog scan is requested.
  *
- * @param countMax limits of a namespace, besides its quota
- * @returns undefined when there is no room for another one
+ * @param countMax the maximum number of limits in a namespace, not counting its quota
+ * @returns undefined when the namespace has reached that maximum
  */
 export async function limitPut(
   db: Db,
@@ -132,7 +143,7 @@ export async function taskLimitPut(
   return rows.map(({ id }) => id);
 }
 
-/** With its paused keys. @returns its id */
+/** Renames a limit and the pauses of its keys. Keys and tickets refer to its id, which stays. @returns that id */
 export async function limitRename(
   db: Db,
   namespaceId: number,
@@ -147,7 +158,7 @@ export async function limitRename(
   return rows[0]?.id;
 }
 
-/** @returns the id of the limit that there was */
+/** Deletes a limit and the pauses of its keys. @returns its id, if it existed */
 export async function limitDelete(
   db: Db,
   namespaceId: number,
@@ -195,7 +206,7 @@ export function limitUse(
      order by job_limit.id, used.job_id, used.in_use desc, used.key`);
 }
 
-/** What limits say of their keys. */
+/** Reads the limits with these ids, together with the database's clock, which windowed rates need. Deleted limits are missing. */
 export async function limitGet(db: Db, ids: readonly number[]): Promise<readonly ClockedLimit[]> {
   const rows = await db.query<LimitRow & { readonly clock_ms: number }>(
     sql`

@@ -1,4 +1,9 @@
-/** Statements that apply changed limits to jobs that do not run yet. */
+/**
+ * Statements of the backlog scan, which applies changed limits to unfinished jobs. dispatch/apply-limits.ts runs it.
+ *
+ * A namespace has a row in `baton.limit_change` from a change of its limits until the end of the second scan. The row is the scan's cursor
+ * and its lock.
+ */
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -9,7 +14,12 @@ import { isIndexedFor } from "../../jobs/store/namespace.ts";
 import { KEY_LOCK } from "./permit.ts";
 import { hasTicket } from "../../ordering/store/ticket.ts";
 
-/** Notes that limits of a namespace changed. For a `with`. @param isChanged a condition */
+/**
+ * A statement for a `with` clause that requests a backlog scan. A scan in progress starts again from the first job, because the jobs that
+ * it has passed lack the new change.
+ *
+ * @param isChanged the condition under which it does so
+ */
 export function noteLimitChange(namespaceId: number, isChanged: Statement): Statement {
   return sql`
       insert into baton.limit_change (namespace_id)
@@ -20,21 +30,27 @@ export function noteLimitChange(namespaceId: number, isChanged: Statement): Stat
 
 export interface LimitChange {
   readonly namespace_id: number;
+  /** The cursor: the scan continues behind this job id. */
   readonly after: string;
+  /** False during the first scan, and true once that is complete. */
   readonly is_again: boolean;
-  /** Milliseconds since 1970. */
+  /** When the limits changed, in milliseconds since 1970. */
   readonly at_ms: number;
-  /** Their lanes are held until `is_again` is set. */
+  /** The tasks whose lanes are paused until the first scan is complete. */
   readonly held_tasks: readonly string[];
 }
 
 /**
- * A submit that began before a change has the former limits. Jobs are held at least this long, so that its jobs are found too. Those of a
- * slower submit are found by the second look.
+ * Lanes stay paused for at least this long before the scan begins. A submit that began before the change uses the former limits, and this
+ * time lets it commit, so that the scan finds its jobs. The second scan finds the jobs of slower submits.
  */
 export const PAUSED_MS_MIN = 200;
 
-/** Marks tasks as held by the change that this transaction has noted. @returns false if none of them has ever had a job */
+/**
+ * Adds tasks to `held_tasks` of the scan that this transaction has requested. `changeLimits` then pauses their lanes.
+ *
+ * @returns false if none of the tasks has a lane, so that there is no job to update
+ */
 export async function limitChangePause(
   tx: Db,
   namespaceId: number,
@@ -49,7 +65,7 @@ export async function limitChangePause(
   return rows.length > 0;
 }
 
-/** Waits for the batch of jobs that is being changed, and keeps the next one from beginning. */
+/** Waits for the scan's current transaction, and keeps the next one from beginning until this transaction ends. */
 export async function limitChangeAwait(tx: Db, namespaceId: number): Promise<void> {
   await tx.query(
     sql`select from baton.limit_change where namespace_id = ${namespaceId} for update`,
@@ -58,7 +74,7 @@ export async function limitChangeAwait(tx: Db, namespaceId: number): Promise<voi
 
 const columns = sql`namespace_id, after, is_again, held_tasks, date_part('epoch', at) * 1000 as at_ms`;
 
-/** Locks the change of a namespace, unless all its jobs were looked at. Waits for who has locked it. */
+/** Locks the scan of a namespace, unless its first scan is complete. Waits if another transaction has locked it. */
 export async function limitChangeLockOf(
   tx: Db,
   namespaceId: number,
@@ -68,7 +84,11 @@ export async function limitChangeLockOf(
   return row;
 }
 
-/** Locks the oldest change that is due, those that hold jobs first. @param againMs the second look begins so long after the change */
+/**
+ * Locks the oldest scan that is due and that no other server is working on. Scans that have paused lanes come first.
+ *
+ * @param againMs how long after the change the second scan is due
+ */
 export async function limitChangeLock(tx: Db, againMs: number): Promise<LimitChange | undefined> {
   const [row] = await tx.query<LimitChange>(
     sql`
@@ -84,7 +104,10 @@ export async function limitChangeLock(tx: Db, againMs: number): Promise<LimitCha
   return row;
 }
 
-/** Makes redrives and searches for the jobs of a namespace take turns: a search cannot see a redrive before its commit. */
+/**
+ * Keeps redrives apart from changes of limits and their scans. A scan cannot see a redriven job before the redrive commits, and the job
+ * would keep the former limits. Redrives take the lock in shared mode, so they do not wait for each other.
+ */
 export async function limitSearchLock(
   tx: Db,
   namespaceId: number,
@@ -94,7 +117,7 @@ export async function limitSearchLock(
   await tx.query(sql`select ${lock}(${KEY_LOCK + 4}, ${namespaceId})`);
 }
 
-/** Notes how far a locked change has come. */
+/** Writes the cursor of a locked scan. */
 export async function limitChangeAdvance(
   tx: Db,
   {
@@ -111,7 +134,7 @@ export async function limitChangeDelete(tx: Db, namespaceId: number): Promise<vo
   await tx.query(sql`delete from baton.limit_change where namespace_id = ${namespaceId}`);
 }
 
-/** A job that did not end, with what its limits depend on but its input. */
+/** An unfinished job with all that its permits depend on, except its input. */
 export interface LiveJob {
   readonly id: string;
   readonly namespace_id: number;
@@ -135,9 +158,10 @@ const liveColumns = sql`job.id, lane.namespace_id, job.lane_id, lane.queue, lane
            case when lane.id is null then 0 else octet_length(job.input) end as input_bytes, job.permits, ${hasTicket} as has_turn`;
 
 /**
- * Jobs that did not end, the oldest first. Locks nothing.
+ * One page of unfinished jobs, the oldest first. Locks nothing.
  *
- * Among them are some of other namespaces where no index tells them apart: so one look never reads more than `limit` jobs.
+ * Where no index separates the namespaces, the page includes jobs of other namespaces, with a null `queue`. Filtering them out could read
+ * any number of rows. This way, one page never reads more than `limit` jobs.
  */
 export function jobsLive(
   db: Db,
@@ -158,7 +182,7 @@ export function jobsLive(
   );
 }
 
-/** These jobs, in the order of their places. */
+/** These unfinished jobs, in the order of their queue positions. */
 export function jobsLiveById(db: Db, ids: readonly string[]): Promise<readonly LiveJob[]> {
   return db.query(sql`
     select ${liveColumns}
@@ -184,8 +208,11 @@ export interface ChangedPermits {
 }
 
 /**
- * Gives jobs other permits, and the lanes that belong to them. Those that waited stand in line again; those that run keep
- * what they have taken, too.
+ * Writes new permits and lanes of jobs.
+ *
+ * A parked job is queued again, because it may wait for a key that it no longer has. A running job also keeps the permits that it has
+ * taken, and those of its batch, or its end would not give them back. The statement decides by the locked row, because a job can have
+ * started since the caller read it.
  */
 export function jobPermitsPut(
   tx: Db,

@@ -1,4 +1,9 @@
-/** Statements about the unfinished jobs with the keys of limits that do not let new ones wait. */
+/**
+ * Statements about the members of caps: the unfinished jobs of each key, in limits whose `whenFull` is not `wait`.
+ *
+ * The end of a job does not delete its rows in `baton.limit_member`. A row counts only while its job is in `baton.job`, and readers and
+ * pruning delete the others.
+ */
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
@@ -6,7 +11,7 @@ import type { CapMember } from "../domain/when-full.ts";
 import { hasNoOwner } from "../../jobs/store/owner.ts";
 import { KEY_LOCK } from "./permit.ts";
 
-/** Makes transactions that add jobs with these keys take turns, until they end. @param locks ascending */
+/** Locks keys until the transaction ends. Otherwise two submits could both find room for one more job. @param locks ascending */
 export async function memberLock(tx: Db, locks: readonly number[]): Promise<void> {
   await tx.query(
     sql`
@@ -41,6 +46,7 @@ export async function memberGet(
      order by member.key, member.job_id`,
     "member_get",
   );
+  // A null means that the join has found no job, so the job has ended.
   const ended = rows.filter((row) => row.is_stopping === null);
   if (ended.length > 0) await memberDelete(tx, ended);
   return rows.flatMap((row) => {
@@ -66,7 +72,7 @@ async function memberDelete(
   );
 }
 
-/** Notes those of these jobs, which this transaction has inserted, that have such limits. */
+/** Makes these jobs members of their caps. Jobs without a cap, and jobs that are already members, are left alone. */
 export async function memberAdd(tx: Db, jobIds: readonly string[]): Promise<void> {
   await tx.query(
     sql`

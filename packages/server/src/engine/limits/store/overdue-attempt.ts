@@ -5,7 +5,7 @@ import type { AttemptRef } from "../../jobs/domain/job.ts";
 
 const stillRuns = sql`holder.id = overdue_attempt.job_id and holder.attempt = overdue_attempt.attempt and holder.worker_id is not null`;
 
-/** Also forgets those that have ended. */
+/** Records an overdue attempt, and deletes the rows of those that have ended. */
 export async function overdueAttemptPut(db: Db, { jobId, attempt }: AttemptRef): Promise<void> {
   await db.query(sql`
     with ended as (
@@ -17,7 +17,7 @@ export async function overdueAttemptPut(db: Db, { jobId, attempt }: AttemptRef):
     on conflict (job_id) do update set attempt = excluded.attempt`);
 }
 
-/** An expression for one such holder of a key, as JSON. */
+/** An expression for the oldest overdue attempt that has permits of a key, as JSON. It explains why other jobs wait. */
 export function overdueHolderOf(key: Statement): Statement {
   return sql`(
     select json_build_object('jobId', holder.id, 'worker', worker.name,

@@ -1,6 +1,8 @@
 /**
- * Statements about the permits of limits. They count running jobs alone, and change in the transaction that starts a job or ends its
- * attempt, behind the lock of their key. So they are exact after every crash.
+ * Statements about `baton.limit_key`, which has a row for each key: its permits in use, the times of its rate, and its pause.
+ *
+ * Only running jobs have permits. The count changes in the transaction that starts a job or ends its attempt, under the lock of the key. So
+ * it is exact after any crash, and needs no repair.
  */
 import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { integerArray, textArray } from "../../../db/array-parameter.ts";
@@ -9,6 +11,7 @@ import { sql } from "../../../db/sql.ts";
 import { isAnyReserved, keepersOf } from "./reservation.ts";
 import { firstOf } from "../../ordering/store/ticket.ts";
 
+/** A row of `baton.limit_key` as a lease reads it. `PermitKey` in domain/permits.ts explains the fields. */
 export interface KeyRow {
   readonly key: string;
   readonly limit_id: number;
@@ -16,7 +19,7 @@ export interface KeyRow {
   readonly first_id: string | null;
   readonly has_followers: boolean;
   readonly kept_by: readonly string[] | null;
-  /** Whether jobs may wait for it. */
+  /** Whether jobs may be parked for the key. */
   readonly has_waiting: boolean;
   readonly next_in_ms: number | null;
   readonly closed_for_ms: number | null;
@@ -25,16 +28,19 @@ export interface KeyRow {
   readonly overtaken: number;
 }
 
-/** Numbers of this kind's locks, and the next two: any that no other lock with two numbers has. */
+/**
+ * The class of the advisory locks of keys. The next four numbers are the classes for fair shares, caps, limits of runs and backlog scans.
+ * The value is arbitrary, but no other two-number advisory lock may use these five.
+ */
 export const KEY_LOCK = 7_340_100;
 
 /**
- * Makes transactions that change permits take turns, until they end.
+ * Locks keys until the transaction ends, so that only one transaction at a time changes their permits.
  *
- * Not by locks of the keys' rows: who waited for one must have its query checked again for each row that changed meanwhile, and with a
- * thousand keys that took ten times as long as all the rest.
+ * These are advisory locks, not row locks. After waiting for a row lock, PostgreSQL evaluates the query again for each row that has
+ * changed. With a thousand keys, that took ten times as long as the rest of the transaction.
  *
- * @param locks ascending, so that two transactions never wait for each other
+ * @param locks ascending, so that two transactions never deadlock
  */
 export async function limitKeyLock(tx: Db, locks: readonly number[]): Promise<void> {
   await tx.query(
@@ -44,10 +50,10 @@ export async function limitKeyLock(tx: Db, locks: readonly number[]): Promise<vo
   );
 }
 
-/** Whether jobs wait for their turns in a row called `limit_key`. */
+/** For an outer row named `limit_key`: whether jobs are parked until their tickets in this key are first. */
 const hasFollowers = sql`exists (select from baton.job where job.waits_for = '~' || limit_key.key offset 0)`;
 
-/** Keys of which permits were used. */
+/** Reads the state of keys. A key that has no row is missing from the result. */
 export function limitKeyGet(tx: Db, keys: readonly string[]): Promise<readonly KeyRow[]> {
   return tx.query<KeyRow>(
     sql`
@@ -81,15 +87,15 @@ export interface KeyChange {
   readonly key: string;
   /** Permits that are given back; negative: taken. */
   readonly freed: number;
-  /** Jobs of each lane that return to the line, at most. */
+  /** The most parked jobs of each lane to wake. */
   readonly wake: number;
 }
 
 /**
- * Changes permits in use of keys that this transaction has locked.
+ * Changes the permits in use of keys that this transaction has locked.
  *
- * @param blockedKeys those that jobs wait for now
- * @returns those that jobs may wait for, or for their turns in them
+ * @param blockedKeys the keys for which this transaction parks jobs
+ * @returns the keys that may have jobs to wake: jobs that are parked for permits, or behind a ticket
  */
 export function limitKeyCount(
   tx: Db,
@@ -117,16 +123,16 @@ export function limitKeyCount(
   );
 }
 
-/** What changes of keys with rates, and of closed ones. */
+/** The new times of a key that has a rate or is closed. An undefined time stays as it is. */
 export interface KeyTimes {
   readonly key: string;
   readonly nextInMs: number | undefined;
   readonly opensInMs: number | undefined;
-  /** Jobs of each lane that return to the line then. */
+  /** How many parked jobs of each lane are woken when the key opens. */
   readonly opensFor: number;
 }
 
-/** Notes when jobs can start that wait for keys that this transaction has locked. */
+/** Writes the next planned starts and the opening times of keys that this transaction has locked. */
 export async function limitKeyTime(tx: Db, times: readonly KeyTimes[]): Promise<void> {
   await tx.query(
     sql`
@@ -173,16 +179,16 @@ export async function limitKeyOvertake(
 export async function limitKeyPause(
   tx: Db,
   keys: readonly string[],
-  isHeld: boolean,
+  isPaused: boolean,
 ): Promise<void> {
   await tx.query(
     sql`
-    update baton.limit_key set is_held = ${isHeld} where key = any(${textArray(keys)}::text[])`,
+    update baton.limit_key set is_held = ${isPaused} where key = any(${textArray(keys)}::text[])`,
     "limit_key_hold",
   );
 }
 
-/** Lets no job start that needs one of these keys, which this transaction has locked. */
+/** Closes keys that this transaction has locked. A shorter delay never shortens an earlier, longer one. */
 export async function limitKeyClose(
   tx: Db,
   keys: readonly string[],
@@ -200,7 +206,7 @@ export async function limitKeyClose(
   );
 }
 
-/** Keys whose time has come. @returns how many jobs of each lane return */
+/** Clears the opening times that have come. @returns these keys, each with how many jobs of a lane the caller must wake */
 export function limitKeyOpen(
   tx: Db,
   limit: number,
@@ -224,7 +230,7 @@ export function limitKeyOpen(
   );
 }
 
-/** Closed keys, in the order in which they open. */
+/** The keys that have an opening time, the earliest first. */
 export function limitKeyNextOpening(
   db: Db,
   limit: number,
@@ -242,7 +248,7 @@ export function limitKeyNextOpening(
   );
 }
 
-/** Notes of keys that this transaction has locked whether jobs wait for them. */
+/** Clears `has_waiting` of those keys for which no job is parked. The transaction must have locked them. */
 export async function limitKeyLook(tx: Db, keys: readonly string[]): Promise<void> {
   await tx.query(
     sql`
@@ -255,7 +261,10 @@ export async function limitKeyLook(tx: Db, keys: readonly string[]): Promise<voi
   );
 }
 
-/** A row called `limit_key` says nothing that a new one would not say: no job has the key, and its rate has rested. */
+/**
+ * For an outer row named `limit_key`: whether deleting it loses nothing. No job runs or is parked under the key, the key is neither paused
+ * nor closed, and its rate has been idle for a whole period. Deleting it earlier would reset the rate, or end the pause.
+ */
 const isUnused = sql`limit_key.in_use = 0
        and not limit_key.is_held
        and limit_key.opens_at is null

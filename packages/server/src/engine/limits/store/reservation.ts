@@ -1,24 +1,29 @@
 /**
- * The places that snoozed jobs keep in limits. Such a job holds no permit, but no other one starts in its place.
+ * Reservations of snoozed jobs. A job with a reservation has no permit, but no other job may start instead of it.
  *
- * A place counts only while its job is live and does not run, so nothing must be given back, and servers that know no places cannot
- * leak one. They are rows of `limit_member`, under keys of their own, and are pruned with those.
+ * Conductor needs this: a task that reports `IN_PROGRESS` is snoozed, and must still count towards its concurrency limit.
+ *
+ * A reservation counts only while its job is unfinished and does not run. So nothing must be given back, and a server that does not know
+ * reservations cannot leak one. They are rows of `limit_member` whose keys begin with "kept ", and are pruned with the other rows.
  */
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 
-/** The jobs, called `job`, that keep a place in a key. Ends where more conditions can follow. */
+/** A `from` clause for the jobs, named `job`, that have a reservation in a key. It ends in a `where`, so `and …` can follow. */
 export function keepersOf(key: Statement): Statement {
   return sql`baton.limit_member as kept
               join baton.job on job.id = kept.job_id
              where kept.key = 'kept ' || ${key} and job.state <> 'running'`;
 }
 
-/** Whether any place is kept. Evaluated once, it saves most statements a search for each of their keys. "!" follows the space. */
+/**
+ * Whether any reservation exists. Only an optimisation: it is evaluated once, and saves a search for each key. "!" is the character after
+ * the space, so the range covers all keys with the prefix.
+ */
 export const isAnyReserved = sql`exists (select from baton.limit_member where key >= 'kept ' and key < 'kept!')`;
 
-/** Notes the places of jobs that this transaction has snoozed. @param jobs each with the name that a limit has in its task */
+/** Records the reservations of jobs that this transaction has snoozed. @param jobs each with the name that the limit has in its task */
 export async function reservationAdd(
   tx: Db,
   jobs: readonly { readonly jobId: string; readonly keptLimit?: string | undefined }[],
@@ -35,7 +40,7 @@ export async function reservationAdd(
     on conflict do nothing`);
 }
 
-/** Frees the places of jobs that this transaction has locked. */
+/** Deletes the reservations of jobs that this transaction has locked. */
 export async function reservationDelete(tx: Db, jobIds: readonly string[]): Promise<void> {
   await tx.query(
     sql`

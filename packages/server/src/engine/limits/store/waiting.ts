@@ -1,9 +1,12 @@
 /**
- * Statements that move jobs with limits out of their lines and back.
+ * Statements that park jobs with limits, and wake them.
  *
- * A job that could start stands in line, state `queued`; for as many permits as a key has left, at least so many of its jobs do in each lane, so
- * that none is left while a slot is free. One that finds its key full when it is leased goes aside, state `waiting`, and returns when
- * permits are given back. More jobs in line than permits cost time, and never a permit.
+ * A new job with limits is usually `queued`, and so in the ready index. If a lease finds one of its keys full, the job is parked: it
+ * becomes `waiting`, leaves the index, and names that key in `waits_for`. When permits are given back, parked jobs of the key are woken:
+ * they are `queued` again, at their former positions.
+ *
+ * In each lane, at least as many jobs of a key must be ready as the key has free permits. Otherwise a job would stay parked although a slot
+ * and a permit are free. Waking too many only costs time, because waking grants no permit: the lease checks the keys again.
  */
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
@@ -16,7 +19,7 @@ import { fitsInto, type TimeFit } from "../../lease/store/time-fit.ts";
 import { isAnyReserved, keepersOf } from "./reservation.ts";
 import type { KeyChange } from "./permit.ts";
 
-/** A job in line that may need permits. */
+/** A job in the ready index that may need permits. */
 export interface ReadyJob {
   readonly id: string;
   readonly lane_id: number;
@@ -25,37 +28,40 @@ export interface ReadyJob {
   readonly permits: Permits | null;
 }
 
-/** Locks the jobs that come first in these lanes. Passes over those that another server is leasing. */
+/** Locks the first ready jobs of these lanes. Skips those that another server is leasing. */
 export function readyLock(
   tx: Db,
-  shares: readonly LaneQuota[],
+  quotas: readonly LaneQuota[],
   limit: number,
 ): Promise<readonly ReadyJob[]> {
   return tx.query<ReadyJob>(
     sql`
-    with ${openLane(shares)}
+    with ${openLane(quotas)}
     select ready.id, ready.lane_id, ready.queue_position, ready.input_bytes, ready.permits
       from open_lane
      cross join lateral (
              select job.id, job.lane_id, job.priority, job.queue_position, job.permits, octet_length(job.input) as input_bytes
                from baton.job
-              where ${isReadyIn(shares)}
+              where ${isReadyIn(quotas)}
               order by - job.priority, job.queue_position
               limit open_lane.most
                 for update skip locked
            ) as ready
      order by - ready.priority, ready.queue_position
      limit ${limit}`,
-    nameFor(shares, "ready_lock"),
+    nameFor(quotas, "ready_lock"),
   );
 }
 
 /**
- * Lets jobs that wait for keys return to their lines, as far as the keys have permits left.
+ * Wakes the first parked jobs of each key. In each lane it wakes at most `wake`, and at most as many as the key has free permits.
+ *
+ * The bound is for each lane, because workers serve different lanes. If all woken jobs were in a lane without a free worker, the permits
+ * would stay unused. It skips locked jobs, so it is safe to call under the locks of keys.
  *
  * @param changes distinct keys
- * @param fit only jobs that fit into this
- * @returns the lanes of the jobs that returned
+ * @param fit wakes only jobs that fit into this time
+ * @returns the lanes of the woken jobs
  */
 export async function waitingReturn(
   tx: Db,
@@ -131,7 +137,7 @@ export async function waitingReturn(
   return rows.map((row) => row.lane_id);
 }
 
-/** Takes ready jobs that this transaction has locked out of their lines. @param jobs each with the key that is full */
+/** Parks ready jobs that this transaction has locked. @param jobs each with the key that blocks it */
 export async function readyWait(
   tx: Db,
   jobs: readonly { readonly id: string; readonly key: string }[],
@@ -155,7 +161,11 @@ export async function readyWait(
   );
 }
 
-/** Keys that jobs wait for, in their order: all of them, or those of one limit. */
+/**
+ * One page of the keys for which jobs are parked, in their order: of all limits, or of one. `opens_later` says that the key has a rate or
+ * is closed, and that a time is set for waking its jobs. With the `prefix` of tickets, it lists the ordered keys whose jobs are parked
+ * behind a ticket.
+ */
 export function waitingKeys(
   db: Db,
   {

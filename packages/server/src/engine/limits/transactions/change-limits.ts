@@ -1,3 +1,9 @@
+/**
+ * The transaction in which the limits of a namespace are created, changed, renamed and deleted, by a command or by a deployment.
+ *
+ * It also keeps in step what depends on the limits: shared orders, the saved state of inactive limits, and the pause of lanes whose jobs
+ * need new permits. The jobs themselves are updated afterwards, by dispatch/apply-limits.ts.
+ */
 import type { Database, Db } from "../../../db/db.ts";
 import type { StoredLimit } from "../domain/job-limit.ts";
 import { stateKindsOf } from "../domain/limit-state.ts";
@@ -20,10 +26,10 @@ import { renamedSharedOrders } from "../domain/renamed-order.ts";
 export type EndLimit = (name: string) => Promise<number | undefined>;
 
 /**
- * Changes limits of a namespace together with the orders that they share, so that no server reads a member without its order.
- * A limit that returns continues with the state that was saved for it.
+ * Runs `change`, and updates the shared orders in the same transaction, so that no server reads a limit without its shared order. A limit
+ * that returns to the code continues with the state that was saved for it.
  *
- * @param savesState for a deployment, which may be rolled back: the state of limits that end or need less of it is saved
+ * @param savesState for a deployment, which may be rolled back: saves the state that a removed or changed limit would lose
  */
 export function changeLimits<Result>(
   database: Database,
@@ -32,10 +38,12 @@ export function changeLimits<Result>(
   savesState = false,
 ): Promise<Result> {
   return database.transaction(async (tx) => {
-    // Or one server would delete an order with its last member, while another adds the next.
+    // One lock for all limits of the namespace. Otherwise one server could delete a shared order with its last member, while another server
+    // adds a new member.
     await resourceLock(tx, namespaceId, "limit", "*");
     const before = await limitList(tx, namespaceId);
-    // In the order in which a batch of the backlog takes them. The second keeps dead jobs from being redriven meanwhile.
+    // The backlog scan takes these two locks in the same order, so the two cannot deadlock. The second lock keeps dead jobs from being
+    // redriven while the limits change.
     await limitChangeAwait(tx, namespaceId);
     await limitSearchLock(tx, namespaceId, "search");
     const end: EndLimit = async (name) => {
@@ -58,16 +66,18 @@ export function changeLimits<Result>(
       limits.filter(isSharedOrder).map((one) => [one.name, definitionOf(one)]),
     );
     for (const order of sharedOrdersOf(limits)) {
-      // Each has a member, so their number needs no bound of its own.
+      // Each shared order has a member among the limits, so shared orders need no maximum of their own.
       if (stored.get(order.name) !== definitionOf(order))
         await limitPut(tx, namespaceId, order, 2 * limits.length);
       stored.delete(order.name);
     }
+    // The shared orders that remain in `stored` have no member left.
     for (const name of stored.keys()) await end(name);
     await carryState(tx, namespaceId, savesState ? before : []);
     const subjects = limits.filter((limit) => looksShared(limit, limits)).map(({ name }) => name);
     await incidentNote(tx, { kind: "order_split", namespaceId, subjects });
-    // Last, because transactions that have locked keys can be waiting for a new lane, which needs this lock.
+    // Pause the lanes whose jobs need new permits in this commit, so that no job starts with outdated permits. The namespace is locked
+    // last: a transaction that has locked keys can be waiting for a new lane, and creating a lane needs this lock.
     if ((await limitChangeLockOf(tx, namespaceId))?.held_tasks.length) {
       await namespaceLock(tx, namespaceId);
       await lanePausesRefresh(tx, namespaceId);

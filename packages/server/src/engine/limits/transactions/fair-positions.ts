@@ -1,4 +1,9 @@
-/** Gives jobs their places when they join lines that keys share, see engine/limits/domain/fair-share.ts. */
+/**
+ * Gives newly queued jobs their positions in lanes with a fair share. engine/limits/domain/fair-share.ts has the algorithm.
+ *
+ * It takes two calls in one transaction. {@link findPositions} locks the keys, so that concurrent submits do not hand out the same
+ * positions. {@link takePositions} writes the positions after the insert, when the state of each job is known.
+ */
 import type { Db } from "../../../db/db.ts";
 import { positionsOf } from "../domain/fair-share.ts";
 import type { NewJob } from "../../submit/store/job-insert.ts";
@@ -7,13 +12,17 @@ import { locksOf } from "./key-locks.ts";
 
 type JoiningJob = Pick<NewJob, "id" | "laneId" | "extra">;
 
-/** By the ids of lanes: where the line is, and the next places of keys in it. */
+/** For each lane id: the lane's virtual time (`lines`), and the next position of each key (`next`). */
 export interface FairPositions {
   readonly lines: ReadonlyMap<number, number>;
   readonly next: ReadonlyMap<number, readonly store.FairPosition[]>;
 }
 
-/** Locks and reads the next places, before this transaction locks permits. @returns undefined when no job has a share */
+/**
+ * Locks the fair-share keys of the jobs, and reads their next positions. Call it before the transaction locks permits.
+ *
+ * @returns undefined when no job has a fair share
+ */
 export async function findPositions(
   tx: Db,
   jobs: readonly JoiningJob[],
@@ -24,49 +33,51 @@ export async function findPositions(
   if (shared.length === 0) return undefined;
   const keys = [...new Set(shared.map(({ key }) => key))];
   const laneIds = [...new Set(shared.map(({ laneId }) => laneId))];
-  // Sent behind the locks: it sees what was written under them.
-  const [, next, lines] = await Promise.all([
+  // The statements run in this order on one connection, so the reads see all that earlier owners of the locks have committed.
+  const [, next, virtualTimes] = await Promise.all([
     store.fairShareLock(tx, locksOf(keys)),
     store.fairShareGet(tx, laneIds, keys),
     store.sharedLaneGet(tx, laneIds),
   ]);
-  return { lines, next: Map.groupBy(next, ({ laneId }) => laneId) };
+  return { lines: virtualTimes, next: Map.groupBy(next, ({ laneId }) => laneId) };
 }
 
 /**
- * Gives jobs their places that this transaction has queued. One that runs already moves the line on; one that is scheduled
- * takes its place when it is due.
+ * Writes the positions of jobs that this transaction has queued.
  *
- * @param states in the order of the jobs; undefined for one that was not inserted
+ * A job that was inserted as running also uses up a position of its key, and advances the lane's virtual time as a lease would. A scheduled
+ * job gets its position only when it is due.
+ *
+ * @param states in the order of the jobs; undefined for a job that was not inserted
  */
 export async function takePositions(
   tx: Db,
   jobs: readonly JoiningJob[],
   states: readonly (string | undefined)[],
-  places: FairPositions | undefined,
+  positions: FairPositions | undefined,
 ): Promise<void> {
-  if (places === undefined) return;
+  if (positions === undefined) return;
   const joining = jobs.flatMap(({ id, laneId, extra }, index) => {
     const isRunning = states[index] === "running";
     if (extra?.share === undefined || (states[index] ?? "scheduled") === "scheduled") return [];
     return [{ id, laneId, isRunning, ...extra.share }];
   });
   const waiting = new Map<string, number>();
-  const lines = new Map<number, number>();
+  const virtualTimes = new Map<number, number>();
   const next: store.FairPosition[] = [];
   for (const [laneId, own] of Map.groupBy(joining, (job) => job.laneId)) {
-    const nextOf = new Map(places.next.get(laneId)?.map(({ key, position }) => [key, position]));
-    const found = positionsOf(own, places.lines.get(laneId) ?? 0, nextOf);
+    const nextOf = new Map(positions.next.get(laneId)?.map(({ key, position }) => [key, position]));
+    const found = positionsOf(own, positions.lines.get(laneId) ?? 0, nextOf);
     own.forEach(({ id, isRunning }, index) => {
-      const place = found[index] ?? 0;
-      if (isRunning) lines.set(laneId, Math.max(place, lines.get(laneId) ?? 0));
-      else waiting.set(id, place);
+      const ownPosition = found[index] ?? 0;
+      if (isRunning) virtualTimes.set(laneId, Math.max(ownPosition, virtualTimes.get(laneId) ?? 0));
+      else waiting.set(id, ownPosition);
     });
     for (const [key, position] of nextOf) next.push({ laneId, key, position });
   }
   await Promise.all([
     next.length === 0 ? undefined : store.fairSharePut(tx, next),
     waiting.size === 0 ? undefined : store.jobPositionSet(tx, waiting),
-    lines.size === 0 ? undefined : store.sharedLaneMove(tx, lines),
+    virtualTimes.size === 0 ? undefined : store.sharedLaneMove(tx, virtualTimes),
   ]);
 }

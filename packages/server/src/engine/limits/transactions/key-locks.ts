@@ -1,6 +1,6 @@
-/** Which locks transactions take that change keys of limits. */
+/** Maps the keys of limits to a fixed number of advisory locks. */
 
-/** Keys share so many locks: few to take for a thousand keys, and enough that one customer seldom waits for another. */
+/** All keys share this number of locks. A transaction with a thousand keys takes few, and one customer seldom waits for another. */
 const LOCKS = 64;
 
 /** The locks of keys, ascending. All servers must give a key the same one. */

@@ -1,4 +1,9 @@
-/** Leases queued jobs with limits, and puts those aside whose keys are full. */
+/**
+ * The lease of jobs that have limits.
+ *
+ * One transaction locks the first ready jobs, locks their keys, and lets domain/permits.ts decide. It leases the jobs that get their
+ * permits, and parks the blocked ones. Parking takes a job out of the ready index, so a full key does not hide the jobs of other keys.
+ */
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { withConflictRetry } from "../../../db/retry.ts";
@@ -27,38 +32,38 @@ export interface LimitedLease {
   readonly rows: readonly LeaseRow[];
   /** Whether the lanes have no more ready jobs than these. */
   readonly isEmptied: boolean;
-  /** Whether jobs wait for keys, and few others could start. Absent: it has seen no job. */
+  /** Whether jobs are parked for these keys, and few other jobs could start. Absent: the lease has examined no job. */
   readonly arePermitsScarce?: boolean;
   readonly effects: Effects;
 }
 
-/** Jobs looked at for each slot: some of them may find their keys full. */
+/** How many jobs a lease examines for each free slot, because some of them may be blocked. */
 const LOOKED_PER_SLOT = 2;
 const LOOKED_MIN = 32;
-/** Jobs that return to their lines for each one that leaves them for another key. */
+/** When a job is parked for one key, this many parked jobs are woken in each of its other keys. See {@link takingChanges}. */
 const WOKEN_PER_BLOCKED = 4;
 
 /**
- * Leases ready jobs of lanes with limits, one for each entry of `workerIds`. Those whose keys are full go aside.
+ * Leases ready jobs of lanes with limits, at most one for each entry of `workerIds`, and parks those that their keys block.
  *
- * @param workerIds one entry a free slot, best slot first
+ * @param workerIds one entry for each free slot, the best slot first
  */
 export async function leaseLimited(
   database: Database,
-  shares: readonly LaneQuota[],
+  quotas: readonly LaneQuota[],
   workerIds: readonly number[],
 ): Promise<LimitedLease> {
   const looked = Math.max(LOOKED_MIN, workerIds.length * LOOKED_PER_SLOT);
-  const first = await lease(database, shares, workerIds, Math.min(looked, LEASE_BATCH_MAX));
+  const first = await lease(database, quotas, workerIds, Math.min(looked, LEASE_BATCH_MAX));
   if (first.rows.length > 0 || first.isEmptied) return first;
-  // Where thousands of one key stand before the others, they go aside in large steps.
-  const second = await lease(database, shares, workerIds, LEASE_BATCH_MAX);
+  // No job has started, and there are more. Thousands of jobs of one full key may be ahead of all others, so park them in a larger step.
+  const second = await lease(database, quotas, workerIds, LEASE_BATCH_MAX);
   return { ...first, ...second, effects: mergeEffects([first.effects, second.effects]) };
 }
 
 function lease(
   database: Database,
-  shares: readonly LaneQuota[],
+  quotas: readonly LaneQuota[],
   workerIds: readonly number[],
   most: number,
 ): Promise<LimitedLease> {
@@ -66,17 +71,19 @@ function lease(
     database.transaction(async (tx) => {
       const ready = await readyLock(
         tx,
-        shares.map((share) => ({ ...share, most })),
+        quotas.map((quota) => ({ ...quota, most })),
         most,
       );
       if (ready.length === 0) return { rows: [], isEmptied: true, effects: NO_EFFECTS };
       const keys = await lockKeys(tx, ready);
+      // A deployment has replaced a limit of these jobs. A deleted limit blocks nothing, so they would start without any limit.
       if (await awaitsNewLimits(tx, ready, keys))
         return { rows: [], isEmptied: false, effects: NO_EFFECTS };
       const decision = decidePermits(withinBytes(ready), workerIds.length, keys);
       const { started, blocked } = decision;
       const rows: LeaseRow[] = [];
-      // The writes travel with the commit: each round trip under the locks of keys holds up the ends of jobs.
+      // The writes are sent together with the commit, which fills `rows`. Each further round trip under the locks of the keys would delay
+      // all transactions that end jobs of these keys.
       if (started.length > 0)
         await lockedLease(
           tx.unawaited((leased: readonly LeaseRow[]) => rows.push(...leased.toSorted(byPosition))),
@@ -95,7 +102,7 @@ function lease(
   );
 }
 
-/** Takes the permits of the jobs that start, and puts the blocked ones aside. The caller leases the former. */
+/** Takes the permits of the jobs that start, and parks the blocked jobs. The caller leases the jobs that start. */
 export async function writeDecision(
   tx: Transaction,
   decision: PermitDecision<ReadyJob>,
@@ -112,33 +119,34 @@ export async function writeDecision(
           blocked.map(({ job, key }) => ({ id: job.id, key })),
         ),
     changeKeys(
+      // Wait for the answer only if jobs may be woken: the effects must name their lanes.
       changes.some(({ wake }) => wake > 0) ? tx : unawaited,
       changes,
       blocked.map(({ key }) => key).filter((key) => keys.get(key)?.hasWaiting === false),
     ),
     noteTimes(unawaited, decision),
     noteOvertaken(unawaited, decision),
-    moveLines(unawaited, started),
+    advanceVirtualTimes(unawaited, started),
   ]);
   return mergeEffects([effects, { dueInMs: openingInMs(decision) }]);
 }
 
-/** Lines that keys share have gone as far as the last one of these. */
-async function moveLines(tx: Db, leased: readonly ReadyJob[]): Promise<void> {
-  const lines = new Map<number, number>();
-  for (const { lane_id: laneId, queue_position: place } of leased) {
-    lines.set(laneId, Math.max(place, lines.get(laneId) ?? 0));
+/** Advances the virtual time of each lane with a fair share to the highest position among the leased jobs. */
+async function advanceVirtualTimes(tx: Db, leased: readonly ReadyJob[]): Promise<void> {
+  const virtualTimes = new Map<number, number>();
+  for (const { lane_id: laneId, queue_position: position } of leased) {
+    virtualTimes.set(laneId, Math.max(position, virtualTimes.get(laneId) ?? 0));
   }
-  if (lines.size > 0) await sharedLaneMove(tx, lines);
+  if (virtualTimes.size > 0) await sharedLaneMove(tx, virtualTimes);
 }
 
-/** Milliseconds until the first of the keys opens that jobs wait for. */
+/** Milliseconds until the earliest of the keys opens for which jobs are parked. */
 function openingInMs({ times }: PermitDecision<unknown>): number | undefined {
   const openings = Array.from(times.values()).flatMap(({ opening }) => opening?.inMs ?? []);
   return openings.length === 0 ? undefined : Math.min(...openings);
 }
 
-/** How keys change with a decision: a job that left its line for one key does not need the room that it had in those of others. */
+/** How a decision changes its keys: the permits that are taken, and how many parked jobs are woken. */
 function takingChanges({
   taken,
   started,
@@ -149,18 +157,20 @@ function takingChanges({
   const wake = (key: string, by: number): void => {
     wakes.set(key, Math.min(LEASE_BATCH_MAX, (wakes.get(key) ?? 0) + by));
   };
+  // Suppose that a job was woken because key A had a free permit, and is now parked for key B. Unless other jobs of A are woken instead,
+  // that permit stays unused.
   for (const { job, key: full } of blocked) {
     for (const key of Object.keys(job.permits ?? {})) {
       if (key !== full) wake(key, WOKEN_PER_BLOCKED);
     }
   }
-  // While one that takes many waited for them, others did behind it.
+  // While a job waited for several permits, smaller jobs can have stayed parked behind it. Wake as many as the remaining permits allow.
   for (const { permits } of started) {
     for (const [key, count] of Object.entries(permits ?? {})) {
       if (count > 1) wake(key, LEASE_BATCH_MAX);
     }
   }
-  // Others waited while permits were kept for a larger job.
+  // The key no longer saves its permits for a large job, so the smaller jobs that were parked for that reason can start.
   for (const [key, { larger }] of overtaken) if (larger === undefined) wake(key, LEASE_BATCH_MAX);
   const keys = new Set([...taken.keys(), ...wakes.keys()]);
   return Array.from(keys, (key) => ({

@@ -1,4 +1,9 @@
-/** Gives permits of limits to jobs that start, and takes them back when attempts end. How they work: engine/limits/store/permit.ts. */
+/**
+ * Takes permits for jobs that start, and gives them back when attempts end.
+ *
+ * These functions run in the transaction that starts or ends the attempt, so a crash can neither leak a permit nor free it twice.
+ * engine/limits/domain/permits.ts decides, and engine/limits/store/permit.ts has the statements.
+ */
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
@@ -26,17 +31,17 @@ import { lanePaused } from "../../pauses/store/pause.ts";
 /** New jobs that may be inserted as leased. */
 export interface Starting {
   readonly ids: ReadonlySet<string>;
-  /** Takes the permits of those that were: a pause or a key may have kept some from it. */
+  /** Takes the permits of the jobs that were really inserted as running. A paused lane, for example, can have prevented that. */
   readonly take: (running: readonly NewJob[]) => Promise<unknown>;
 }
 
-/** Decides which of the new jobs that bring a worker get their permits. It locks keys: see {@link givePermitsBack}. */
+/** Decides which of the new jobs that have a reserved slot get their permits. It locks keys, so see {@link givePermitsBack} for the order. */
 export async function decideStarts(tx: Transaction, jobs: readonly NewJob[]): Promise<Starting> {
   const leased = jobs.flatMap(({ id, workerId, extra }) =>
     workerId === undefined ? [] : [{ id, permits: extra?.permits }],
   );
   const keys = await lockKeys(tx, leased);
-  // Those that wait come first.
+  // If jobs are parked for one of its keys, a new job does not start at once. Otherwise steady submits would starve the parked jobs.
   const first = leased.filter(({ permits = {} }) =>
     Object.keys(permits).every((key) => keys.get(key)?.hasWaiting !== true),
   );
@@ -57,9 +62,10 @@ export async function decideStarts(tx: Transaction, jobs: readonly NewJob[]): Pr
 }
 
 /**
- * Leases a job whose outcome has arrived already. It takes its permits also where none are free: no handler runs, and its end gives them back.
+ * Leases a job whose outcome has already arrived. It takes its permits even if none are free: no handler runs, and the job's end gives them
+ * back.
  *
- * @returns its attempt; undefined when it does not wait any more
+ * @returns its attempt; undefined when the job is no longer waiting to start
  */
 export function takeJob(
   database: Database,
@@ -74,16 +80,17 @@ export function takeJob(
   });
 }
 
-/** What ended or left its line, with what it took or would have taken. */
+/** A job or attempt with the permits that it has taken, or would take. */
 export interface Taking {
   readonly batch?: Membership | null;
   readonly permits?: Permits | null | undefined;
 }
 
 /**
- * Takes the permits of attempts back that this transaction ends, and gives them to the next jobs. To be called last: it locks keys, and nothing
- * that others wait for may be locked behind them.
- * The turns of their jobs must have ended before.
+ * Gives back the permits of the attempts that this transaction ends, and wakes the next jobs of their keys.
+ *
+ * Call it last. It locks the keys, and a transaction that then waits for a job or a run can deadlock with one that needs these keys. Call
+ * `ticketEnd` before it. Otherwise the ended job still has the first ticket of its ordered key, and the next job is not woken.
  */
 export async function givePermitsBack(tx: Db, ended: readonly Taking[]): Promise<Effects> {
   const freed = ended.some(({ batch }) => batch?.permits)
@@ -103,12 +110,16 @@ export async function givePermitsBack(tx: Db, ended: readonly Taking[]): Promise
   const [passed, effects] = await Promise.all([
     wakeFirst(tx, followed),
     changeKeys(tx, wakes),
+    // Sent after the jobs are woken. It clears `has_waiting` of the keys that have no parked job left, so new jobs can start at once again.
     awaited.length === 0 ? undefined : store.limitKeyLook(tx, awaited),
   ]);
   return mergeEffects([passed, effects]);
 }
 
-/** Permits that a batch holds are free only when its last item ends. */
+/**
+ * The permits that become free when some of the ended jobs are items of batches. In a key that counts batches, the batch took its permits
+ * once, and they are free only when its last item with that key ends.
+ */
 async function freedByItems(
   tx: Db,
   ended: readonly Taking[],
@@ -119,12 +130,13 @@ async function freedByItems(
     store.limitKeyLock(tx, locksOf([...freed.keys()])),
     batchPermitLeave(tx, items),
   ]);
+  // Each item lists the batch's permits among its own. Subtract those, and add the permits of the batches that have no item left.
   for (const [key, permits] of sumOf(items)) freed.set(key, (freed.get(key) ?? 0) - permits);
   for (const { key, permits } of left) freed.set(key, (freed.get(key) ?? 0) + permits);
   return freed;
 }
 
-/** Records the places that snoozed jobs keep in their limits, and frees those of jobs whose attempts have failed. */
+/** Records the reservations of snoozed jobs, and deletes those of jobs whose attempts have failed. See store/reservation.ts. */
 export async function keepReservations(
   tx: Db,
   ended: readonly {
@@ -143,7 +155,10 @@ export async function keepReservations(
     );
 }
 
-/** Counts what running jobs take besides since their limits changed. Like {@link givePermitsBack}, to be called last. */
+/**
+ * Counts the difference between the former and the new permits of running jobs. The jobs already run, so a key may exceed its count. It
+ * locks keys, so call it last, like {@link givePermitsBack}.
+ */
 export async function countChanged(
   tx: Db,
   running: readonly { readonly before: Permits | null; readonly permits: Permits | null }[],
@@ -159,7 +174,10 @@ export async function countChanged(
   );
 }
 
-/** Lets no job start for a time that needs one of the keys of these, whose attempts this transaction ends. */
+/**
+ * Closes keys after a handler has thrown `RateLimited`, so that no other job calls the same API before the delay is over. Call it after
+ * {@link givePermitsBack}, which has locked the keys.
+ */
 export async function closeKeys(
   tx: Db,
   ended: readonly (Taking & { readonly closesLimitsMs?: number | undefined })[],
@@ -171,12 +189,14 @@ export async function closeKeys(
     const limits = limitsToClose(await limitGet(tx, keys.map(limitIdOf)));
     const closed = keys.filter((key) => limits.some(({ id }) => id === limitIdOf(key)));
     await store.limitKeyClose(tx, closed, forMs, LEASE_BATCH_MAX);
-    // Prefetched jobs have their permits, and would start although the key is closed. Under a rate there are none.
+    // Prefetched jobs already have their permits, and would start although the key is closed. `isHoldChanged` has them recalled. Jobs with
+    // a rate are never prefetched, so they need no recall.
     effects.push({ dueInMs: forMs, isHoldChanged: limits.some(({ rate }) => rate === undefined) });
   }
   return mergeEffects(effects);
 }
 
+/** Writes the next planned start of each rate, and when the parked jobs of the key are woken. */
 export async function noteTimes(tx: Db, { times }: PermitDecision<unknown>): Promise<void> {
   if (times.size === 0) return;
   await store.limitKeyTime(
@@ -194,7 +214,10 @@ export async function noteOvertaken(tx: Db, { overtaken }: PermitDecision<unknow
   if (overtaken.size > 0) await store.limitKeyOvertake(tx, overtaken);
 }
 
-/** Lets others stand in line for jobs that ended without an attempt. Locks no keys. */
+/**
+ * Wakes parked jobs for jobs that have left the ready index without an attempt, such as cancelled ones. Such a job may have been woken for
+ * a free permit, which would otherwise stay unused. It changes no count, so it locks no keys.
+ */
 export function queueReplacements(tx: Db, ended: readonly Taking[]): Promise<Effects> {
   const left = sumOf(ended);
   return changeKeys(
@@ -203,7 +226,11 @@ export function queueReplacements(tx: Db, ended: readonly Taking[]): Promise<Eff
   );
 }
 
-/** Counts permits, and lets waiting jobs return. @param blockedKeys those that jobs wait for from now on */
+/**
+ * Changes the permits in use, and wakes parked jobs. The caller must have locked the keys whose counts or flags change.
+ *
+ * @param blockedKeys the keys for which this transaction parks jobs; they get `has_waiting`
+ */
 export async function changeKeys(
   tx: Db,
   changes: readonly store.KeyChange[],
@@ -216,7 +243,7 @@ export async function changeKeys(
   const all = [...counted, ...Array.from(blocked, (key) => ({ key, freed: 0 }))];
   const [, laneIds] = await Promise.all([
     all.length === 0 ? undefined : store.limitKeyCount(tx, all, new Set(blockedKeys)),
-    // Sent behind it: what a key has left is as it is then.
+    // Sent after the update of the counts, so that it wakes jobs only for the permits that are still free.
     woken.length === 0 ? [] : waitingReturn(tx, woken),
   ]);
   return laneIds.length === 0 ? NO_EFFECTS : { requeuedLaneIds: laneIds };
@@ -232,7 +259,7 @@ function sumOf(jobs: readonly Taking[]): ReadonlyMap<string, number> {
   return sums;
 }
 
-/** Locks the keys of these jobs. @returns those that have a limit */
+/** Locks the keys of these jobs, and reads their state. @returns the keys whose limits exist */
 export async function lockKeys(
   tx: Db,
   jobs: readonly Taking[],
@@ -240,13 +267,15 @@ export async function lockKeys(
   const wanted = [...sumOf(jobs).keys()];
   if (wanted.length === 0) return new Map();
   const limitIds = new Set(wanted.map(limitIdOf));
-  // Sent behind the locks: it sees what was written under them.
+  // The statements run in this order on one connection. The reads are statements of their own, so their snapshots begin after the locks are
+  // granted. With an older count, two servers could both take the last permit.
   const [, rows, limits] = await Promise.all([
     store.limitKeyLock(tx, locksOf(wanted)),
     store.limitKeyGet(tx, wanted),
     limitGet(tx, [...limitIds]),
   ]);
   const known = new Set(rows.map(({ key }) => key));
+  // A key has no row before its first use, or after the row was deleted as unused. It gets none if its limit was deleted.
   const unknown = wanted.filter((key) => !known.has(key));
   const made =
     unknown.length === 0
@@ -257,8 +286,10 @@ export async function lockKeys(
 }
 
 /**
- * Whether one of these locked jobs names a deleted limit, and its lane has been held since the job was locked. The limit may have been
- * replaced by one that the job does not have yet.
+ * Whether one of these locked jobs has a key of a deleted limit, and is in a paused lane.
+ *
+ * A deployment can commit between the lock of the jobs and the read of their limits. If it has replaced a limit, it has also paused the
+ * lane until the jobs have their new permits. The caller must then lease nothing, or the jobs would start under neither limit.
  *
  * @param keys from {@link lockKeys}
  */
@@ -271,8 +302,8 @@ export async function awaitsNewLimits(
     Object.keys(permits ?? {}).some((key) => keys.get(key)?.clockMs === undefined),
   );
   if (outdated.length === 0) return false;
-  const held = new Set((await lanePaused(tx)).map(({ id }) => id));
-  return outdated.some((job) => held.has(job.lane_id));
+  const pausedLaneIds = new Set((await lanePaused(tx)).map(({ id }) => id));
+  return outdated.some((job) => pausedLaneIds.has(job.lane_id));
 }
 
 function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {
@@ -296,7 +327,7 @@ function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {
   };
 }
 
-/** As many as one answer, or the memory, carries with their inputs, and one at least. */
+/** The first jobs, up to and including the one with which their inputs reach `BATCH_BYTES_MAX`. It bounds the memory of one read. */
 export function withinBytes<Job extends { readonly input_bytes: number }>(
   jobs: readonly Job[],
 ): readonly Job[] {

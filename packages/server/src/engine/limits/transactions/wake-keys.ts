@@ -1,4 +1,7 @@
-/** Pauses, opens and forgets the keys of limits, apart from the start or end of any job. */
+/**
+ * Changes to keys that no start or end of a job causes: pausing and resuming a key, opening it when its time has come, the sweep that wakes
+ * overlooked jobs, and deleting the rows of unused keys.
+ */
 import type { Among } from "../../../db/among.ts";
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database, Db } from "../../../db/db.ts";
@@ -12,15 +15,15 @@ import { changeKeys } from "./permits.ts";
 import { wakeOrderedKeys } from "./wake-ordered-keys.ts";
 
 /**
- * Keeps jobs with keys of limits from starting, or lets them go on.
+ * Pauses or resumes keys. Resuming wakes their parked jobs. A name whose limit does not exist is ignored.
  *
- * @param names of the keys, see engine/pauses/domain/pause.ts
+ * @param names each is `<limit>=<value>`, see engine/pauses/domain/pause.ts
  */
 export async function pauseKeys(
   tx: Db,
   namespaceId: number,
   names: readonly string[],
-  isHeld: boolean,
+  isPaused: boolean,
 ): Promise<Effects> {
   const limits = await limitList(tx, namespaceId);
   const keys = names.flatMap((name) => {
@@ -30,16 +33,17 @@ export async function pauseKeys(
   });
   if (keys.length === 0) return NO_EFFECTS;
   await store.limitKeyLock(tx, locksOf(keys));
+  // The pause is a flag on the key's row, and a key that no job has used yet has no row.
   await store.limitKeyCreate(tx, keys);
-  await store.limitKeyPause(tx, keys, isHeld);
-  if (isHeld) return NO_EFFECTS;
+  await store.limitKeyPause(tx, keys, isPaused);
+  if (isPaused) return NO_EFFECTS;
   return changeKeys(
     tx,
     keys.map((key) => ({ key, freed: 0, wake: LEASE_BATCH_MAX })),
   );
 }
 
-/** Lets jobs return to their lines that waited for a rate, or for a closed key. @returns how many keys opened */
+/** Wakes the jobs that are parked for a rate or a closed key whose time has come. @returns how many keys opened */
 export function openKeys(
   database: Database,
   limit: number,
@@ -59,11 +63,14 @@ export function openKeys(
 const KEYS_MAX = 1_000;
 
 /**
- * Lets jobs return to their lines whose limit was raised or deleted, or that were overlooked: two transactions that end jobs in one
- * moment can each rely on the other one's.
+ * Wakes the parked jobs of keys that have free permits, and those whose tickets are first.
  *
- * @param limitId absent: of all limits
- * @param most jobs of each key and lane
+ * It runs after a limit was changed or deleted, and periodically as a sweep. The sweep is needed because some transactions wake jobs
+ * without locking the key. Two of them that commit at the same moment can each rely on a job that the other has just ended, and the next
+ * job would then stay parked.
+ *
+ * @param limitId absent: all limits
+ * @param most how many jobs of each key and lane to wake, rounded up to whole rounds of `LEASE_BATCH_MAX`
  */
 export async function wakeWaitingJobs(
   db: Database,
@@ -83,7 +90,8 @@ async function wakeOnce(db: Database, limitId: number | undefined): Promise<Effe
   const effects: Effects[] = [];
   for (let after = ""; ;) {
     const keys = await waitingKeys(db, { after, limitId }, KEYS_MAX);
-    // Jobs that wait for an instant return then, unless their limit has changed.
+    // The sweep skips keys that open at a later time, because their jobs would only be parked again. After a limit has changed, that time
+    // may be wrong, so all its keys are woken.
     const open = keys.filter((key) => limitId !== undefined || !key.opens_later);
     const changes = open.map(({ key }) => ({ key, freed: 0, wake: LEASE_BATCH_MAX }));
     effects.push(await changeKeys(db, changes));
@@ -93,13 +101,14 @@ async function wakeOnce(db: Database, limitId: number | undefined): Promise<Effe
   }
 }
 
-/** Forgets keys that no job uses: there is one for each customer that ever was. */
+/** Deletes the rows of keys that no job uses. Otherwise the table would keep a row for each customer that has ever had a job. */
 export async function forgetUnusedKeys(database: Database): Promise<void> {
   for (let after = ""; ;) {
     const keys = await store.unusedKeys(database, after, KEYS_MAX);
     const last = keys.at(-1);
     if (last === undefined) return;
     await database.transaction(async (tx) => {
+      // A lease may have used a key since the read above. So the delete checks the condition again, under the lock.
       await store.limitKeyLock(tx, locksOf(keys));
       await store.unusedKeyDelete(tx, keys);
     });

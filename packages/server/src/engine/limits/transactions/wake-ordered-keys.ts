@@ -1,4 +1,4 @@
-/** Lets the jobs of ordered keys go on, apart from the end of an attempt: after a skip, a cancel, or a change of their limit. */
+/** Wakes the next jobs of ordered keys when no attempt has ended: after a skip, a cancel, or a change of their limit. */
 import type { Database, Db } from "../../../db/db.ts";
 import { TICKET_PREFIX } from "../domain/permits.ts";
 import { limitKeyLock } from "../store/permit.ts";
@@ -11,7 +11,7 @@ import { wakeFirst } from "../../ordering/transactions/tickets.ts";
 /** Keys looked at by one statement. */
 const KEYS_MAX = 1_000;
 
-/** Lets the keys go on that a dead job blocks. @returns undefined if there are none */
+/** Deletes the tickets of a dead job, and wakes the next job of each of its keys. @returns undefined if the job has no ticket */
 export async function skipDeadJob(
   tx: Db,
   namespaceId: number,
@@ -19,11 +19,15 @@ export async function skipDeadJob(
 ): Promise<Effects | undefined> {
   const keys = await ticketSkip(tx, namespaceId, jobId);
   if (keys.length === 0) return undefined;
+  // A concurrent lease may still see the dead job's ticket, and park the next job. Wait for its commit, or the wake-up would miss that job.
   await limitKeyLock(tx, locksOf(keys));
   return wakeFirst(tx, keys);
 }
 
-/** Queues jobs whose limit has changed, or whose turn was overlooked: a cancel locks no keys. */
+/**
+ * Wakes parked jobs whose tickets are first, or whose limit is no longer ordered. It also runs as a sweep: a cancel does not lock the key,
+ * so it can miss a job that a concurrent lease is parking.
+ */
 export async function wakeOrderedKeys(db: Database, limitId?: number): Promise<Effects> {
   await ticketUnblock(db);
   const effects: Effects[] = [];
@@ -32,7 +36,7 @@ export async function wakeOrderedKeys(db: Database, limitId?: number): Promise<E
     const keys = rows.map(({ key }) => key.slice(TICKET_PREFIX.length));
     const woken = await wakeFirst(db, keys);
     effects.push(woken);
-    // A key without order may have more.
+    // If a limit is no longer ordered, one statement wakes only some of each key's jobs. Repeat this page until it wakes none.
     if (limitId !== undefined && woken.requeuedLaneIds?.length) continue;
     const last = rows.at(-1);
     if (last === undefined || rows.length < KEYS_MAX) return mergeEffects(effects);

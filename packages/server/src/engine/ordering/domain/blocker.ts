@@ -1,3 +1,4 @@
+/** The job that blocks an ordered key, and the commands that Baton suggests to an operator for unblocking the key. */
 import type { JobState } from "../../jobs/domain/job.ts";
 import { mayHaveWorked } from "../../jobs/domain/at-most-once.ts";
 import type { Repair } from "../../risks/domain/risk-list.ts";
@@ -8,14 +9,14 @@ export interface Blocker {
   readonly task: string | null;
   readonly state: JobState | null;
   readonly errorCode?: string | null;
-  /** Of a dead job: the run that its failure has reached. It has no state if it is deleted. */
+  /** For a dead job, the run that its failure has reached. `runState` is null if that run was deleted. */
   readonly runId?: string | null;
   readonly runState?: string | null;
   /** The app event whose quarantined delivery would make the job. */
   readonly event?: { readonly name: string; readonly id: string } | null;
 }
 
-/** What unblocks its keys. A run refuses the redrive of a job whose failure it has caught or undone. */
+/** The commands that unblock a job's keys: running it again, where that is possible, and skipping it. */
 export function blockerRepairs({
   jobId,
   state,
@@ -26,6 +27,8 @@ export function blockerRepairs({
 }: Blocker): readonly [again: Repair, skip: Repair] | readonly [skip: Repair] {
   if (event) return eventRepairs(event.name, event.id);
   const skip = { summary: "Go on without it", name: "dlq skip", operands: [jobId] };
+  // Only a skip is left if the job is gone, or if its run has neither failed nor been cancelled. A run refuses the redrive of a job whose
+  // failure it has caught or undone.
   if (state === null || (runId && runState !== "failed" && runState !== "cancelled")) return [skip];
   const summary = mayHaveWorked(errorCode)
     ? "Only if you have checked that it had no effect, run it again"
@@ -36,7 +39,7 @@ export function blockerRepairs({
   ];
 }
 
-/** Of a quarantined app event. */
+/** The commands for a key that a quarantined app event blocks. */
 export function eventRepairs(name: string, id: string): readonly [Repair, Repair] {
   return [
     {

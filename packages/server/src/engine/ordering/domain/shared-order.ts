@@ -1,6 +1,9 @@
 /**
- * Orders that limits share by `sharedAs`. The keys of a limit begin with its id, so a shared order is a limit of its own, which covers no
- * job. A job takes its key's value there too. It outlives each of its members, so a renamed task keeps the order.
+ * Shared orders: limits with the same `sharedAs` keep one order for equal keys, such as the deposits and transfers of one account.
+ *
+ * A key begins with the id of its limit, so two limits never have a key in common. A shared order is therefore stored as a limit of its
+ * own, which covers no job. A job of a member limit gets a ticket in that limit too, under the same value. The shared order exists as long
+ * as any member does, so a renamed task keeps the order.
  */
 import type { JobLimit } from "../../limits/domain/limit-view.ts";
 
@@ -16,7 +19,10 @@ export function isSharedOrder({ task }: JobLimit): boolean {
   return task === NO_TASK;
 }
 
-/** Those that the limits of a namespace need. Where their members differ, the stricter rule holds. */
+/**
+ * The shared orders that the limits of a namespace need. Where members differ, the stricter rule applies: one member that skips dead jobs
+ * or counts batches must not weaken the order of the others.
+ */
 export function sharedOrdersOf(limits: readonly JobLimit[]): readonly JobLimit[] {
   return [...Map.groupBy(limits, ({ sharedAs }) => sharedAs)].flatMap(([sharedAs, members]) =>
     sharedAs === undefined
@@ -41,7 +47,10 @@ export function keepingSharedOrder<Limit extends JobLimit>(
   return { ...limit, sharedAs: stored.find(({ name }) => name === limit.name)?.sharedAs };
 }
 
-/** Whether an ordered limit of a task shares no order, although another has its key, its task or its chosen name. */
+/**
+ * Whether an ordered limit of a task has no `sharedAs`, although another ordered limit has the same task, key template or chosen name. The
+ * user probably expects one order, so Baton reports a risk. "limit" is the default name, and does not count as chosen.
+ */
 export function looksShared(limit: JobLimit, all: readonly JobLimit[]): boolean {
   if (
     limit.ordered !== true ||

@@ -1,4 +1,4 @@
-/** Ordered limits that count batches: the jobs that follow each other in a key can start in one batch. */
+/** Statements for ordered limits that count batches: consecutive jobs of a key can start together, in one batch. */
 import { textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -7,21 +7,25 @@ function countsBatches(key: Statement): Statement {
   return sql`split_part(${key}, ':', 1)::integer = any(array(select id from baton.job_limit where definition->>'counts' = 'batches'))`;
 }
 
-function firstTurns(key: Statement, most: Statement): Statement {
+function firstTickets(key: Statement, most: Statement): Statement {
   return sql`array(select job_id from baton.job_turn where job_turn.key = ${key} order by position, job_id limit ${most})`;
 }
 
-/** One such turn of a row called `job`, as JSON. */
+/** For an outer row named `job`: its ticket in a key whose limit counts batches, as JSON. Of several, the one with the lowest key. */
 export const batchedTicket = sql`(
   select json_build_object('key', key, 'position', position::text)
     from (select key, position from baton.job_turn where job.permits is not null and job_id = job.id offset 0) as own
    where ${countsBatches(sql`key`)}
    order by key limit 1)`;
 
-/** The ids of the jobs that could share a batch with the first of a key; null unless that one is about to start. */
+/**
+ * An expression for the ids of the first jobs of a key, as many as fit into one batch. They are woken together, or each batch would have
+ * one item. It is null unless the limit counts batches, and the first job is queued or parked for this key. While that job runs, waits for
+ * a retry or is dead, the others could not start.
+ */
 export function ticketsBatchedWith(key: Statement, firstId: Statement): Statement {
   return sql`case when ${countsBatches(key)} then (
-    select ${firstTurns(
+    select ${firstTickets(
       key,
       sql`coalesce((select (select (definition->'batch'->>'size')::integer from baton.task
                              where task.namespace_id = lane.namespace_id and task.name = lane.task)
@@ -38,7 +42,7 @@ export function ticketQueues(
 ): Promise<readonly { readonly key: string; readonly ids: readonly string[] }[]> {
   return tx.query(
     sql`
-    select given.key, ${firstTurns(sql`given.key`, sql`given.most`)}::text[] as ids
+    select given.key, ${firstTickets(sql`given.key`, sql`given.most`)}::text[] as ids
       from unnest(${textArray(wanted.map(({ key }) => key))}::text[], ${wanted.map(({ most }) => most)}::integer[]) as given(key, most)`,
     "turn_lines",
   );

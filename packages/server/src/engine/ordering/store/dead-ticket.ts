@@ -1,4 +1,12 @@
-/** Statements about the turns of dead jobs, which block their keys. */
+/**
+ * Statements about the tickets of dead jobs, which block their ordered keys.
+ *
+ * If the dead job is a step, its run must be able to react, for example with a compensation under the same key. So the ticket records which
+ * run has the failure (`holder_id`, `holder_step`), and which run's jobs may pass the dead job (`passed_by`). All other jobs wait until the
+ * ticket is deleted. workflows/limits/transactions/dead-tickets.ts decides when each of these happens.
+ *
+ * The end of the file has the statements that keep blocking jobs from retention, and that show them to operators.
+ */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
@@ -30,21 +38,24 @@ const isBorrowed = sql`
                                   where other.job_id = baton.turn_passer(job_turn.key, job_turn.passed_by) and not other.is_dead)
        else false end`;
 
+/** Failures that a run has handled, so that their tickets can be deleted. */
 export interface Handled {
   readonly runId: string;
+  /** A `holder_step`. Absent: all steps of the run. */
   readonly step?: number;
+  /** Leaves the tickets of steps with `keyOnFailure: "keep"` alone. */
   readonly sparesKept?: boolean;
 }
 
-/** The `holder_step` of a turn whose step has `keyOnFailure`. No step has such a number. */
+/** The `holder_step` of a ticket whose step has `keyOnFailure`. No step has such a number. */
 export const DECLARED_STEPS = { release: -1, keep: -2 } as const;
 
 /**
- * Makes runs the holders of the turns of their dead jobs, and of those that these children held. A key that a child has kept stays
- * kept, unless the step of its parent says otherwise.
+ * Makes each run the holder of the tickets of its own dead jobs, and of the tickets whose holders are its failed `children`. A ticket that
+ * a child has marked with `keep` stays so, unless the parent's step declares otherwise.
  *
  * @param declared the steps that have just failed and have `keyOnFailure`
- * @returns the runs that got any
+ * @returns the runs that have become holders
  */
 export async function deadTicketAdopt(
   tx: Db,
@@ -86,10 +97,13 @@ export async function deadTicketAdopt(
 }
 
 /**
- * Lets the jobs of runs pass the turns that these hold, and ends the turns of failures that are handled.
+ * Lets the jobs of these runs pass the dead tickets that the runs are holders of, and deletes the tickets of handled failures.
  *
- * @param handled of these runs; without a step, all of its run, or with `sparesKept` all but those that their steps keep
- * @returns the keys of all these turns
+ * It deletes saved copies of such tickets too, or they would block the key again when an inactive limit returns. A lent ticket stays with
+ * the run that is using it, see {@link isBorrowed}.
+ *
+ * @param handled the failures that these runs have handled
+ * @returns the keys of all these tickets, including the deleted ones
  */
 export async function deadTicketRelease(
   tx: Db,
@@ -100,7 +114,7 @@ export async function deadTicketRelease(
     exists (select from handled
              where run_id = holder_id and coalesce(step = ${step}, true)
                and not (spares_kept and ${step} is not distinct from ${DECLARED_STEPS.keep}::integer))`;
-  const isHeld = sql`holder_id = any(${uuidArray(runIds)}::uuid[]) and is_dead`;
+  const isOfTheseRuns = sql`holder_id = any(${uuidArray(runIds)}::uuid[]) and is_dead`;
   const rows = await tx.query<{ readonly key: string }>(sql`
     with handled(run_id, step, spares_kept) as (
       select * from unnest(${handled.map(({ runId }) => runId)}::uuid[], ${handled.map(({ step }) => step ?? null)}::integer[],
@@ -108,7 +122,7 @@ export async function deadTicketRelease(
     ),
     gone as (
       delete from baton.job_turn
-       where ${isHeld} and ${isHandled(sql`holder_step`)}
+       where ${isOfTheseRuns} and ${isHandled(sql`holder_step`)}
       returning job_id
     ),
     saved as (
@@ -118,13 +132,13 @@ export async function deadTicketRelease(
     ),
     passed as (
       update baton.job_turn set passed_by = holder_id, is_lent = false
-       where ${isHeld} and passed_by is distinct from holder_id and not ${isBorrowed} and job_id not in (select job_id from gone)
+       where ${isOfTheseRuns} and passed_by is distinct from holder_id and not ${isBorrowed} and job_id not in (select job_id from gone)
     )
-    select distinct key from baton.job_turn where ${isHeld}`);
+    select distinct key from baton.job_turn where ${isOfTheseRuns}`);
   return rows.map(({ key }) => key);
 }
 
-/** In one sweep for deadlocks. */
+/** The most waits that one sweep for deadlocks reads. */
 const WAITS_MAX = 1_000;
 
 /**
@@ -146,8 +160,11 @@ const jobsBehind = sql`
   select job_id, run_id from above`;
 
 /**
- * The live runs that hold dead turns, and wait behind the dead turn of another such run. It leaves out a wait that can end by itself: the
- * job has a deadline, or the run has a timer, as in a race against a sleep.
+ * The edges of the graph in which deadlocks are searched. Each says that an unfinished run, which is the holder of a dead ticket, waits
+ * behind the dead ticket of another such run. The waiting job can also belong to a descendant of the run.
+ *
+ * It leaves out a wait that can end by itself, because the job has a deadline or the run has a timer, as in a race against a sleep. Passing
+ * a dead job breaks the order, so it is only the last resort.
  */
 export function deadTicketWaits(db: Db): Promise<
   readonly {
@@ -181,9 +198,11 @@ export function deadTicketWaits(db: Db): Promise<
 }
 
 /**
- * Lets the jobs of a run pass the dead turn of another run, unless a job of that key is running.
+ * Lends a dead ticket to another run, whose jobs may then pass it. It does nothing while a job that has passed the ticket is running,
+ * because the right to start would move away from that job in the middle of its attempt.
  *
- * @param tx has locked the key @returns whether it has
+ * @param tx has locked the key
+ * @returns whether the ticket was lent
  */
 export async function deadTicketLend(
   tx: Db,
@@ -199,7 +218,7 @@ export async function deadTicketLend(
   return rows.length > 0;
 }
 
-/** Gives lent turns back to their holders, once the run that has passed has no job left in their keys. @returns these keys */
+/** Returns lent tickets to their holders, once the borrowing run has no job left in the key. @returns the keys of these tickets */
 export async function deadTicketReclaim(db: Db): Promise<readonly string[]> {
   const rows = await db.query<{ readonly key: string }>(sql`
     update baton.job_turn
@@ -209,7 +228,12 @@ export async function deadTicketReclaim(db: Db): Promise<readonly string[]> {
   return rows.map(({ key }) => key);
 }
 
-/** Moves dead jobs that block to today's partition before theirs is dropped, so they can still run. @returns how many of at most `limit` */
+/**
+ * Renews the end time of dead jobs that block a key, which moves them to today's partition. Otherwise retention would drop such a job, and
+ * an operator could only skip it, and no longer redrive it.
+ *
+ * @returns how many of at most `limit`
+ */
 export async function blockerRenew(db: Db, daysKept: number, limit: number): Promise<number> {
   const isOld = sql`finished_at < ${expiryOf(daysKept)}`;
   const rows = await db.query(sql`
@@ -222,11 +246,11 @@ export async function blockerRenew(db: Db, daysKept: number, limit: number): Pro
   return rows.length;
 }
 
-/** Selects `run_id`: the runs whose repair would free a key. */
+/** Selects `run_id`: the runs whose repair would free a key. Retention keeps them. */
 export const blockingRuns = sql`
   select coalesce(holder_id, (select run_id from baton.job_dead where id = job_id)) as run_id from baton.job_turn where is_dead`;
 
-/** The first job of a key as a `Blocker` in JSON, if the row called `job` is behind it. */
+/** An expression for the first job of an ordered key, as a `Blocker` in JSON. It is null if the outer row named `job` is that job. */
 export function blockerOf(key: Statement): Statement {
   return blockerJson(firstOf(key), sql`first.id <> job.id and ${whenDeadOf(key)} is not null`);
 }
@@ -252,10 +276,10 @@ function blockerJson(id: Statement, condition: Statement): Statement {
      where ${condition})`;
 }
 
-/** Behind all blocked keys together. */
+/** The most jobs that are counted behind all blocked keys together. */
 const WAITING_COUNTED_MAX = 100_000;
 
-/** The dead jobs that block, each with one of its keys. Those of one job or run come with all. */
+/** The dead jobs that block a key, each with one of its keys. If the query names a job or run, there is a row for each key. */
 export function blockedKeys(
   db: Db,
   query: RiskQuery,

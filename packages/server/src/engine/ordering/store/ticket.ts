@@ -1,10 +1,13 @@
 /**
- * The order of jobs under ordered limits. A job has a turn in each of its ordered keys, from its insert until its end, or for as long as
- * it blocks as a dead job. It can be leased only while all its turns are the first of their keys. All turns of a job have one position,
- * so jobs with several keys never wait for each other in a cycle.
+ * Statements about tickets, the rows of `baton.job_turn`, which keep the jobs of an ordered key in sequence.
  *
- * Inserts take no locks, so a concurrent one can commit a lower position after another job has started. The limit's one permit holds it
- * back during that attempt, and a job moves to the front when an attempt ends without success.
+ * A job has one ticket in each of its ordered keys, from its insert until its end, or for as long as it blocks as a dead job. It can be
+ * leased only while its ticket is the first in every one of these keys. All tickets of a job have the same position, so jobs with several
+ * keys never wait for each other in a cycle.
+ *
+ * Inserts do not lock the key. So job A can start, and a concurrent submit can then commit job B with a lower position. While A runs, B
+ * cannot get the limit's only permit. If A's attempt fails, A's tickets move to the front. Otherwise B would run between two attempts of A,
+ * although the first may already have had an effect.
  */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
@@ -14,15 +17,20 @@ import type { JobState } from "../../jobs/domain/job.ts";
 import { ticketsBatchedWith } from "./batched-ticket.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 
-/** Subtracted from a position, it makes that negative. */
+/** Subtracting this from a position moves the ticket to the front: the position becomes negative, and moved tickets keep their order. */
 const FRONT = sql`(1::bigint << 61)`;
-/** Of a row called `job`. Positions are microseconds, so that jobs from before a limit can be sorted in. */
+/** For an outer row named `job`. Positions are microseconds since 1970, so jobs that are older than the limit can be sorted in by age. */
 const createdPosition = sql`(extract(epoch from job.created_at) * 1000000)::bigint`;
 
-/** Of a row called `job`. */
+/** For an outer row named `job`: whether it has a ticket. The `case` only saves the lookup for jobs without limits. */
 export const hasTicket = sql`case when job.permits is null then false else exists (select from baton.job_turn where job_id = job.id offset 0) end`;
 
-/** The id of the job whose turn it is. A run that goes on after its dead job has that job's turn. */
+/**
+ * An expression for the id of the only job that may start in a key: the job with the first ticket.
+ *
+ * If that job is dead and a run may pass it, this is the first job of that run or its descendants in the key. Without such a job, it is the
+ * dead job's id, so nothing starts.
+ */
 export function firstOf(key: Statement): Statement {
   return sql`(
     select case when first.is_dead then coalesce(baton.turn_passer(first.key, first.passed_by), first.job_id) else first.job_id end
@@ -36,18 +44,21 @@ export function whenDeadOf(key: Statement): Statement {
 }
 
 /**
- * Makes the turns of jobs those of their present keys. A job that has a position keeps it.
+ * Gives jobs a ticket in each of their current ordered keys, and deletes their tickets in other keys.
+ *
+ * A job that already has a ticket keeps that position in all its keys. So a redriven job is still ahead of the jobs that it has blocked.
  *
  * @param jobIds in their order, inserted or locked by this transaction
- * @param place of the others: behind all jobs of their keys, even if the clock was set back; or by the time of their creation
+ * @param placement for jobs without a ticket. `last`: behind all jobs of their keys, even if the clock was set back. `created`: by the time
+ *   of their creation
  */
 export async function ticketTake(
   tx: Db,
   jobIds: readonly string[],
-  place: "last" | "created",
+  placement: "last" | "created",
 ): Promise<void> {
   const position =
-    place === "created"
+    placement === "created"
       ? sql`created`
       : sql`n + (select greatest((extract(epoch from baton.clock()) * 1000000)::bigint,
                                  max((select max(position) from baton.job_turn where job_turn.key = line.key)))
@@ -73,15 +84,19 @@ export async function ticketTake(
     insert into baton.job_turn (job_id, key, position)
     select id, key, coalesce(kept, ${position}) from wanted
     on conflict (job_id, key) do update set is_dead = false where job_turn.is_dead`,
-    `turn_take_${place}`,
+    `turn_take_${placement}`,
   );
 }
 
 /**
- * Gives new jobs the turns of the dead jobs of their runs that they repeat. A retry keeps the idempotency key. A rerun or restart changes
- * it, so there the task and input must be the same, unless the rerun has replaced that step's input.
+ * Gives each new job that repeats a dead job of its run the position of that job, and deletes the dead job's tickets.
  *
- * @returns the keys of these turns
+ * A repair creates a new job for a dead step. With a new ticket, that job would run after the jobs that have waited for the dead one. But a
+ * job that only resembles the dead one must not free the key. So both must have the same run and ordered keys, and do the same work. A
+ * retry keeps the idempotency key. A rerun or restart changes that key, so there the task, step and input must be the same, unless the
+ * rerun has replaced that step's input.
+ *
+ * @returns the keys of these tickets
  */
 export async function ticketInherit(tx: Db, jobIds: readonly string[]): Promise<readonly string[]> {
   const rows = await tx.query<{ readonly key: string }>(
@@ -116,7 +131,7 @@ export async function ticketInherit(tx: Db, jobIds: readonly string[]): Promise<
   return rows.map(({ key }) => key);
 }
 
-/** What identifies the work of a row called `job`. */
+/** For an outer row named `job`: the columns by which {@link ticketInherit} recognises the same work. */
 const WORK = sql`
   id, run_id, step % ${STEP_NUMBERS}::integer as step, branch, input, coalesce(options->>'effectKey', id::text) as effect_key,
   (select task from baton.lane where lane.id = job.lane_id) as task,
@@ -124,15 +139,18 @@ const WORK = sql`
 
 export interface TicketEnd {
   readonly jobId: string;
-  /** Absent: it is tried again. */
+  /** The job's final state. Absent: only an attempt has ended, and the job will run again. */
   readonly state?: JobState | undefined;
 }
 
 /**
- * Ends the turns of jobs that this transaction has ended, except those that block.
+ * Updates the tickets of jobs whose attempts or lives this transaction has ended.
  *
- * @param hasRun whether these are the ends of attempts
- * @returns their keys
+ * A job that will run again keeps its tickets. A dead job keeps them as dead tickets, unless the limit has `whenDead: "skip"`. All other
+ * tickets are deleted.
+ *
+ * @param hasRun whether these are the ends of attempts. The tickets that stay then move to the front; the file's header says why
+ * @returns the keys of the deleted tickets
  */
 export async function ticketEnd(
   tx: Db,
@@ -158,7 +176,12 @@ export async function ticketEnd(
   return rows.map(({ key }) => key);
 }
 
-/** Ends the turns of a dead job, which retention may have deleted. @returns their keys */
+/**
+ * Deletes the tickets of a dead job, and their saved copies in inactive limits. Retention may have deleted the job, so the namespace of a
+ * ticket is checked through its limit.
+ *
+ * @returns the keys of the deleted tickets
+ */
 export async function ticketSkip(
   tx: Db,
   namespaceId: number,
@@ -174,7 +197,7 @@ export async function ticketSkip(
   return rows.map(({ key }) => key);
 }
 
-/** Ends the turns of dead jobs whose limits no longer let them block. */
+/** Deletes the tickets of dead jobs whose limit was deleted, is no longer ordered, or has changed to `whenDead: "skip"`. */
 export async function ticketUnblock(db: Db): Promise<void> {
   await db.query(
     sql`delete from baton.job_turn where is_dead and ${whenDeadOf(sql`key`)} is distinct from 'block'`,
@@ -182,7 +205,7 @@ export async function ticketUnblock(db: Db): Promise<void> {
   );
 }
 
-/** Forgets the turns of deleted limits. @returns how many of at most `limit` */
+/** Deletes the tickets of deleted limits. @returns how many of at most `limit` */
 export async function ticketPrune(db: Db, limit: number): Promise<number> {
   const rows = await db.query(sql`
     delete from baton.job_turn
@@ -194,7 +217,10 @@ export async function ticketPrune(db: Db, limit: number): Promise<number> {
 }
 
 /**
- * Queues the first job of each key, if it waits for its turn, and those that can share its batch. Of a key that has no order any more, it queues any `most`.
+ * Queues the first job of each key, if it is parked behind a ticket of that key, and the jobs that can share its batch. In a key that is no
+ * longer ordered, it queues up to `most` of the parked jobs.
+ *
+ * It skips locked jobs, so it is safe to call under the locks of keys. Waking grants nothing: the lease checks the order again.
  *
  * @returns the lanes of these jobs
  */

@@ -1,4 +1,4 @@
-/** Keeps the jobs of ordered limits in their order. How: engine/ordering/store/ticket.ts. */
+/** Hands an ordered key to its next job. engine/ordering/store/ticket.ts explains tickets. */
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { isOrdered } from "../../jobs/domain/new-job.ts";
@@ -12,12 +12,12 @@ export async function inheritTickets(tx: Db, jobs: readonly NewJob[]): Promise<E
   return wakeFirst(tx, await store.ticketInherit(tx, ids));
 }
 
-/** Gives the turns of jobs that this transaction has ended without an attempt to the next ones. */
+/** Ends the tickets of jobs that this transaction has ended without an attempt, such as by a cancel, and wakes the next jobs. */
 export async function passTickets(tx: Db, ends: readonly store.TicketEnd[]): Promise<Effects> {
   return ends.length === 0 ? NO_EFFECTS : wakeFirst(tx, await store.ticketEnd(tx, ends, false));
 }
 
-/** Queues the jobs whose turn it is in these keys. */
+/** Wakes the job with the first ticket in each of these keys, if it is parked. */
 export async function wakeFirst(db: Db, keys: readonly string[]): Promise<Effects> {
   if (keys.length === 0) return NO_EFFECTS;
   return { requeuedLaneIds: await store.ticketWake(db, [...new Set(keys)], LEASE_BATCH_MAX) };

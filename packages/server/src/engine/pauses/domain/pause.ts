@@ -1,4 +1,4 @@
-/** What people can pause: while it is paused, it starts nothing new. What runs goes on. */
+/** What an operator can pause. A paused resource starts no new work, and its running work continues. */
 import { Type } from "typebox";
 
 import type { CommandLine } from "../../../base/shell/command-line.ts";

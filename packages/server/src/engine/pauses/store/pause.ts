@@ -1,12 +1,20 @@
-/** Statements about pauses. Those that change one hold the lock of its namespace, see engine/changes/transactions/change-pauses.ts. */
+/**
+ * Statements about pauses, the rows of `baton.pause`. Paused runs and schedules are marked in their own rows instead.
+ *
+ * Leases do not read this table. They read the flag `lane.is_held`, which {@link lanePausesRefresh} derives from it. A transaction that
+ * begins or ends a pause must have locked the namespace, see engine/changes/transactions/change-pauses.ts. Otherwise a lane that is created
+ * at the same moment could miss the pause, and its jobs would start.
+ */
 import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Pausable, PausableKind, Pause } from "../domain/pause.ts";
 
 /**
- * The condition that the jobs of a row called `lane` must not start: they are paused, or not all of them have their changed limits yet.
- * The trigger `limit_change_release` repeats the condition on pauses.
+ * For an outer row named `lane`: whether its jobs must not start. Either an operator has paused its namespace, queue or task, or a
+ * deployment has changed the task's limits and not all jobs have their new permits yet.
+ *
+ * The trigger `limit_change_release` repeats the condition on pauses, so change both together.
  */
 export const isLanePaused: Statement = sql`(exists (
              select from baton.pause
@@ -18,7 +26,7 @@ export const isLanePaused: Statement = sql`(exists (
              select from baton.limit_change
               where limit_change.namespace_id = lane.namespace_id and lane.task = any(held_tasks)))`;
 
-/** The condition that a row called `worker` is of a paused one. */
+/** For an outer row named `worker`: whether it is paused, by its name or by its instance id. */
 export const isWorkerPaused: Statement = sql`exists (
                         select from baton.pause
                          where pause.namespace_id = worker.namespace_id and pause.kind = 'worker'
@@ -34,13 +42,16 @@ interface PauseRow {
   readonly then_stops: boolean;
 }
 
-/** Of a worker that had to end, and has. */
+/** For an outer row named `pause`: it has asked a worker to exit after its running jobs, and that worker is gone. */
 const isLeft: Statement = sql`(then_stops and not exists (
            select from baton.worker
             where worker.namespace_id = pause.namespace_id and worker.gone_at is null
               and pause.name in (worker.name, worker.instance::text)))`;
 
-/** Of a row of `schedule`. One that has left the code is stored as paused, and only the list of deployments shows it. */
+/**
+ * For an outer row named `schedule`: whether it is still declared or defined. A schedule that has left the code is stored as paused, but no
+ * operator has paused it, so only the list of deployments shows it.
+ */
 export const isActiveSchedule: Statement = sql`(schedule.inactive_revision is distinct from schedule.revision)`;
 
 /** Everything that is paused in a namespace, the latest first. */
@@ -86,7 +97,7 @@ export async function pauseCount(db: Db, namespaceId: number): Promise<number> {
   return rows[0]?.count ?? 0;
 }
 
-/** Begins a pause; of what is paused, it changes who, why and until when. */
+/** Begins a pause. If the resource is already paused, it replaces who, why and until when, and keeps the time at which the pause began. */
 export async function pausePut(
   tx: Db,
   namespaceId: number,
@@ -140,7 +151,7 @@ export function pauseNextOver(
   );
 }
 
-/** Notes in the lanes of a namespace which of them are held now. */
+/** Recomputes `is_held` of all lanes of a namespace, and writes only those that change. The transaction must have locked the namespace. */
 export async function lanePausesRefresh(tx: Db, namespaceId: number): Promise<void> {
   await tx.query(sql`
     update baton.lane
@@ -148,7 +159,7 @@ export async function lanePausesRefresh(tx: Db, namespaceId: number): Promise<vo
      where namespace_id = ${namespaceId} and is_held <> ${isLanePaused}`);
 }
 
-/** Wakes the live runs of a workflow that was paused. */
+/** Gives each unfinished run of a resumed workflow a timer that is due at once, so that it starts the steps that the pause has deferred. */
 export async function pausedRunsWake(tx: Db, namespaceId: number, workflow: string): Promise<void> {
   await tx.query(sql`
     insert into baton.timer (due_at, run_id, step, what, namespace_id)

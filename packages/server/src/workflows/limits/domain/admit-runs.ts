@@ -1,4 +1,8 @@
-/** Decides which of several new runs start, where at most so many with one key run at the same time. */
+/**
+ * Decides which new runs start under a limit of runs, which wait, and which are refused or cancelled. The caller has locked the keys.
+ *
+ * Each run brings its own count, so runs with one key can have different counts.
+ */
 import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 
 export interface NewLimitedRun {
@@ -12,14 +16,14 @@ export interface NewLimitedRun {
 export interface RunAdmission {
   /** New runs that do not start yet. */
   readonly waitingIds: ReadonlySet<string>;
-  /** New ones that are dropped, and all that are replaced. */
+  /** The new runs that are dropped, and the runs that are replaced, which can be new too. */
   readonly cancelledIds: ReadonlySet<string>;
-  /** The first that is refused: then none may start. */
+  /** The first run that is refused. If there is one, none of the runs may be created. */
   readonly refused?: { readonly key: string; readonly count: number; readonly otherIds: string[] };
 }
 
 /**
- * Decides about new runs in their order. Those that wait already come first.
+ * Decides about new runs in their order. Waiting runs count as well as running ones, so a new run does not overtake them.
  *
  * @param live ids of the unfinished runs with each key
  */
@@ -38,10 +42,12 @@ export function admitRuns(
       if (whenFull === "refuse") {
         return { waitingIds, cancelledIds, refused: { key, count, otherIds: ids } };
       }
+      // A run that replaces others waits until they have ended. A dropped run is inserted as waiting, so it starts no step before its
+      // cancel.
       waitingIds.add(id);
       if (whenFull === "drop") cancelledIds.add(id);
       if (whenFull === "replace") {
-        // Each once: a thousand runs may replace each other.
+        // Replaces all earlier runs of the key. `replacedCount` only avoids quadratic work when a thousand new runs replace each other.
         for (const other of ids.slice(known.replacedCount)) cancelledIds.add(other);
         known.replacedCount = ids.length;
       }
@@ -64,7 +70,7 @@ export function runsWithRoom(
   return ids;
 }
 
-/** How many live runs with their key {@link admitRuns} must know for these; undefined: all, to name or replace them. */
+/** How many unfinished runs of a key {@link admitRuns} must know. Undefined: all, because it may have to name or replace them. */
 export function liveRunsNeeded(runs: readonly NewLimitedRun[]): number | undefined {
   if (runs.some(({ whenFull }) => whenFull === "refuse" || whenFull === "replace"))
     return undefined;

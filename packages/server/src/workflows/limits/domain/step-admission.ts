@@ -1,6 +1,9 @@
 /**
- * Decides which limited steps start, and whose turn comes when. Steps go in their order of arrival: one that a key blocks, blocks
- * that key for all later ones. One whose turn has come keeps its permits from later ones, but only a start uses up a rate.
+ * Decides which limited steps start, and when each of the others is due. The caller has locked the claims of the namespace.
+ *
+ * Steps are served in their order of arrival. If a key blocks a step, it also blocks all later steps, so a step that needs several permits
+ * cannot starve. A step that is due must first be woken and ask again. Its permits are reserved meanwhile, or new steps, whose workers are
+ * already asking, would always win. Only a real start uses up a rate, because a due step may never ask.
  */
 import { after, waitMs, type PermitKey } from "../../../engine/limits/domain/permits.ts";
 import type { StepLimit } from "../../functions/domain/checked-record.ts";
@@ -9,30 +12,30 @@ import { keyOf } from "../../functions/domain/step-limit.ts";
 export interface Claim {
   readonly id: number;
   readonly limits: readonly StepLimit[];
-  /** `asking`: its worker can start it now. `due`: its turn has come, and its worker is expected to ask. */
+  /** `asking`: its worker can start it now. `due`: its run was woken because permits are free, and its worker is expected to ask. */
   readonly state: "waiting" | "due" | "asking" | "running";
-  /** The key whose line may go on behind it with steps that were not read. */
+  /** Set on the last claim that was read from a long queue, to that queue's key. Later steps must not overtake the unread claims. */
   readonly lastOf?: string | undefined;
 }
 
-interface Turns<One> {
+interface StepAdmission<One> {
   readonly started: readonly One[];
-  /** `inMs`: until its turn; infinite if that depends on others. */
+  /** `line` is the key in whose queue the step waits. `inMs` is the time until it is due, and infinite if that depends on other steps. */
   readonly waiting: readonly {
     readonly claim: One;
     readonly line: string;
     readonly inMs: number;
   }[];
-  /** When the next starts are planned, for the rates that were used. */
+  /** For each key whose rate was used, the time of its next planned start, in milliseconds since 1970. */
   readonly nextMs: ReadonlyMap<string, number>;
 }
 
-/** @param stored the times of keys; their permits in use follow from the claims */
+/** Decides about all claims in their order of arrival. @param stored the times of the keys. Permits in use are counted from the claims */
 export function admitSteps<One extends Claim>(
   claims: readonly One[],
   stored: ReadonlyMap<string, PermitKey>,
   clockMs: number,
-): Turns<One> {
+): StepAdmission<One> {
   const seenBy = (limit: StepLimit, keys: ReadonlyMap<string, PermitKey>): PermitKey => {
     const { count, rate } = limit;
     return { ...(keys.get(keyOf(limit)) ?? { inUse: 0 }), count, rate, clockMs };
@@ -42,13 +45,15 @@ export function admitSteps<One extends Claim>(
     keys.set(keyOf(limit), key);
     return key;
   };
+  // `actual` has only real starts, and gives the times that are stored. Running steps have used their rates when they started.
   const actual = new Map(stored);
   for (const { limits } of claims.filter(({ state }) => state === "running"))
     for (const limit of limits) take({ ...limit, rate: undefined }, actual);
+  // `planned` also has the permits and rates that are reserved for due steps. All decisions use it.
   const planned = new Map(actual);
   const [blocked, reserved] = [new Set<string>(), new Set<string>()];
   const started: One[] = [];
-  const waiting: Turns<One>["waiting"][number][] = [];
+  const waiting: StepAdmission<One>["waiting"][number][] = [];
   const nextMs = new Map<string, number>();
   for (const claim of claims.toSorted((a, b) => a.id - b.id)) {
     const { limits, state, lastOf } = claim;
@@ -57,14 +62,16 @@ export function admitSteps<One extends Claim>(
       blocked.has(keyOf(limit)) ? Infinity : waitMs(seenBy(limit, planned), limit.permits ?? 1),
     );
     const inMs = Math.max(0, ...waits);
-    const line = keyOf(limits[waits.indexOf(inMs)] ?? {});
+    // A step waits in one queue: that of the key which blocks it longest.
+    const queue = keyOf(limits[waits.indexOf(inMs)] ?? {});
     const isStarted = inMs === 0 && state === "asking";
     if (isStarted) started.push(claim);
-    // Behind a step that has yet to start, the time is not known.
+    // A due step stays out of the queue. A step behind a reservation gets no time, because the rate counts from the real start of the step
+    // ahead.
     else if (state !== "due")
-      waiting.push({ claim, line, inMs: inMs > 0 && reserved.has(line) ? Infinity : inMs });
+      waiting.push({ claim, line: queue, inMs: inMs > 0 && reserved.has(queue) ? Infinity : inMs });
     if (lastOf !== undefined) blocked.add(lastOf);
-    if (inMs > 0) blocked.add(line);
+    if (inMs > 0) blocked.add(queue);
     for (const limit of inMs > 0 ? [] : limits) {
       take(limit, planned);
       if (!isStarted) reserved.add(keyOf(limit));

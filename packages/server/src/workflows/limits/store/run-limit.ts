@@ -1,4 +1,7 @@
-/** Statements about limits of runs. How they work: workflows/limits/transactions/run-limits.ts. */
+/**
+ * Statements about limits of runs. Such a limit has no row and no counter: each run has its `limit_key`, `limit_count` and `is_waiting`,
+ * and the statements count the runs of a key. workflows/limits/transactions/run-limits.ts explains the protocol.
+ */
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
@@ -11,11 +14,11 @@ import { awaitsTick } from "../../../engine/jobs/store/awaited-tick.ts";
 /** A run that has a limit key and does not wait. */
 export interface RunHolder {
   readonly key: string;
-  /** What runs of its steps wait for. */
+  /** The limits for which descendants of this run are waiting. */
   readonly awaited: readonly RunLimit[];
 }
 
-/** Lets only one transaction at a time decide about the runs with keys that have these locks, which are taken in order. */
+/** Locks keys until the transaction ends, so that two transactions cannot both find room for one more run. @param locks ascending */
 export async function runLimitLock(tx: Db, locks: readonly number[]): Promise<void> {
   await tx.query(
     sql`
@@ -24,16 +27,16 @@ export async function runLimitLock(tx: Db, locks: readonly number[]): Promise<vo
   );
 }
 
-/** Of the limits of a namespace. */
+/** The key of a limit of runs. Keys of different namespaces are independent. */
 export interface LimitKey {
   readonly namespaceId: number;
   readonly key: string;
 }
 
-/** A row called `run` has the key of one called `wanted`. */
+/** The condition that the row named `run` has the key of the row named `wanted`. */
 const hasWantedKey = sql`run.namespace_id = wanted.namespace_id and run.limit_key = wanted.key`;
 
-/** Ids of live runs with each of these keys. @param most of each key; absent: all */
+/** For each of these keys, the ids of its unfinished runs, the running ones first. @param most for each key; absent: all */
 export async function runLimited(
   tx: Db,
   keys: readonly LimitKey[],
@@ -94,13 +97,16 @@ export function runLimitUse(tx: Db, keys: readonly LimitKey[]): Promise<readonly
   );
 }
 
-/** Lets only one transaction at a time end runs of a namespace that wait for each other. */
+/** Lets only one transaction of a namespace at a time end deadlocks between runs. */
 export async function runDeadlockLock(tx: Db, namespaceId: number): Promise<void> {
   await tx.query(sql`
     select pg_advisory_xact_lock(hashtextextended('run deadlock', ${namespaceId}))`);
 }
 
-/** Those of these runs whose parents, or the parents of these, have limit keys that runs of steps wait for. */
+/**
+ * Returns those of these runs that can be part of a deadlock: an ancestor has a limit key for which some child run is waiting. The search
+ * stops at a run whose parent has already been notified of its end (`is_parent_told`), because that parent does not wait for it.
+ */
 export async function runsBlocking(tx: Db, ids: readonly string[]): Promise<readonly string[]> {
   const rows = await tx.query<{ readonly id: string }>(
     sql`
@@ -136,7 +142,7 @@ export async function runsBlocking(tx: Db, ids: readonly string[]): Promise<read
   return rows.map(({ id }) => id);
 }
 
-/** The runs that have limit keys and do not wait, each with the limits that runs of their steps wait for. */
+/** The running runs with these keys, each with the limits for which its descendants wait. These are the edges for the search of deadlocks. */
 export function runHolders(
   tx: Db,
   namespaceId: number,
@@ -171,7 +177,11 @@ export async function runLimitPass(tx: Db, ids: readonly string[]): Promise<void
   );
 }
 
-/** Resumes a locked run that was paused for the running tick of its schedule, unless that still runs. @returns undefined for another pause */
+/**
+ * Resumes a locked run that was paused until the running tick of its schedule ends, if that tick has ended.
+ *
+ * @returns whether the wait has ended or lasts; undefined if the run is not paused for this reason
+ */
 export async function runEndTickWait(tx: Db, id: string): Promise<"ended" | "lasts" | undefined> {
   const [row] = await tx.query<{ readonly lasts: boolean }>(sql`
     with waiting as (select id, ${awaitsTick(sql`run.id`)} as lasts from baton.run where id = ${id} and pause_reason = ${TICK_AWAITED.message}),

@@ -1,4 +1,12 @@
-/** Statements about the steps that have permits of limits, or wait for them. */
+/**
+ * Statements about claims, the rows of `baton.step_claim`, and about the times of the keys that steps use.
+ *
+ * A claim is one step's request for the permits of all its limits. Its id is its position in the order of arrival. Its columns give its
+ * state. With `line`, it waits in the queue of that key. With only `due_ms`, its run was woken, and its worker is expected to ask again.
+ * With `job_id`, it has its permits.
+ *
+ * No counter is stored. A claim's permits count only while the attempt of its job runs, so a lost worker cannot leak them.
+ */
 import { integerArray, textArray } from "../../../db/array-parameter.ts";
 import { ms } from "../../../db/clock.ts";
 import type { Db } from "../../../db/db.ts";
@@ -14,8 +22,11 @@ export interface ClaimRow {
   readonly run_id: string;
   readonly step: string;
   readonly limits: readonly StepLimit[];
+  /** The key in whose queue the step waits. */
   readonly line: string | null;
+  /** When the step is due, in milliseconds since 1970. Null in a queue: that depends on other steps. */
   readonly due_ms: number | null;
+  /** The job that runs the function, while the step has its permits. */
   readonly job_id: string | null;
 }
 
@@ -42,11 +53,15 @@ interface KeyRow {
 
 const columns = sql`claim.id, claim.run_id, claim.step, claim.limits, claim.line, claim.due_ms, claim.job_id`;
 
+/** Whether a claim's permits count: the attempt of the job that has asked for them is still running. */
 const isRunning = sql`exists (
              select from baton.job
               where job.id = claim.job_id and job.attempt = claim.job_attempt and job.worker_id is not null offset 0)`;
 
-/** A step whose run is paused or has no worker keeps its place, and lets others pass. */
+/**
+ * Whether a claim's run can use permits. A step whose run is paused or has no worker keeps its position, but later steps pass it. Otherwise
+ * one paused run would stop all runs with its key. A run that is ending ignores pauses.
+ */
 const canStart = sql`exists (
              select from baton.run
               where run.id = claim.run_id
@@ -71,7 +86,7 @@ function recordset(rows: readonly object[]): Statement {
   return sql`json_to_recordset(${JSON.stringify(rows)}::text::json)`;
 }
 
-/** Locks the claims and keys of namespaces, in this order. */
+/** Locks all claims and keys of these namespaces until the transaction ends. @param namespaceIds ascending */
 export async function claimLock(tx: Db, namespaceIds: readonly number[]): Promise<void> {
   await tx.query(
     sql`select pg_advisory_xact_lock(${CLAIM_LOCK}::integer, id) from unnest(${integerArray(namespaceIds)}::integer[]) as id`,
@@ -88,7 +103,12 @@ export async function claimClockMs(tx: Db): Promise<number> {
   return row?.now_ms ?? Date.now();
 }
 
-/** Writes claims of different steps as if they had their permits. A step that had a claim keeps its place. */
+/**
+ * Writes the claims of asking steps as if they had their permits. `claimWait` then corrects those that get none, in the same transaction. A
+ * step that already has a claim keeps its id, and so its position.
+ *
+ * @param claims of distinct steps
+ */
 export function claimPut(
   tx: Db,
   namespaceId: number,
@@ -119,7 +139,12 @@ export function claimKeys(
       join baton.step_claim as claim using (run_id, step)`);
 }
 
-/** Deletes the claims of attempts that have ended. A repeat returns nothing. */
+/**
+ * Deletes the claims of attempts that have ended. It matches the attempt, so a repeated checkpoint cannot free the permits of the step's
+ * next attempt, or close its keys again.
+ *
+ * @returns the deleted claims
+ */
 export function claimRelease(
   tx: Db,
   ended: readonly (AttemptOfStep & { readonly closes_ms: number })[],
@@ -131,7 +156,7 @@ export function claimRelease(
     returning claim.limits, given.closes_ms`);
 }
 
-/** The first steps in the line of each key, in order. */
+/** The first claims in the queue of each key whose runs can use permits, in their order of arrival. */
 export function claimsWaiting(
   tx: Db,
   namespaceId: number,
@@ -152,7 +177,7 @@ export function claimsWaiting(
   );
 }
 
-/** The steps with one of these keys that run, or whose turn has come within this time. */
+/** The claims with one of these keys that have permits, or that became due between `fromMs` and `toMs` and so have a reservation. */
 export function claimsActive(
   tx: Db,
   namespaceId: number,
@@ -165,7 +190,7 @@ export function claimsActive(
        and (${isRunning} or due_ms between ${fromMs}::float8 and ${toMs}::float8 and ${canStart})`);
 }
 
-/** Puts steps into lines. */
+/** Puts claims into queues, without permits. */
 export async function claimWait(
   tx: Db,
   claims: readonly Pick<ClaimRow, "id" | "line" | "due_ms">[],
@@ -177,7 +202,12 @@ export async function claimWait(
      where claim.id = given.id`);
 }
 
-/** Takes the steps of a locked run out of their lines if their turn has come. It never waits: a step that it skips is woken again. */
+/**
+ * Takes the due claims of a locked run out of their queues. It runs without the namespace's lock, so it skips locked claims instead of
+ * waiting. The run is woken again for a claim that it skips.
+ *
+ * @returns the names of these steps
+ */
 export async function claimTakeDue(tx: Db, runId: string, nowMs: number): Promise<string[]> {
   const rows = await tx.query<Pick<ClaimRow, "step">>(sql`
     update baton.step_claim set line = null
@@ -190,7 +220,14 @@ export async function claimTakeDue(tx: Db, runId: string, nowMs: number): Promis
   return rows.map(({ step }) => step);
 }
 
-/** Deletes claims of a locked run, unless their code runs. It never waits: a step that it skips misses its turn. @param steps absent: all */
+/**
+ * Deletes claims of a locked run. A claim whose code still runs stays, because its permits are still in use.
+ *
+ * It runs without the namespace's lock, so it skips locked claims instead of waiting. A skipped claim may become due, but no worker asks
+ * for it.
+ *
+ * @param steps absent: all
+ */
 export async function claimWithdraw(
   tx: Db,
   runId: string,
@@ -222,7 +259,7 @@ export function claimQueues(
   );
 }
 
-/** The keys that steps hold or wait for, the longest lines first. */
+/** The keys whose permits steps have or wait for, the longest queues first. For display. */
 export async function claimUse(
   db: Db,
   namespaceId: number,
@@ -271,7 +308,7 @@ export function stepKeyGet(
      where namespace_id = ${namespaceId} and key = any(${textArray(keys)}::text[])`);
 }
 
-/** Moves the times of keys forward. */
+/** Moves the times of keys forward, never back: `next_ms` is the rate's next planned start, and `opens_ms` the end of a `RateLimited`. */
 export async function stepKeyPut(
   tx: Db,
   namespaceId: number,

@@ -1,9 +1,13 @@
 /**
- * What runs do with the ordered keys that their dead jobs block. A run that waited behind its own failure could neither undo nor end.
+ * What runs do with the ordered keys that their dead jobs block.
  *
- * The turn of a dead job follows its failure: its run holds it, and when that fails, the parent. Once the holder has reacted, its jobs and
- * those of its descendants pass. All others wait until the failure is known to be handled, which a step can declare with `keyOnFailure`.
- * If that makes runs wait for each other, end-key-deadlocks.ts lets one of them pass.
+ * Suppose that a step dies under the key of an account, and the run compensates under the same key. If the compensation waited behind the
+ * dead job, the run could neither undo its work nor end.
+ *
+ * So the ticket of a dead job follows the failure. The job's run becomes its holder, and if that run fails, the parent does. Once the
+ * holder has reacted, its jobs and those of its descendants pass the dead job. All other jobs wait until the failure is known to be
+ * handled, which a step can declare with `keyOnFailure`. If runs then wait for each other,
+ * workflows/decisions/transactions/end-key-deadlocks.ts lets one pass.
  */
 import type { Db } from "../../../db/db.ts";
 import {
@@ -28,15 +32,20 @@ interface UndecidedRun {
   readonly happenings: readonly RunEvent[];
 }
 
-/** @param runs locked @returns the ids of those that get turns */
+/**
+ * Before runs decide, makes them the holders of the dead tickets that their run events bring.
+ *
+ * @param runs locked
+ * @returns the ids of the runs that have become holders
+ */
 export async function adoptDeadTickets(
   tx: Db,
   runs: readonly UndecidedRun[],
 ): Promise<ReadonlySet<string> | undefined> {
-  const failed = runs.filter(({ happenings }) => happenings.some(mayBringTurns));
+  const failed = runs.filter(({ happenings: events }) => events.some(mayBringTickets));
   if (failed.length === 0) return undefined;
-  const children = failed.flatMap(({ id: runId, happenings }) =>
-    happenings.flatMap((one) =>
+  const children = failed.flatMap(({ id: runId, happenings: events }) =>
+    events.flatMap((one) =>
       one.kind === "ended" && one.childId !== undefined
         ? { runId, step: one.step, childId: one.childId }
         : [],
@@ -53,23 +62,31 @@ export async function adoptDeadTickets(
   return deadTicketAdopt(tx, ids, children, declared);
 }
 
-function declaredAt({ state, program }: UndecidedRun, place: number): KeyOnFailure | undefined {
+/** The `keyOnFailure` of a step. A graph has it in its program, and a function in the state of its call. */
+function declaredAt({ state, program }: UndecidedRun, stepAddress: number): KeyOnFailure | undefined {
   const step =
     state.function === undefined
-      ? program.steps[unpackStep(place).step]
-      : state.function.waits[place];
+      ? program.steps[unpackStep(stepAddress).step]
+      : state.function.waits[stepAddress];
   return step?.keyOnFailure;
 }
 
-/** A repair takes turns back from the parent, and finds those of jobs that an older server has ended. */
-function mayBringTurns(happening: RunEvent): boolean {
-  if (happening.kind !== "ended") return isRepair(happening) || happening.kind === "restarted";
-  return happening.childId === undefined
-    ? happening.state === "dead"
-    : happening.state !== "succeeded";
+/**
+ * Whether a run event can make its run the holder of dead tickets: a job has died, or a child has not succeeded. A repair can too. It takes
+ * tickets back from the parent, and finds those of jobs that a server of an older release has ended.
+ */
+function mayBringTickets(event: RunEvent): boolean {
+  if (event.kind !== "ended") return isRepair(event) || event.kind === "restarted";
+  return event.childId === undefined
+    ? event.state === "dead"
+    : event.state !== "succeeded";
 }
 
-/** @param runs written, and the work cancelled that they have stopped */
+/**
+ * After runs have decided, lets their jobs pass their dead tickets, deletes the tickets of handled failures, and wakes the next jobs.
+ *
+ * @param runs already written, and the work that they have stopped is cancelled. Otherwise a job that should be cancelled could pass
+ */
 export async function releaseDeadTickets(tx: Db, runs: readonly DecidedRun[]): Promise<Effects> {
   const holders = runs.filter((run) => run.state.hasDeadTurns === true && hasReacted(run));
   if (holders.length === 0) return NO_EFFECTS;
@@ -77,33 +94,43 @@ export async function releaseDeadTickets(tx: Db, runs: readonly DecidedRun[]): P
   return wakeFirst(tx, await deadTicketRelease(tx, ids, holders.flatMap(handledBy)));
 }
 
-/** A function reacts in a worker. Until then, the later calls of its `Promise.all` are not withdrawn, and would overtake the failed one. */
+/**
+ * Whether a run has reacted to its failures. A graph does so in the decision itself. A function reacts in a worker, so it must have seen
+ * all new records and be suspended again. Until then, the later calls of its `Promise.all` are not withdrawn, and would overtake the failed
+ * call.
+ */
 function hasReacted({ state: { function: own }, end, isContinuedAsNew }: DecidedRun): boolean {
   if (own === undefined || end !== undefined || isContinuedAsNew === true) return true;
   return own.job === undefined && own.seenRevision >= own.newsRevision;
 }
 
+/** Whether a function has received all failures of its steps and has continued, without ending. */
 function hasCaught({ state: { function: own, ending }, end }: DecidedRun): boolean {
   return own?.hasCaught === true && (ending ?? end) === undefined;
 }
 
-/** Further work does not show that: it can be the clean-up of a `finally`, or of a `catch` that throws again. */
+/**
+ * Whether a function has caught its failures and is done with them: it waits for no step, task or child run. Further work does not prove
+ * that, because it can be the clean-up of a `finally`, or of a `catch` that throws again. With `keepsKeys`, no wait counts as proof.
+ */
 function hasMovedOn(run: DecidedRun): boolean {
   const own = run.state.function;
   if (!hasCaught(run) || own?.keepsKeys === true) return false;
   return waitsOf(own).every(([, { kind }]) => !["step", "task", "workflow"].includes(kind));
 }
 
+/** The failures of a run whose tickets can be deleted, so that the jobs of other runs may start. See docs/job-reference.md. */
 function handledBy(run: DecidedRun): readonly Handled[] {
   const { row, state, end, isContinuedAsNew, decided } = run;
   const runId = row.id;
   if (end?.state === "succeeded" || isContinuedAsNew === true) return [{ runId }];
   if (hasMovedOn(run)) return [{ runId, sparesKept: true }];
+  // A failed step is handled if it is optional, and so ignored, or if it has succeeded after all.
   const steps = decided
     .flatMap(({ changes }) => changes)
     .filter((change) => change.state === "ignored" || change.state === "succeeded")
     .map(({ step }) => ({ runId, step }));
-  // A graph cannot catch a failure, so its declaration is all that counts.
+  // `keyOnFailure: "release"` frees the key once a function has caught the failure. A graph cannot catch, so there it does so at once.
   const isReleased = state.function === undefined || hasCaught(run);
   return isReleased ? [...steps, { runId, step: DECLARED_STEPS.release }] : steps;
 }

@@ -1,4 +1,9 @@
-/** Lets new runs with debounce keys replace the runs that have the same keys and have not started. The keys work as those of jobs. */
+/**
+ * Debouncing of runs. If the last run with a debounce key has not started yet, a new start replaces that run's input and delay, and creates
+ * no run. Otherwise it creates a run, which does not start before the earlier runs of the key have ended.
+ *
+ * The keys are rows of the same table as those of jobs, see engine/submit/store/debounce.ts.
+ */
 import type { Db } from "../../../db/db.ts";
 import type { Debounce } from "../../../engine/jobs/domain/job-spec.ts";
 import {
@@ -25,17 +30,18 @@ export interface DebouncedRun {
 }
 
 /**
- * Replaces what can be replaced, and gives the other keys to the new runs, which this transaction must start.
+ * Updates the runs that can be replaced, and assigns the other keys to the new runs, which this transaction must then start.
  *
  * @param runs of one namespace, with distinct keys
- * @returns by the ids of new runs that must not start, the runs that they have replaced; and the delays of those that follow others
+ * @returns in `holderIds`, for each new run that must not be created, the id of the existing run that has taken its input. In `delays`, the
+ *   delay of each new run that must wait for earlier runs
  */
 export async function replaceDebouncedRuns(
   tx: Db,
   runs: readonly DebouncedRun[],
 ): Promise<{
   readonly holderIds: ReadonlyMap<string, string>;
-  /** By id, before the change. */
+  /** The existing runs of these keys by id, as they were before the change. */
   readonly rows?: ReadonlyMap<string, RunRow>;
   readonly delays: ReadonlyMap<string, RunDelay>;
   readonly effects: Effects;
@@ -46,12 +52,15 @@ export async function replaceDebouncedRuns(
   if (namespaceId === undefined) return { holderIds, delays, effects: NO_EFFECTS };
   const claims = runs.map(({ start, debounce }) => ({ ...debounce, id: start.id }));
   const holders = await debounceLock(tx, namespaceId, claims);
+  // Lock the runs too. Otherwise one could start with its former input at this moment, and the new input would be lost.
   const rows = new Map((await runLock(tx, [...holders.values()])).map((row) => [row.id, row]));
   const effects: Effects[] = [];
   for (const { start, debounce, claim } of runs) {
     const row = rows.get(holders.get(debounce.key) ?? "");
     const dueMs = row && isAlike(row, start) ? startsAtMs(row.state, row.started_ms) : undefined;
+    // The key is new, or its run has started, has ended or is not alike. The caller creates a new run.
     if (row === undefined || dueMs === undefined) continue;
+    // `maxDelayMs` counts from the creation of the run, so that steady starts cannot postpone it for ever.
     const untilMs = Math.min(
       row.now_ms + delayMsOf(start),
       row.started_ms + (debounce.maxDelayMs ?? Infinity),
@@ -65,9 +74,10 @@ export async function replaceDebouncedRuns(
         delay: { untilMs, afterIds: row.state.delay?.afterIds },
       }),
     });
+    // The idempotency key was claimed for a run that is not created. A repeat of the call must find the run that has its input.
     await idempotencyRedirect(tx, namespaceId, [{ ...claim, jobId: row.id }]);
     holderIds.set(start.id, row.id);
-    // A run that is woken too early sets its timer anew.
+    // A later start needs no timer: the existing one wakes the run too early, and the run then sets a new one. An earlier start needs one.
     if (untilMs >= dueMs) continue;
     await timerInsert(tx, [resumeTimer(row.id, "woken", untilMs)]);
     effects.push({ timerInMs: Math.max(0, untilMs - row.now_ms) });
@@ -79,6 +89,7 @@ export async function replaceDebouncedRuns(
   );
   for (const { start } of runs) {
     const afterIds = earlier.get(start.id);
+    // Such a run needs a delay, however short, because `behindEarlierRuns` can only postpone a delayed start.
     if (afterIds !== undefined)
       delays.set(start.id, { forMs: Math.max(1, delayMsOf(start)), afterIds });
   }
@@ -89,7 +100,7 @@ function delayMsOf({ delay }: RunStart): number {
   return delay !== undefined && "forMs" in delay ? delay.forMs : 0;
 }
 
-/** A run polls for the end of the run before it, after a tenth of its age. */
+/** A run polls for the end of the earlier runs of its key. The interval is a tenth of its age, within these bounds. */
 const POLL_MS_MIN = 250;
 const POLL_MS_MAX = 10_000;
 
@@ -104,7 +115,10 @@ export async function behindEarlierRuns(tx: Db, row: RunRow): Promise<RunRow> {
   return { ...row, state: { ...state, delay: { untilMs: nowMs + pollMs, afterIds } } };
 }
 
-/** A run's state belongs to its program, and its limit has admitted it under its key. */
+/**
+ * Whether a new start can reuse an existing run. The run's state fits only its own program. And its limit has counted the run under one key
+ * and count, so an input with another limit key would bypass the limit.
+ */
 function isAlike(row: RunRow, { programId, limit }: RunStart): boolean {
   return (
     row.program_id === programId &&

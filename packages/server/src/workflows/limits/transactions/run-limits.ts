@@ -1,8 +1,9 @@
 /**
- * Limits of runs: at most so many with one key run at the same time, and the others wait.
+ * Limits of runs: at most `count` runs with one key run at the same time, and the others wait.
  *
- * Locks are taken in this order: runs, their schedules, the keys of their limits, jobs that start. So these functions never lock a
- * run that waits: a run that ends sends the next ones a timer, and each finds out for itself whether there is room.
+ * Locks are taken in this order: runs, their schedules, the keys of their limits, jobs that start. A run that ends has locked its key, so
+ * locking a waiting run then could deadlock. Instead it gives the next waiting runs a timer ({@link wakeWaiting}). Each of them checks for
+ * room in the transaction of that timer ({@link passLimits}).
  */
 import { AppError } from "../../../base/errors.ts";
 import type { Transaction } from "../../../db/transaction.ts";
@@ -13,7 +14,11 @@ import * as store from "../store/run-limit.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { timerInsert } from "../../runs/store/timer.ts";
 
-/** Locks what changes when these locked runs end: first their schedules, then the keys of their limits. @param others are locked with those */
+/**
+ * Locks what changes when these locked runs end: first their schedules, then the keys of their limits.
+ *
+ * @param others further keys that the transaction needs. They are locked in the same call, so that all locks are taken in ascending order
+ */
 export async function lockForEnds(
   tx: Transaction,
   owners: JobOwners,
@@ -35,7 +40,12 @@ export async function lockLimits(tx: Transaction, keys: readonly store.LimitKey[
   await store.runLimitLock(tx, locksOf(keys.map(nameOf)));
 }
 
-/** Wakes runs that wait for these. @param ended see {@link lockForEnds} @returns whether there are any */
+/**
+ * Gives timers to the waiting runs for which there is room after these runs have ended.
+ *
+ * @param ended locked with {@link lockForEnds}
+ * @returns whether it has set any timer
+ */
 export async function wakeWaiting(tx: Transaction, ended: readonly RunRow[]): Promise<boolean> {
   const keys = keysOf(ended);
   if (keys.length === 0) return false;
@@ -49,7 +59,12 @@ export async function wakeWaiting(tx: Transaction, ended: readonly RunRow[]): Pr
   return true;
 }
 
-/** Lets runs that were woken begin, if there is room. @param rows locked @returns them as they are then */
+/**
+ * Ends the wait of the woken runs for which there is room. It counts again under the key's lock, because a timer reserves nothing.
+ *
+ * @param rows locked
+ * @returns the same rows, with `is_waiting` updated
+ */
 export async function passLimits(
   tx: Transaction,
   owners: JobOwners,
@@ -58,7 +73,8 @@ export async function passLimits(
 ): Promise<readonly RunRow[]> {
   const woken = rows.filter((row) => row.is_waiting && isWoken(row));
   if (woken.length === 0) return rows;
-  // Others of them may end in this transaction.
+  // Lock for all rows, not only the woken ones. Any of them may end in this transaction, and locking its schedule after a key could
+  // deadlock.
   await lockForEnds(tx, owners, rows);
   const uses = await store.runLimitUse(tx, keysOf(woken));
   const passed = new Set(
@@ -75,7 +91,12 @@ export async function passLimits(
   return rows.map((row) => (passed.has(row.id) ? { ...row, is_waiting: false } : row));
 }
 
-/** @param row a run that lives again @throws AppError run_limit_reached */
+/**
+ * Refuses to revive an ended run if its limit has no room. Waiting runs count too, so the repaired run does not overtake them.
+ *
+ * @param row a run that a repair revives
+ * @throws AppError run_limit_reached
+ */
 export async function requireRoom(
   tx: Transaction,
   owners: JobOwners,

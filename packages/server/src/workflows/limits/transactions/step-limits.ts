@@ -1,11 +1,13 @@
 /**
  * Gives permits to the steps of durable functions.
  *
- * Only a checkpoint takes permits, so a worker is there to use them at once. They count only while the job that sent it runs, so
- * none can leak. A step that gets none waits in a line. When its turn comes, a timer wakes its run, which records `due`, and its
- * worker asks again. Checkpoints move the lines of their keys; limits/dispatch/step-queues.ts finds what has changed without one.
+ * Only a checkpoint takes permits, so a worker is there to use them at once. They count only while the job that sent the checkpoint runs,
+ * so none can leak. A step that gets no permits waits in the queue of a key. When it is due, a timer wakes its run, which records `due`,
+ * and its worker asks again. Each checkpoint advances the queues of its keys. dispatch/step-queues.ts finds the changes that no checkpoint
+ * reports.
  *
- * A namespace has one lock for this, taken after runs and jobs: a step's keys lead to the keys of others, in any order.
+ * A namespace has one lock for all this, taken after runs and jobs. Locks for single keys could deadlock: the steps that wait for one key
+ * have further keys, which are found in no fixed order.
  */
 import type { Db } from "../../../db/db.ts";
 import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
@@ -19,11 +21,11 @@ import type { ScopedCheckpoint } from "../../functions/store/function-record.ts"
 import * as store from "../store/step-claim.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 
-/** Steps of one line that a transaction looks at. */
-const LINE_MAX = 100;
-/** How long permits are kept for a step whose turn has come. After that others pass it, until its worker asks. */
-const TURN_MS = 10_000;
-/** A run that has not reacted is woken again: a server of an older release may have taken its timer. */
+/** How many steps of one queue a transaction reads. */
+const QUEUE_READ_MAX = 100;
+/** How long permits are reserved for a step that is due. If its worker has not asked by then, later steps pass it until it does. */
+const RESERVED_MS = 10_000;
+/** A due step whose run has not reacted after this time is woken again: a server of an older release may have taken its timer. */
 const WAKE_AGAIN_MS = 1_000;
 
 export interface LimitedCheckpoint extends ScopedCheckpoint {
@@ -44,10 +46,13 @@ export async function exchangePermits(
   const answers = new Map<CheckedRecord, CheckedRecord>();
   const effects: Effects[] = [];
   for (const [namespaceId, own] of byNamespace) {
+    // First, so that the steps that ask in these checkpoints can use the permits.
     const freed = await release(tx, namespaceId, own);
     const asked = own.flatMap(claimsOf);
+    // A step may ask more than once in these checkpoints, and one statement cannot write a row twice.
     const claims = [...new Map(asked.map(({ claim }) => [nameOf(claim), claim])).values()];
-    // A deployment may have changed the keys of a step since its turn came.
+    // Read the former keys before they are overwritten. A deployment may have changed a step's keys since it became due, and the queues of
+    // its former keys must advance too.
     const [left, asking] =
       claims.length === 0
         ? [[], []]
@@ -62,30 +67,34 @@ export async function exchangePermits(
   return { answers, effects: mergeEffects(effects) };
 }
 
-/** Starts the asking steps that may, and wakes those whose turn comes. The claims of the namespace are locked. */
+/**
+ * Advances the queues of these keys. It starts the asking steps that get their permits, queues the others, and sets a timer for each step
+ * that becomes due. The transaction must have locked the claims of the namespace.
+ */
 export async function advanceQueues(
   tx: Db,
   namespaceId: number,
   keys: readonly string[],
   asking: readonly store.ClaimRow[] = [],
 ): Promise<{ readonly started: readonly store.ClaimRow[]; readonly effects: Effects }> {
-  const [inLine, nowMs] = await Promise.all([
-    store.claimsWaiting(tx, namespaceId, keys, LINE_MAX),
+  const [queued, nowMs] = await Promise.all([
+    store.claimsWaiting(tx, namespaceId, keys, QUEUE_READ_MAX),
     store.claimClockMs(tx),
   ]);
-  if (inLine.length + asking.length === 0) return { started: [], effects: {} };
-  const wanted = [...new Set(keysOf([...inLine, ...asking]))];
+  if (queued.length + asking.length === 0) return { started: [], effects: {} };
+  // A step needs all its keys, so the decision also needs the use of keys that the caller has not named.
+  const wanted = [...new Set(keysOf([...queued, ...asking]))];
   const [active, times] = await Promise.all([
-    store.claimsActive(tx, namespaceId, wanted, { fromMs: nowMs - TURN_MS, toMs: nowMs + 1 }),
+    store.claimsActive(tx, namespaceId, wanted, { fromMs: nowMs - RESERVED_MS, toMs: nowMs + 1 }),
     store.stepKeyGet(tx, namespaceId, wanted),
   ]);
   const claims = new Map<number, store.ClaimRow & Claim>();
   for (const row of active)
     claims.set(row.id, { ...row, state: row.job_id === null ? "due" : "running" });
   for (const row of asking) claims.set(row.id, { ...row, state: "asking" });
-  for (const [line, rows] of Map.groupBy(inLine, (row) => row.line ?? "")) {
+  for (const [queue, rows] of Map.groupBy(queued, (row) => row.line ?? "")) {
     for (const row of rows) {
-      const lastOf = row === rows[LINE_MAX - 1] ? line : undefined;
+      const lastOf = row === rows[QUEUE_READ_MAX - 1] ? queue : undefined;
       claims.set(row.id, { ...row, state: "waiting", lastOf });
     }
   }
@@ -95,17 +104,19 @@ export async function advanceQueues(
     stored.set(key, { inUse: 0, nextInMs, closedForMs: Math.max(0, (opens ?? 0) - nowMs) });
   }
   const { started, waiting, nextMs } = admitSteps([...claims.values()], stored, nowMs);
-  // After a deployment steps ask again before their turn, but not a whole backlog at once.
-  const hasRoom = active.filter((row) => (row.line ?? row.job_id) === null).length < LINE_MAX;
-  const outdated = inLine.filter((row) => hasRoom && row.is_outdated).slice(0, LINE_MAX);
+  // After a deployment, a waiting step may have other limits. So it is woken before it is due, and asks again with the new code. That
+  // happens only while few woken steps have yet to ask, so that a whole backlog is not replayed at once.
+  const hasRoom = active.filter((row) => (row.line ?? row.job_id) === null).length < QUEUE_READ_MAX;
+  const outdated = queued.filter((row) => hasRoom && row.is_outdated).slice(0, QUEUE_READ_MAX);
   const early = new Set(outdated.map(({ id }) => id));
-  const changed = waiting.flatMap(({ claim, line, inMs: turnInMs }) => {
-    const inMs = early.has(claim.id) ? 0 : turnInMs;
+  const changed = waiting.flatMap(({ claim, line: queue, inMs: dueInMs }) => {
+    const inMs = early.has(claim.id) ? 0 : dueInMs;
     const dueMs = Number.isFinite(inMs) ? nowMs + Math.ceil(inMs) : null;
     const wokenMs = nowMs - (claim.due_ms ?? 0);
     const isWoken = inMs === 0 && wokenMs >= 0 && wokenMs < WAKE_AGAIN_MS;
-    if (isWoken || (line === claim.line && dueMs === claim.due_ms)) return [];
-    return [{ id: claim.id, run_id: claim.run_id, line, due_ms: dueMs }];
+    // Skip a step that was woken a moment ago, or whose queue and time are unchanged. Otherwise each pass would add a timer.
+    if (isWoken || (queue === claim.line && dueMs === claim.due_ms)) return [];
+    return [{ id: claim.id, run_id: claim.run_id, line: queue, due_ms: dueMs }];
   });
   const timers = changed.flatMap(({ run_id: runId, due_ms: dueMs }) =>
     dueMs === null ? [] : [resumeTimer(runId, "woken", dueMs)],
@@ -120,7 +131,7 @@ export async function advanceQueues(
   return { started, effects: timers.length === 0 ? {} : { timerInMs: firstMs - nowMs } };
 }
 
-/** Takes the steps that a decision has ended or discarded out of their lines. */
+/** Withdraws the claims of the steps that a decision has ended or discarded, so that no permits are reserved for them. */
 export async function leaveQueues(
   tx: Db,
   { facts, records, anew, end }: FunctionDraft,
@@ -130,7 +141,7 @@ export async function leaveQueues(
   if (names.length > 0) await store.claimWithdraw(tx, facts.id, names);
 }
 
-/** @returns the keys whose permits came back */
+/** Deletes the claims of ended attempts, and closes keys after a `RateLimited`. @returns the keys whose permits are free again */
 async function release(
   tx: Db,
   namespaceId: number,
@@ -144,7 +155,7 @@ async function release(
   if (ended.length === 0) return [];
   const [rows, nowMs] = await Promise.all([store.claimRelease(tx, ended), store.claimClockMs(tx)]);
   const closed = rows.flatMap(({ limits, closes_ms: forMs }) => {
-    // Like those of a task, none of them is for the whole namespace.
+    // `limitsToClose` never closes a limit of the whole namespace. No limit of a step is one, so each is passed with a `task`.
     const own = limits.map(({ name = "", key, rate }) => ({ name, key, rate, task: name }));
     const keys = forMs > 0 ? limitsToClose(own).map(keyOf) : [];
     return keys.map((key) => ({ key, next_ms: null, opens_ms: nowMs + forMs }));
@@ -153,6 +164,7 @@ async function release(
   return keysOf(rows);
 }
 
+/** The claims that the records of a checkpoint ask for. Each is for the next attempt of its step. */
 function claimsOf(
   checkpoint: LimitedCheckpoint,
 ): readonly { readonly sent: CheckedRecord; readonly claim: store.NewClaim }[] {
