@@ -1,3 +1,4 @@
+/** The context that the handler of an operation gets: the engine's shared objects, and the scope of one call. module.ts builds it. */
 import type { ReadReplica } from "../db/replica/read-replica.ts";
 import type { LoopReports } from "./cluster/dispatch/loop-reports.ts";
 import type { Page } from "../base/page.ts";
@@ -29,7 +30,7 @@ export interface EngineDependencies {
   readonly db: Database;
   /** For callers' queries, with a bound on how long a statement takes. */
   readonly reads: Database;
-  /** Takes the place of `reads` in some calls: see app/display.ts. */
+  /** A standby database, which replaces `reads` in the calls that app/display.ts lists. */
   readonly replica?: ReadReplica | undefined;
   readonly lanes: Lanes;
   readonly manifests: Manifests;
@@ -37,8 +38,10 @@ export interface EngineDependencies {
   readonly aroundSubmit: AroundSubmit | undefined;
   readonly quotas: Quotas;
   readonly watchers: Watchers;
+  /** Explains why jobs wait. The API calls a wait reason a hold. */
   readonly holds: WaitReasonReader;
   readonly risks: RiskReader;
+  /** The endpoint at which workers connect. */
   readonly workerDoor: WorkerEndpoint;
   readonly leaseRenewals: LeaseRenewals;
   readonly owners: JobOwners;
@@ -46,6 +49,7 @@ export interface EngineDependencies {
   readonly connectionCount?: (() => number) | undefined;
   readonly loopReports: LoopReports;
   readonly summaries: Summaries;
+  /** This and the next two cache the answers of lists for callers who accept a slightly old one. */
   readonly sharedJobs: SharedReads<Page<JobView>>;
   readonly sharedErrors: SharedReads<ErrorGroups>;
   readonly sharedRisks: SharedReads<readonly RiskView[]>;

@@ -1,4 +1,10 @@
-/** What all parts of the engine need, and the dispatch that is wired from it. */
+/**
+ * Builds the engine of one server, in two steps that module.ts calls. `startCore` takes the server's lease in the cluster and creates the
+ * state that all features share. `wireDispatch` creates the in-memory objects of the features and connects them.
+ *
+ * This file also stops a server whose database was restored under it. The server's memory of workers and running attempts would no longer
+ * match the tables.
+ */
 import type { Logger } from "pino";
 
 import type { ReadReplica } from "../db/replica/read-replica.ts";
@@ -44,17 +50,20 @@ export interface EngineOptions {
   readonly db: Database;
   /** For lists and other reads of users, and for new lanes, apart from the engine's own statements. */
   readonly reads: Database;
-  /** Takes the place of `reads` in some calls: see app/display.ts. */
+  /** A standby database, which replaces `reads` in the calls that app/display.ts lists. */
   readonly replica?: ReadReplica | undefined;
-  /** For the leases of this server and its workers alone: a busy server must not be taken for dead. */
+  /**
+   * A pool only for the leases of this server and its workers. If renewals had to wait behind other statements, the other servers would
+   * take a busy server for dead.
+   */
   readonly leases: Database;
   /** Gives the connection for LISTEN. @default db */
   readonly listening?: Pick<Database, "connect"> | undefined;
   /** Whether the server fails when its database or schema is dropped, so that the next one migrates. @default it waits for a restore */
   readonly failsAtReset?: boolean | undefined;
-  /** The size of the pool `db`, for checks. @default that of the setting */
+  /** The size of the pool `db`, for the checks of `baton doctor`. @default that of the setting */
   readonly databaseConnections?: number | undefined;
-  /** The connections that this server can have now, for checks. @default they find out */
+  /** How many connections this server may open at present, for the same checks. @default the checks work it out */
   readonly connectionCount?: (() => number) | undefined;
   readonly logger: Logger;
   /** Shown in lists of servers. */
@@ -67,12 +76,13 @@ export interface EngineOptions {
   readonly stopDelayMs?: number | undefined;
   /** How a job's worker is chosen. @default least-loaded */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
+  /** How long idempotency keys are kept. */
   readonly idempotencyMs: () => number;
   /** See {@link StopsOptions.usualAttemptTimeoutMs}. */
   readonly usualAttemptTimeoutMs?: (() => number) | undefined;
   /** @default nothing is traced */
   readonly spans?: JobSpans | undefined;
-  /** Encrypt secrets. @default none: there can be no secrets */
+  /** The keys that encrypt secrets. @default none: there can be no secrets */
   readonly secretKeys?: SecretKeys | undefined;
   /** The enqueue middleware of plugins. */
   readonly aroundSubmit?: AroundSubmit | undefined;
@@ -84,16 +94,16 @@ export interface EngineOptions {
 const DATABASE_START_WAIT_MS = 60_000;
 
 export interface Core extends EngineOptions {
-  /** Filled in when the modules start. */
+  /** What reacts to the ends of the jobs of runs and schedules. It is empty at first, and filled in when those modules start. */
   readonly owners: { -readonly [Kind in keyof JobOwners]: JobOwners[Kind] };
   readonly secretKeys: SecretKeys;
   readonly lease: ServerLease;
-  /** Since the start of this server. */
+  /** Counters for metrics, since the start of this server. */
   readonly counts: { lostWorkers: number; vacuums: number };
   readonly loops: LoopTally;
   readonly idleness: Idleness;
   readonly stopping: AbortController;
-  /** Its module sets `wake`. */
+  /** Wakes the loop that takes outbox entries. The outbox module sets `wake`, because the engine may not import it. */
   readonly outbox: { wake?: (namespaces: readonly string[]) => void };
   /** Resolved when this server must not go on. */
   readonly failed: PromiseWithResolvers<AppError>;
@@ -101,15 +111,18 @@ export interface Core extends EngineOptions {
   readonly onError: (error: unknown) => void;
 }
 
+/** Joins the cluster, and creates the state that all features share. */
 export async function startCore(options: EngineOptions): Promise<Core> {
   const now = (): number => performance.now();
   const onError = (error: unknown): void => logFailure(options.logger, error);
   await partitionEnsure(options.db, PARTITION_DAYS_AHEAD).catch((error: unknown) => {
-    // A long query is in its way, for example; the default partitions take what comes until the next pass.
+    // Creating a partition can time out on a lock, for example behind a long query. That must not prevent the start: the default partitions
+    // take new rows until the retention loop creates the missing ones.
     if (!isLockTimeout(error) && !isUnavailable(error)) throw error;
     onError(error);
   });
-  // A row that was inserted twice is never renewed, and soon declared dead.
+  // A retry after a lost response can insert a second row for this server. That is harmless: nothing renews the first row, so it is soon
+  // declared dead.
   const lease = await atStart(options, () =>
     ServerLease.take(options.leases, options, now, () =>
       options.logger.warn(
@@ -131,7 +144,7 @@ export async function startCore(options: EngineOptions): Promise<Core> {
     now,
     onError,
   };
-  // A restore breaks all connections, so no statement gets past this.
+  // A restore breaks all connections. So checking each new connection is enough to keep every statement away from a restored database.
   for (const pool of [core.db, core.reads, core.leases])
     pool.checkConnections((connection) => requireUnrestored(core, connection));
   return core;
@@ -144,10 +157,14 @@ const RESTORES = {
   reset:
     "The database or its schema baton was dropped, with all jobs. Baton migrates again as soon as the database exists and no restore is running.",
 };
-/** No such database, schema or table. */
+/** PostgreSQL's error codes for a missing database, schema or table. */
 const DROPPED = /^(?:3D000|3F000|42P01)$/;
 
-/** Cuts the server off a restored database, and makes it fail. @throws a connection error then */
+/**
+ * Checks whether the database was restored since this server joined. If so, it abandons all pools and makes the server fail.
+ *
+ * @throws a connection error in that case
+ */
 export async function requireUnrestored(core: Core, connection: Db): Promise<void> {
   const restore = await core.lease
     .findRestore(connection)
@@ -155,7 +172,12 @@ export async function requireUnrestored(core: Core, connection: Db): Promise<voi
   if (restore !== undefined) cutOff(core, restore);
 }
 
-/** @param error of a statement on tables that every release has @throws always */
+/**
+ * Rethrows an error. If the error shows that the schema was dropped and `failsAtReset` is set, it also makes the server fail.
+ *
+ * @param error of a statement that uses only tables that every release has, so a missing table cannot be a pending migration
+ * @throws always
+ */
 export function failIfReset(core: Core, error: unknown): never {
   if (core.failsAtReset === true && DROPPED.test(errorCode(error))) cutOff(core, "reset");
   throw error;
@@ -167,7 +189,7 @@ function cutOff(core: Core, restore: keyof typeof RESTORES): never {
   throw asConnectionError(new Error(RESTORES[restore]));
 }
 
-/** Repeats reads of a start: a busy machine can take longer for a new connection than one may last. */
+/** Retries a statement during the start of the server. On a busy machine, opening the first connection can exceed the connect timeout. */
 export function atStart<Result>(
   { db }: Pick<EngineOptions, "db">,
   work: () => Promise<Result>,
@@ -177,7 +199,10 @@ export function atStart<Result>(
 
 export type Dispatch = ReturnType<typeof wireDispatch>;
 
-/** The way of a job: submitted, placed or leased, ended. Each part knows those before it. */
+/**
+ * Creates the in-memory objects that a job passes through: submit, lease, outcome. Each gets the objects created before it. Almost all of
+ * them need the announcer, and it needs them, so it is created early and connected to them last.
+ */
 export function wireDispatch(core: Core) {
   const { db, lease, onError } = core;
   const hasOthers = (): boolean => lease.hasOthers;
@@ -205,8 +230,8 @@ export function wireDispatch(core: Core) {
     void incidentNoteTasks(db, "handler_abandoned", laneIds).catch(onError);
   const stops = new Stops({ ...core, lanes, workers, outcomes, onAbandoned });
   const reports = new Reports({ ...core, announce });
-  const holds = new WaitReasonReader({ ...core, db: core.reads, lanes, workers });
-  const watchers = new Watchers({ db, lanes, holds, pollMs: SLOW_POLL_MS, hasOthers, onError });
+  const waitReasons = new WaitReasonReader({ ...core, db: core.reads, lanes, workers });
+  const watchers = new Watchers({ db, lanes, holds: waitReasons, pollMs: SLOW_POLL_MS, hasOthers, onError });
   const dueService = new DueService({}, (error, loop) => logFailure(core.logger, error, loop));
   const serverId = (): number => lease.id;
   const notifier = new Notifier({ db, serverId, hasOthers, onError });
@@ -234,7 +259,7 @@ export function wireDispatch(core: Core) {
     stops,
     reports,
   };
-  const workerDoor = new WorkerEndpoint({
+  const workerEndpoint = new WorkerEndpoint({
     ...core,
     ...dependencies,
     serverId,
@@ -243,8 +268,8 @@ export function wireDispatch(core: Core) {
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
   return {
     ...dependencies,
-    ...{ watchers, holds, dueService, notifier, workerDoor, placement, insertJobs },
+    ...{ watchers, holds: waitReasons, dueService, notifier, workerDoor: workerEndpoint, placement, insertJobs },
     leaseRenewals: new LeaseRenewals(core),
-    departure: new WorkerDeparture({ workerDoor, hasOthers, stopDelayMs: core.stopDelayMs ?? 0 }),
+    departure: new WorkerDeparture({ workerDoor: workerEndpoint, hasOthers, stopDelayMs: core.stopDelayMs ?? 0 }),
   };
 }

@@ -1,4 +1,8 @@
-/** What the engine does when its time has come. */
+/**
+ * The engine's timed work: delayed jobs, expired jobs, rate limits that reopen, and pauses that end. Each function describes one kind for
+ * background/dispatch/due-batches.ts: `next` finds what is due first, and `take` processes a batch. `among` restricts both to certain
+ * items, so that an item that fails can be found and quarantined.
+ */
 import type { Among } from "../db/among.ts";
 import { SWEEP_BATCH_MAX } from "../base/limits.ts";
 import type { Database } from "../db/db.ts";
@@ -12,7 +16,7 @@ import { openKeys } from "./limits/transactions/wake-keys.ts";
 import { expireJobs } from "./outcomes/transactions/sweep.ts";
 import type { DueWork } from "./background/dispatch/due-batches.ts";
 
-/** Queues scheduled jobs. */
+/** Moves scheduled jobs whose time has come to the state `queued`. */
 export function promotion(
   db: Database,
   promote: (most: number, among: Among) => ReturnType<typeof jobPromote>,
@@ -30,7 +34,10 @@ export function promotion(
   };
 }
 
-/** Ends jobs that wait past their queue timeout or deadline. Reads their index from its start, which is slow while a snapshot is held. */
+/**
+ * Ends jobs that wait past their queue timeout or deadline. It scans their index from the start, which is slow while a long snapshot
+ * keeps the entries of ended jobs there.
+ */
 export function expiry(db: Database, owners: JobOwners): DueWork {
   return {
     loop: "expire_jobs",
@@ -44,7 +51,7 @@ export function expiry(db: Database, owners: JobOwners): DueWork {
   };
 }
 
-/** Lets jobs go on that wait for a rate, or for a key that was closed for a time. */
+/** Wakes the jobs of limit keys that can start jobs again: their rate allows it, or the time for which they were closed is over. */
 export function keyOpening(db: Database): DueWork {
   return {
     loop: "open_keys",
@@ -64,6 +71,7 @@ export function pauseEnding(db: Database): DueWork {
     next: (most, among) => pauseNextOver(db, most, among),
     take: async (most, among) => {
       const [first] = await pauseNextOver(db, most, among);
+      // The next pause to end may still be in the future.
       if (first === undefined || first.due_in_ms > 0) return { count: 0, effects: NO_EFFECTS };
       return { count: 1, effects: await endPausesOver(db, first.namespace_id) };
     },

@@ -1,4 +1,9 @@
-/** The engine's background loops. */
+/**
+ * The schedule of the engine's background work: which pass runs how often. The passes themselves are in the features.
+ *
+ * `engineLoops` run at intervals. `enginePasses` run when something is due, or when a write says that it may be. `listen` receives the
+ * wake-ups of other servers.
+ */
 import { isDeepStrictEqual } from "node:util";
 
 import type { DuePass } from "../base/due-service.ts";
@@ -32,10 +37,10 @@ import { jobCancelRequested } from "./lease/store/job-lease.ts";
 import { wakeWaitingJobs } from "./limits/transactions/wake-keys.ts";
 import { noteRefusedServer } from "./cluster/transactions/refuse-server.ts";
 
-/** Charts are behind by so much. */
+/** Interval between writes of the counts for charts, which therefore lag by up to this time. */
 const FLOWS_INTERVAL_MS = 10_000;
 
-/** Keeps the samples of long queues at 1 % of a processor. */
+/** After a sample of the backlog, the loop rests 100 times as long as the sample took. So long queues cost about 1 % of a processor. */
 const SAMPLE_REST_TIMES = 100;
 /** Interval between full reads of tasks, lanes and pauses, in case a notification was lost. */
 const RELOAD_INTERVAL_MS = 30_000;
@@ -75,30 +80,36 @@ export function enginePasses(
 ): Readonly<Record<string, DuePass>> {
   const { db, owners } = core;
   const passOf = (work: DueWork): DuePass => new DueBatches({ ...core, announce }, work).passOnce;
-  const bulkParts = { owners, limitRedriven: readmittingTicks(owners, limitRedrivenBy(lanes)) };
+  const bulkDependencies = { owners, limitRedriven: readmittingTicks(owners, limitRedrivenBy(lanes)) };
   const failedSteps: FailedSteps = new Map();
   return {
     promote_jobs: passOf(promotion(db, (most, among) => promoteFairly(db, lanes, most, among))),
     open_keys: passOf(keyOpening(db)),
     end_pauses: passOf(pauseEnding(db)),
-    bulk_changes: () => changeBulkOnce(db, bulkParts, announce, failedSteps),
+    bulk_changes: () => changeBulkOnce(db, bulkDependencies, announce, failedSteps),
   };
 }
 
-/** Keeps this server alive in the eyes of the others. Apart from everything else: no sweep may cost workers their leases. */
-function leaseLoops(core: Core, { workerDoor, departure }: Dispatch): Loops {
+/**
+ * Renews this server's lease, and manages the workers that are connected to it. Each task is a loop of its own. If a slow sweep could
+ * delay a renewal, the other servers would declare this one dead.
+ */
+function leaseLoops(core: Core, { workerDoor: workerEndpoint, departure }: Dispatch): Loops {
   const { lease, logger, failed } = core;
   let isDraining = false;
   let logged = { serverLeaseMs: SERVER_LEASE_MS_DEFAULT, workerLeaseMs: WORKER_LEASE_MS_DEFAULT };
   const renewOnce = async (): Promise<void> => {
+    // The renewal fails when other servers have declared this one dead. Its workers must reconnect, because the cluster no longer counts
+    // them as connected here.
     if (!(await lease.renew().catch((error: unknown) => failIfReset(core, error)))) {
-      workerDoor.close("server_lease_lost");
+      workerEndpoint.close("server_lease_lost");
+      // A restore can also have removed this server's row. Then the server must fail, and not rejoin.
       await requireUnrestored(core, core.leases);
       logger.warn(
         "this server was declared dead; it rejoins the cluster and its workers reconnect",
       );
       await lease.retake();
-      workerDoor.reopen("server_lease_lost");
+      workerEndpoint.reopen("server_lease_lost");
     }
     if (lease.hasNamesake) {
       const error = serverNameInUse(core.name);
@@ -116,32 +127,35 @@ function leaseLoops(core: Core, { workerDoor, departure }: Dispatch): Loops {
     logged = times;
   };
   const dropSilentOnce = async (): Promise<void> => {
-    if (lease.steadyClock.isRunning) await workerDoor.dropSilentOnce();
+    // The steady clock stops while this server cannot renew its own lease. A worker's silence proves nothing during that time (ADR 35).
+    if (lease.steadyClock.isRunning) await workerEndpoint.dropSilentOnce();
   };
   const rebalanceOnce = async (): Promise<void> => {
-    // A worker that knows only this server comes back here. In a flood, that can take longer than its lease.
+    // Does not rebalance while bulk submits wait for memory. A worker that knows only this server's address reconnects here, and under that
+    // load the reconnect can take longer than its lease.
     if (hasWaitingBulks()) return;
-    const count = lease.hasOthers ? await workerDoor.rebalanceOnce() : 0;
+    const count = lease.hasOthers ? await workerEndpoint.rebalanceOnce() : 0;
     if (count > 0) logger.info({ count }, "rebalanced workers to other servers");
   };
-  // Other servers may still reach the database. A loop of its own, because a renewal can hang.
+  // When this server has not reached the database for too long, it sends its workers to the other servers, which may still reach it. This
+  // is a loop of its own, because `renewOnce` can hang in just that situation.
   const handOverOnce = async (): Promise<void> => {
     const isCutOff = lease.steadyClock.gapMs >= lease.trustedMs;
-    if (isCutOff && lease.hasOthers) workerDoor.sendAway("server_lease_lost");
+    if (isCutOff && lease.hasOthers) workerEndpoint.sendAway("server_lease_lost");
   };
   const renewalIntervalMs = (): number => lease.renewalIntervalMs;
   return {
     renew_lease: every(renewalIntervalMs, renewOnce),
     drop_silent_workers: every(REAP_INTERVAL_MS, dropSilentOnce),
-    drop_replaced_workers: unlessIdle(renewalIntervalMs, () => workerDoor.dropReplacedOnce()),
-    drop_unauthorized_workers: every(renewalIntervalMs, () => workerDoor.dropUnauthorizedOnce()),
+    drop_replaced_workers: unlessIdle(renewalIntervalMs, () => workerEndpoint.dropReplacedOnce()),
+    drop_unauthorized_workers: every(renewalIntervalMs, () => workerEndpoint.dropUnauthorizedOnce()),
     hand_over_workers: every(renewalIntervalMs, handOverOnce),
     rebalance_workers: every(REBALANCE_INTERVAL_MS, rebalanceOnce),
   };
 }
 
 /** Takes jobs back from lost workers, and ends jobs that waited for too long. */
-function reaperLoops(core: Core, { workerDoor, announce }: Dispatch): Loops {
+function reaperLoops(core: Core, { workerDoor: workerEndpoint, announce }: Dispatch): Loops {
   const { logger, counts } = core;
   const { steadyClock } = core.lease;
   const options = (): ReapOptions => ({
@@ -154,31 +168,34 @@ function reaperLoops(core: Core, { workerDoor, announce }: Dispatch): Loops {
     },
   });
   const reaper = new Reaper(options, steadyClock.read);
-  workerDoor.onDetached(() => {
+  workerEndpoint.onDetached(() => {
     core.idleness.wake();
     reaper.wake();
   });
   const reapAlone = core.idleness.resting(() => reaper.passOnce());
   const expiring = new DueBatches({ ...core, announce }, expiry(core.db, core.owners));
   const expireOnce = async (): Promise<void> => {
+    // A pass returns the time until the next one, so 0 means that more may be due.
     while ((await expiring.passOnce()) === 0);
   };
-  const polled = new PolledAttempts({ ...core, workerDoor });
+  const polled = new PolledAttempts({ ...core, workerDoor: workerEndpoint });
   return {
     adopt_polled_attempts: unlessIdle(SLOW_POLL_MS, () => polled.passOnce()),
     reap_workers: every(REAP_INTERVAL_MS, async () => {
+      // While this server cannot renew its lease, or does not accept connections yet, workers may be absent through no fault of their own.
+      // Reaping them would repeat the jobs that they still run.
       if (!steadyClock.isRunning || core.isListening?.() === false) return;
       await (core.lease.hasOthers ? reaper.passOnce() : reapAlone());
     }),
     detach_absent_workers: unlessIdle(DETACH_ABSENT_INTERVAL_MS, () =>
-      workerDoor.detachAbsentOnce(),
+      workerEndpoint.detachAbsentOnce(),
     ),
     reap_gone_workers: unlessIdle(SLOW_POLL_MS, () => reapGoneOnce(options()), SWEEP_REST_TIMES),
     expire_jobs: unlessIdle(EXPIRE_INTERVAL_MS, expireOnce, SWEEP_REST_TIMES),
   };
 }
 
-/** Finds what no announcement told of: a lost one costs latency, never a job. */
+/** Polls for the changes that announcements normally report. Because of these polls, a lost announcement only delays a job. */
 function pollLoops(core: Core, dispatch: Dispatch): Loops {
   const { lanes, leaser, announcer } = dispatch;
   const ageing = new Ageing();
@@ -194,17 +211,18 @@ function pollLoops(core: Core, dispatch: Dispatch): Loops {
   };
 }
 
+/** Looks for ready jobs, for waiting jobs that can go on, and for cancel requests whose notice did not reach this server. */
 async function pollJobsOnce({ db }: Core, dispatch: Dispatch): Promise<void> {
   const { lanes, leaser, workers, announcer } = dispatch;
   await leaser.pollOnce();
   await workers.pollOnce();
   announcer.announce(await wakeWaitingJobs(db));
   await releaseSchemaJobsOnce({ db, lanes, announce: announcer.announce });
-  const holders = [...workers.all()]
+  const busyWorkerIds = [...workers.all()]
     .filter((session) => session.held.size > 0)
     .map((session) => session.id);
-  if (holders.length === 0) return;
-  const rows = await jobCancelRequested(db, holders, DELIVERY_MS_MAX);
+  if (busyWorkerIds.length === 0) return;
+  const rows = await jobCancelRequested(db, busyWorkerIds, DELIVERY_MS_MAX);
   announcer.announce({
     stops: rows.map((row) => ({
       jobId: row.id,
@@ -215,7 +233,7 @@ async function pollJobsOnce({ db }: Core, dispatch: Dispatch): Promise<void> {
   });
 }
 
-/** Keeps the tables small. */
+/** Keeps the tables of jobs and leases small, and writes the counts for charts. */
 function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
   const { db, logger, now, stopping } = core;
   const sampler = new BacklogSampler();
@@ -226,7 +244,7 @@ function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
     onNotice: (message) => logger.warn({ notice: message }, "vacuum of the jobs' table"),
   });
   return {
-    // Without rests: what it leaves it finds again, with what has come meanwhile.
+    // This loop gets no longer rest after a slow pass. Lease batches that it leaves would pile up, and make the next pass slower still.
     tidy_leases: unlessIdle(SLOW_POLL_MS, () => tidyLeasesOnce(db)),
     vacuum: unlessIdle(VACUUM_INTERVAL_MS, async () => {
       if (await vacuumer.passOnce()) core.counts.vacuums += 1;
@@ -263,12 +281,13 @@ export function listen(core: Core, dispatch: Dispatch): Promise<void> {
         changedTasks: tasks?.map(([namespaceId, name]) => ({ namespaceId, names: [name] })),
       });
     },
+    // Wake-ups that were sent while this server was not listening are lost, so it polls once for everything.
     onConnected: () => {
       core.outbox.wake?.([]);
       void leaser
         .pollHolds()
         .then(() => pollJobsOnce(core, dispatch))
-        // A stop does not wait for this pass, and closes its pool.
+        // Shutdown closes the pool without waiting for this poll, so an error is expected then.
         .catch((error: unknown) => stopping.signal.aborted || onError(error));
     },
     signal: stopping.signal,

@@ -1,4 +1,7 @@
-/** The engine: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. */
+/**
+ * The engine as a module of the server: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. This file
+ * collects the operations, loops and risks of the features, and defines the steps of a shutdown: `retire`, `drain`, `stop` and `close`.
+ */
 import { engineRisks } from "./diagnosis/dispatch/engine-risks.ts";
 import { RiskReader } from "./risks/dispatch/risk-reader.ts";
 import { Untidy } from "./jobs/domain/untidy.ts";
@@ -40,7 +43,10 @@ import { taskSection } from "./deployments/dispatch/task-section.ts";
 /** How long shutdown waits for an unreachable database. Workers report their outcomes to the next server. */
 const DATABASE_STOP_WAIT_MS = 15_000;
 
-/** How long declarations can outlast the lease of their last worker. */
+/**
+ * Interval between checks of the workers' manifests. A declaration can stay in force for this long after its last worker's lease has
+ * ended.
+ */
 const MANIFEST_POLL_MS = 1_000;
 const QUOTA_REFRESH_MS = 2_000;
 
@@ -63,9 +69,12 @@ export interface Engine extends Module {
   readonly core: Core;
   readonly dispatch: Dispatch;
   readonly dependencies: EngineDependencies;
-  /** Turns not ready and hands over leadership. Calls go on. Resolves after the stop delay, when the workers have been moved. */
+  /**
+   * Reports the server as not ready, and hands over leadership. Calls are still served. Resolves after the stop delay, when the workers
+   * have been moved to other servers.
+   */
   readonly retire: () => Promise<void>;
-  /** Turns not ready, sends away any workers that are left, and gives what still waits for the database a limited time. */
+  /** Reports the server as not ready, disconnects the remaining workers, and limits the time for which statements wait for the database. */
   readonly drain: () => void;
 }
 
@@ -74,7 +83,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
   const core = await startCore(options);
   const dispatch = wireDispatch(core);
   const { db, reads, owners, secretKeys, spans, lease } = core;
-  const { lanes, workers, submissions, watchers, holds, workerDoor, announce } = dispatch;
+  const { lanes, workers, submissions, watchers, holds: waitReasons, workerDoor: workerEndpoint, announce } = dispatch;
   const quotas = new Quotas(reads);
   await atStart(core, () =>
     Promise.all([quotas.refreshOnce(), lanes.load(), workers.loadPaused()]),
@@ -88,7 +97,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
   };
   const dependencies: EngineDependencies = {
     ...{ db, reads, owners, secretKeys, spans, quotas },
-    ...{ lanes, submissions, watchers, holds, workerDoor, announce },
+    ...{ lanes, submissions, watchers, holds: waitReasons, workerDoor: workerEndpoint, announce },
     replica: core.replica,
     manifests: dispatch.manifests,
     leaseRenewals: dispatch.leaseRenewals,
@@ -126,8 +135,9 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     },
     drain: () => {
       turnUnready();
-      workerDoor.close("server_shutdown");
-      // Longer than calls and their outcomes take to end: what is cut then waits for a database that does not answer.
+      workerEndpoint.close("server_shutdown");
+      // Without this timer, an unreachable database would block the shutdown forever, because writes of outcomes are retried without end.
+      // The delay is longer than calls and outcomes normally take to finish.
       setTimeout(() => {
         for (const pool of [db, reads, core.leases]) pool.abandon();
       }, DATABASE_STOP_WAIT_MS).unref();
@@ -140,6 +150,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
 function summariesOf({ reads }: Core): Summaries {
   return new Summaries((namespaceId) =>
     withRetry(reads, async () => {
+      // The position of the latest event is part of the summary, so new events change it even if the counts stay the same.
       const [sequence, queues] = await Promise.all([
         eventLatest(reads),
         queueList(reads, namespaceId, COUNT_MAX),
@@ -149,6 +160,10 @@ function summariesOf({ reads }: Core): Summaries {
   );
 }
 
+/**
+ * Stops leasing, then waits until accepted submits, outcomes and reports are written. The notifier closes last, so those writes can still
+ * wake other servers.
+ */
 async function stopDispatch(dispatch: Dispatch): Promise<void> {
   const { leaser, watchers, submissions, outcomes, reports, stops, notifier } = dispatch;
   await dispatch.manifests.idle();

@@ -1,3 +1,7 @@
+/**
+ * The retention of the engine's tables: one named step for each, which background/dispatch/pruner.ts runs. Large tables lose whole daily
+ * partitions. The others are deleted from in bounded batches (`untilDone`).
+ */
 import { blockerRenew } from "./ordering/store/dead-ticket.ts";
 import { incidentPrune } from "./risks/store/risk.ts";
 import { quarantinePrune } from "./background/store/quarantine.ts";
@@ -28,15 +32,17 @@ import { inactiveDeclarationPrune } from "./limits/store/inactive-declaration.ts
 import { manifestPrune } from "./deployments/store/manifest.ts";
 import { batchHistoryPrune } from "./lease/store/batch-history.ts";
 
-/** Also creates the coming partitions of all modules. */
+/** The engine's retention steps. The first also creates the partitions of the coming days, for all modules. */
 export const pruneJobs: Prune = (db, retention) => {
   const days = historyDays(retention);
   return {
     "new partitions": () => partitionEnsure(db, PARTITION_DAYS_AHEAD),
     ...dropPartitions(db, retention.finishedDays, "job_ended"),
+    // Events outlive the retention while a plugin's listener has not read them. Otherwise a listener that is behind would miss some.
     event: async () =>
       partitionDrop(db, "event", Math.max(retention.finishedDays, await readerUnsentDays(db))),
-    // One step: a blocker that is not renewed would be dropped.
+    // A dead job that blocks an ordered key must outlive the retention, so that an operator can still redrive it. `blockerRenew` saves such
+    // jobs from the drop. Both are one step, so that the drop does not happen if the renewal fails.
     job_dead: async () => {
       await untilDone((limit) => blockerRenew(db, retention.deadDays, limit));
       await partitionDrop(db, "job_dead", retention.deadDays);

@@ -10,13 +10,13 @@ import type { ManifestSections } from "./deployments/dispatch/section.ts";
 
 export interface Module {
   readonly operations: Provided;
-  /** By name, which their log lines and metrics have. */
+  /** Loops that run at intervals. Their names appear in log lines and metrics. */
   readonly loops?: Readonly<Record<string, Loop>>;
   /** By name: passes that run when something is due, or a write says that it may be. They rest as in {@link unlessIdle}. */
   readonly due?: Readonly<Record<string, DuePass>>;
   /** What reacts to the ends of the module's jobs. */
   readonly owners?: JobOwners;
-  /** Its resources that the code of workers can declare. */
+  /** The sections of a worker's manifest that this module stores, such as tasks or schedules. */
   readonly declares?: ManifestSections;
   /** Finds its work that needs a person. */
   readonly risks?: readonly RiskSource[];
@@ -32,7 +32,7 @@ export interface Module {
   readonly close?: () => Promise<void>;
 }
 
-/** One operation of one caller. */
+/** What `Module.around` learns about the operation that it wraps, and about its caller. */
 export interface Wrapped {
   readonly name: string;
   readonly scope: () => Scope;
@@ -48,13 +48,14 @@ export interface Loop {
   /** See `LoopOptions.restTimes`. */
   readonly restTimes?: number | undefined;
   readonly rest?: LoopOptions["rest"];
-  /** Its one pass lasts until the server stops, and so is never overdue. */
+  /** The loop has a single pass, which lasts until the server stops. So it is never reported as overdue. */
   readonly isEndless?: true;
   /** See `Idleness.resting`. A pass that returns true has more to do. */
   readonly restsWhileIdle?: boolean;
   readonly pass: () => Promise<unknown>;
 }
 
+/** A loop that runs at this interval, also while the cluster is idle. */
 export function every(
   intervalMs: Loop["intervalMs"],
   pass: Loop["pass"],
@@ -63,18 +64,21 @@ export function every(
   return { intervalMs, pass, restTimes };
 }
 
-/** A loop that rests while the cluster is idle. Its work must show in app/store/activity.ts. */
+/**
+ * A loop that rests while the cluster is idle. The query in app/store/activity.ts must see this loop's pending work, or the cluster would
+ * count as idle and the work would wait.
+ */
 export function unlessIdle(...loop: Parameters<typeof every>): Loop {
   return { ...every(...loop), restsWhileIdle: true };
 }
 
-/** Declarations, and the parts that their handlers need. */
+/** Declarations, and the dependencies that their handlers need. */
 export interface Provided {
   readonly declarations: Declarations<never>;
   readonly dependencies: object;
 }
 
-/** Does not compile when a handler needs a part that is missing. */
+/** Does not compile when a handler needs a dependency that is missing. */
 export function provide<Dependencies extends object>(
   declarations: Declarations<NoInfer<Dependencies> & Scope>,
   dependencies: Dependencies,

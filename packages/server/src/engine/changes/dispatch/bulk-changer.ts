@@ -1,4 +1,7 @@
-/** Carries out changes of many jobs, step by step and in turn. Any server can go on with what another one began. */
+/**
+ * The loop that carries out bulk changes. Each pass does one step of the change that has waited longest, so a large change cannot starve
+ * the others. Progress is in the database, so any server can continue what another one began.
+ */
 import { reasonOf } from "../../../base/error-reason.ts";
 import { BULK_CHANGE_TRIES_MAX, SLOW_POLL_MS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
@@ -7,7 +10,7 @@ import { bulkChangeDefer, bulkChangeEnd, bulkChangeNext } from "../store/bulk-ch
 import { stepBulkChange, type BulkStepDependencies } from "../transactions/change-bulk.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 
-/** By the id of a change: how many tries of its next step the database has not carried out. */
+/** By the id of a change: how many consecutive tries of its next step have failed on this server because of the database. */
 export type FailedSteps = Map<string, number>;
 
 /** One step of one change. @param failures of earlier calls @returns milliseconds until the next one */
@@ -22,18 +25,19 @@ export async function changeBulkOnce(
   try {
     const effects = await stepBulkChange(db, dependencies, id);
     failures.delete(id);
-    // Another server works on it, and looks for the next one itself.
+    // The change has ended, or another server is doing a step of it and will look for the next step itself.
     if (effects === undefined) return SLOW_POLL_MS;
     announce(effects);
     return 0;
   } catch (error) {
     const reason = reasonOf(error);
     if (!isDatabaseTrouble(error)) {
-      // It would fail again and again, and keep the others waiting.
+      // The error is not transient. The step would fail again and again, and keep the other changes waiting.
       await bulkChangeEnd(db, id, "failed", reason);
       throw error;
     }
-    // When this fails too, the database is unavailable, and the step is not to blame.
+    // Lets the other changes go first. If this statement fails too, the database is unavailable, and the try does not count against the
+    // change.
     await bulkChangeDefer(db, id);
     const tries = (failures.get(id) ?? 0) + 1;
     failures.set(id, tries);

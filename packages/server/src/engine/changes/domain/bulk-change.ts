@@ -1,4 +1,7 @@
-/** Changes of many jobs at once, which the engine carries out in steps. */
+/**
+ * A bulk change cancels or redrives all jobs of a filter, in steps, in the background. These are its schemas, and the rule that fixes its
+ * set of jobs.
+ */
 import { Type } from "typebox";
 
 import { BULK_CHANGE_IDS_MAX } from "../../../base/limits.ts";
@@ -68,9 +71,10 @@ export type BulkChangeView = View<typeof BulkChangeWithJobs>;
 export type SkippedJob = NonNullable<BulkChangeView["skipped"]>[number];
 
 /**
- * A filter that leaves out jobs that came, or died again, after the change was asked for.
+ * Narrows a filter to the jobs that were created (cancel) or had died (redrive) when the change was requested. Otherwise a long cancel
+ * would also hit jobs that were submitted later, which its operator has never seen.
  *
- * @param at when it was asked for, by the database's clock
+ * @param at when the change was requested, by the database's clock
  */
 export function frozenFilter(kind: BulkChangeKind, filter: JobFilter, at: Date): JobFilter {
   const end = kind === "redrive" ? "finishedBefore" : "createdBefore";

@@ -1,4 +1,7 @@
-/** Operations on bulk changes, which the engine carries out in steps, also when the caller is gone. */
+/**
+ * Operations that begin, show and stop bulk changes. Beginning one only stores a row. dispatch/bulk-changer.ts then carries it out in
+ * steps, also when the caller is gone.
+ */
 import { cutText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isUuid, newJobId } from "../../../base/job-id.ts";
@@ -57,7 +60,7 @@ export const BULK_CHANGES = {
       read(reads, () => bulkChangeList(reads, namespaceId, LIST_LIMIT_DEFAULT)),
   }),
   bulkGet: operation({ ...OF_CHANGE, permission: "jobs:read", run: requireChange }),
-  /** Leaves the other jobs as they are. One that is over stays as it is. */
+  /** Stops a change after its current step. Jobs that it has changed stay changed. A change that is over stays as it is. */
   bulkStop: operation({
     ...OF_CHANGE,
     permission: "jobs:change",
@@ -82,12 +85,14 @@ async function begin(
   const filter = { ...given, states };
   const { counts, isPartial } = await countQuickly(context, filter);
   const matchedCount = Object.values(counts).reduce((sum, one) => sum + one, 0);
+  // The id is made outside the retry, so that a repeated insert cannot begin a second change.
   const id = newJobId(Date.now());
   const change = { id, namespaceId, kind, filter, reason, by: caller.name };
   const isRoom = await withRetry(db, () =>
     bulkChangeInsert(db, { ...change, matchedCount, isPartial }, BULK_CHANGES_RUNNING_MAX),
   );
   if (!isRoom) throw tooMany();
+  // Wakes the loop that carries out changes.
   announce({ dueInMs: 0 });
   return requireChange(context, id);
 }
@@ -108,6 +113,10 @@ async function requireOwn(context: EngineContext, id: string, tasks: AllowedTask
   if (!isOwn(await requireChange(context, id), tasks)) throw bulkChangeNotFound(id);
 }
 
+/**
+ * A caller that is restricted to tasks sees a change only if its filter names one of them. Any other change may list the jobs of other
+ * tasks.
+ */
 function isOwn({ filter }: BulkChangeView, tasks: AllowedTasks): boolean {
   return filter.task !== undefined && tasks.has(filter.task);
 }

@@ -1,4 +1,11 @@
-/** Operations that submit, cancel and redrive jobs. */
+/**
+ * Operations that submit, cancel and redrive jobs: their access policies, their retries, and the announcement of their effects. The work
+ * is done in the feature `submit` and in transactions/change-jobs.ts.
+ *
+ * The cancel of one job uses `withRetry`, because it can recognise its own earlier commit. The other cancels and redrives use
+ * `withConflictRetry`, which does not repeat a write that may have committed: a repeat would change further jobs, or redrive a job that
+ * has died again.
+ */
 import { AppError, type BadJob } from "../../../base/errors.ts";
 import { uuidOf, type RequestId } from "../../../base/job-id.ts";
 import { namesText, operation } from "../../../base/operation.ts";
@@ -46,7 +53,7 @@ export const JOB_CHANGES = {
    * Accepts 1 to 10,000 jobs, all or none; answers after the commit, in order.
    *
    * @param unread jobs of the same call that their API could not read; `specs` are the others, in order. With any,
-   *   nothing is accepted, and the error tells of every bad job at once
+   *   nothing is accepted, and the error lists every bad job at once
    * @param requestId a UUID by which `submitRecover` finds the answer
    * @param entryId saves the lookup of {@link entryIdOf}. No API passes it
    * @throws AppError `bulk_rejected` with `details.items: {index, code, message}[]` when several specs were given,
@@ -83,7 +90,7 @@ export const JOB_CHANGES = {
     permission: "jobs:submit",
     isChange: false,
     namespace: "existing",
-    // The handler checks them: they are known only from the receipt.
+    // The handler checks the caller's tasks, because the jobs are known only from the receipt.
     tasks: "unrestricted",
     object: uuidOf,
     payloads: "none",
@@ -111,7 +118,7 @@ export const JOB_CHANGES = {
     permission: "jobs:submit",
     isChange: false,
     namespace: "existing",
-    // The statement checks them: they are known only from the receipts.
+    // The statement checks the caller's tasks, because the jobs are known only from the receipts.
     tasks: "unrestricted",
     object: (requestIds) => requestIds[0],
     payloads: "none",
@@ -187,6 +194,7 @@ export const JOB_CHANGES = {
       announce({ queuedLaneIds: laneIds, changedJobIds: [jobId] });
     },
   }),
+  /** Redrives up to `limit` dead jobs that match. Steps of runs, jobs in doubt and jobs whose unique key is taken stay dead. */
   redriveMany: operation({
     ...OF_FILTER,
     permission: "jobs:redrive",
@@ -244,7 +252,7 @@ async function submitJobs(
   requestId: RequestId | undefined,
   entryId: string | undefined,
 ): Promise<readonly SubmitResult[]> {
-  const { db, namespaceId, submissions, quotas, spans, holds } = context;
+  const { db, namespaceId, submissions, quotas, spans, holds: waitReasons } = context;
   const id = entryId ?? (await entryIdOf(context, requestId));
   const submit = (traced = specs): Promise<readonly SubmitResult[]> =>
     submissions.submit(context, traced, unread, requestId, id);
@@ -252,7 +260,7 @@ async function submitJobs(
     quotas.submit(namespaceId, specs.length, () => spans?.submit(specs, submit) ?? submit()),
   ).catch((error: unknown) => {
     if (!(error instanceof AppError) || !hasOrdered(context, specs)) throw error;
-    // Tells a stream of bulks to stop.
+    // `isOrdered` tells a stream of bulks to stop. If it went on, later jobs of an ordered key would run without the refused ones.
     throw new AppError(
       error.code,
       error.message,
@@ -260,7 +268,7 @@ async function submitJobs(
       { cause: error.cause },
     );
   });
-  return holds.warn(context, specs, results);
+  return waitReasons.warn(context, specs, results);
 }
 
 function hasOrdered({ lanes, namespaceId }: EngineContext, specs: readonly JobSpec[]): boolean {

@@ -1,4 +1,8 @@
-/** Statements about changes of many jobs at once. */
+/**
+ * Statements about bulk changes. A row of `baton.bulk_change` has the filter, the counts, and a cursor (`after`): the highest job id that
+ * was looked at. A step locks the row, changes jobs and moves the cursor in one transaction, so each job is handled once, whichever
+ * server dies. The filter is stored as given, and every read narrows it with `frozenFilter`.
+ */
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
@@ -72,7 +76,7 @@ export async function bulkChangeInsert(
   return rows.length > 0;
 }
 
-/** The latest, newest first. Of many ids in a filter the first are shown. */
+/** The latest changes, newest first. A filter's `jobIds` are cut to the first 10. */
 export async function bulkChangeList(
   db: Db,
   namespaceId: number,
@@ -115,7 +119,7 @@ export interface RunningChange {
   readonly kind: BulkChangeKind;
   readonly filter: JobFilter;
   readonly reason: string | undefined;
-  /** Jobs up to this one were looked at. */
+  /** The cursor: jobs with ids up to this one were looked at. */
   readonly after: string;
 }
 

@@ -1,4 +1,8 @@
-/** One step of a change of many jobs: some jobs and the progress of the change, in one transaction. */
+/**
+ * One step of a bulk change: it cancels or redrives the next jobs after the change's cursor, and moves the cursor, in one transaction.
+ * Every job that the step finds is recorded as changed or as skipped. The cursor passes both, so a job that cannot be changed does not
+ * stall the change.
+ */
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { isolate } from "../../../db/isolate.ts";
 import { quarantineNote } from "../../background/store/quarantine.ts";
@@ -46,6 +50,7 @@ export function stepBulkChange(
     const changedIds = steps.flatMap((step) => step.changedIds);
     const skipped = steps.flatMap((step) => step.skipped);
     const foundIds = [...changedIds, ...skipped.map(({ jobId }) => jobId)].sort();
+    // A step that finds fewer jobs than it may take has reached the end of the filter.
     const isLast = foundIds.length < BULK_CHANGE_STEP_JOBS;
     const after = foundIds.at(-1) ?? change.after;
     await bulkChangeAdvance(tx, id, { after, changedIds, skipped, isLast }, BULK_CHANGE_IDS_MAX);
@@ -61,9 +66,9 @@ async function cancelStep(
   const { namespaceId, filter, reason, after } = change;
   const states = statesWithin(filter, LIVE_STATES, "cancel");
   const found = await jobFind(tx, namespaceId, states, filter, BULK_CHANGE_STEP_JOBS, after);
-  return changeEach(tx, change, found, async (part, jobs) => {
+  return changeEach(tx, change, found, async (savepoint, jobs) => {
     const { cancelledIds, requestedIds, effects } = await cancelFound(
-      part,
+      savepoint,
       owners,
       jobs,
       states,
@@ -78,11 +83,12 @@ async function redriveStep(
   limitRedriven: LimitRedriven,
   change: RunningChange,
 ): Promise<readonly Step[]> {
+  // Also finds the jobs that `redriveFound` leaves out, so that they can be reported with a reason.
   const found = await deadFind(tx, change, BULK_CHANGE_STEP_JOBS);
-  return changeEach(tx, change, found, async (part, jobs) => {
+  return changeEach(tx, change, found, async (savepoint, jobs) => {
     const jobIds = jobs.map((job) => job.id);
     const { moved } = await redriveFound(
-      part,
+      savepoint,
       limitRedriven,
       change.namespaceId,
       { jobIds },
@@ -98,16 +104,19 @@ async function redriveStep(
   });
 }
 
-/** Changes jobs together, and skips those that fail alone. */
+/**
+ * Changes jobs together, under a savepoint. If that fails, it halves them. A job that fails alone is quarantined and skipped, so that the
+ * others are still changed.
+ */
 function changeEach<Job extends { readonly id: string }>(
   tx: Transaction,
   { namespaceId }: RunningChange,
   found: readonly Job[],
-  change: (part: Transaction, jobs: readonly Job[]) => Promise<Step>,
+  change: (savepoint: Transaction, jobs: readonly Job[]) => Promise<Step>,
 ): Promise<readonly Step[]> {
   return isolate(
     found,
-    (jobs) => tx.savepoint((part) => change(part, jobs)),
+    (jobs) => tx.savepoint((savepoint) => change(savepoint, jobs)),
     async (job, error) => {
       await quarantineNote(tx, {
         loop: "bulk_changes",

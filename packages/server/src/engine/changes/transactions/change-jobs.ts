@@ -1,4 +1,12 @@
-/** Cancel and redrive, of one job or by filter. */
+/**
+ * The transactions that cancel and redrive jobs, singly or by filter.
+ *
+ * A cancel ends a job that is not running. For a running job it only records a request, and the worker's outcome ends the job. Owners are
+ * locked before their jobs, because they react to the end (jobs/transactions/job-owner.ts).
+ *
+ * A redrive moves a dead job's row back to `baton.job`. The job's unique key was free while it was dead, so another job may have taken
+ * it. The job then stays dead.
+ */
 import { isolate } from "../../../db/isolate.ts";
 import { AppError, jobNotFound } from "../../../base/errors.ts";
 import { FILTER_CHANGE_LIMIT_DEFAULT, FILTER_CHANGE_LIMIT_MAX } from "../../../base/limits.ts";
@@ -39,7 +47,9 @@ export function cancelJob(
   return database.transaction(async (tx) => {
     await lockOwners(tx, owners, (await store.jobOwner(tx, jobId)).map(ownerOf));
     const job = await lockMoving(tx, namespaceId, jobId, [store.jobLock, store.finishedLock]);
+    // Only the row of a live job is read with `worker_id`.
     if ("worker_id" in job) return cancelLocked(tx, owners, [job], reason);
+    // The lost try has probably cancelled the job. `job_finished` would report a failure for a cancel that has succeeded.
     if (isRepeat && job.state === "cancelled") {
       const effects = { changedJobIds: [jobId] };
       return { cancelledIds: [jobId], requestedIds: [], hasMore: false, effects };
@@ -99,7 +109,11 @@ export async function cancelJobsIn(
   return effects;
 }
 
-/** Gives jobs that this transaction has redriven the present limits. @returns them with the lanes that they have then */
+/**
+ * Applies the limits that are in force to jobs that this transaction has redriven. Limits may have changed while the jobs were dead.
+ *
+ * @returns the jobs, with the lanes that they have afterwards
+ */
 export type LimitRedriven = (
   tx: Transaction,
   namespaceId: number,
@@ -109,7 +123,7 @@ export type LimitRedriven = (
 /**
  * Puts a dead job back to its queue.
  *
- * @param callerTasks of a restricted caller, who is not told the ids of other tasks' jobs
+ * @param callerTasks of a restricted caller, who must not learn the ids of other tasks' jobs
  * @throws AppError job_not_found, job_not_dead, unique_conflict
  */
 export function redriveJob(
@@ -122,10 +136,11 @@ export function redriveJob(
   return database.transaction(async (tx) => {
     const uniqueKey = await lockDead(tx, namespaceId, jobId);
     for (;;) {
-      await refuseHeldKey(tx, jobId, uniqueKey, callerTasks);
+      await refuseTakenKey(tx, jobId, uniqueKey, callerTasks);
       const moved = await limitRedriven(tx, namespaceId, await redriveLocked(tx, [jobId]));
       if (moved.length > 0) return moved.map((row) => row.lane_id);
-      // Another job has just taken the key: the next look finds it, unless it has ended.
+      // Another job took the unique key between the check and the insert. The next check refuses with that job's id, unless it has already
+      // ended.
     }
   });
 }
@@ -138,7 +153,7 @@ export function checkRedrive(
   callerTasks?: ReadonlySet<string>,
 ): Promise<void> {
   return database.transaction(async (tx) =>
-    refuseHeldKey(tx, jobId, await lockDead(tx, namespaceId, jobId), callerTasks),
+    refuseTakenKey(tx, jobId, await lockDead(tx, namespaceId, jobId), callerTasks),
   );
 }
 
@@ -156,7 +171,7 @@ async function lockDead(tx: Db, namespaceId: number, jobId: string): Promise<str
 }
 
 /**
- * Redrives up to `limit` dead jobs that match, oldest first. Jobs stay dead if they are in doubt, or a live job holds their unique key.
+ * Redrives up to `limit` dead jobs that match, oldest first. Jobs stay dead if they are in doubt, or a live job has taken their unique key.
  *
  * @returns their lanes, one for each job
  * @throws AppError invalid_argument
@@ -176,7 +191,8 @@ export function redriveJobs(
   statesWithin(filter, ["dead"], "redrive");
   return database.transaction(async (tx) => {
     const { moved, hasMore } = await redriveFound(tx, limitRedriven, namespaceId, filter, most);
-    // Only the last call counts: before it, that would read all dead jobs each time.
+    // Callers repeat this while `hasMore` is true. Jobs in doubt are counted only in the last call, because the count reads all dead jobs
+    // that match.
     const inDoubtCount = hasMore ? 0 : await store.deadCountInDoubt(tx, namespaceId, filter);
     const laneIds = moved.map((row) => row.lane_id);
     return { laneIds, hasMore, ...(inDoubtCount > 0 && { inDoubtCount }) };
@@ -211,11 +227,14 @@ export async function redriveFound(
 
 type MovedJobs = Awaited<ReturnType<typeof store.jobRedrive>>;
 
-/** Redrives locked dead jobs, except those whose unique key another job has taken since the look. */
+/**
+ * Redrives locked dead jobs, except those whose unique key another job has taken since it was checked. Such a job fails the insert, so
+ * the batch is halved until only that job is left out.
+ */
 async function redriveLocked(tx: Transaction, jobIds: readonly string[]): Promise<MovedJobs> {
   const moved = await isolate(
     jobIds,
-    (some) => tx.savepoint((part) => store.jobRedrive(part, some)),
+    (some) => tx.savepoint((savepoint) => store.jobRedrive(savepoint, some)),
     () => [],
     (error) => !isDuplicateError(error),
   );
@@ -271,7 +290,7 @@ async function cancelLocked(
   };
 }
 
-async function refuseHeldKey(
+async function refuseTakenKey(
   tx: Db,
   jobId: string,
   uniqueKey: string | null,

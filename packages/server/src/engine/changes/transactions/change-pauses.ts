@@ -1,4 +1,10 @@
-/** Begins and ends pauses. Each transaction notes in lanes what that means for them, so that leases need not know of pauses. */
+/**
+ * Begins and ends pauses. A pause is a row of `baton.pause`. The same transaction copies its effect to `is_held` of the lanes and limit
+ * keys that it covers, so that a lease checks one flag and need not read pauses.
+ *
+ * Each transaction first locks the namespace. Otherwise two concurrent changes would each compute the flags without the other's pause,
+ * and a lane could stay paused after its pauses have ended.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { PAUSES_MAX } from "../../../base/limits.ts";
 import { clockMs } from "../../../db/clock.ts";
@@ -29,6 +35,7 @@ export function beginPause(
     await store.lanePausesRefresh(tx, namespaceId);
     if (pause.kind === "key") await pauseKeys(tx, namespaceId, [pause.name], true);
     await store.pauseEventInsert(tx, namespaceId, "hold_set", [begun]);
+    // A pause with an end wakes the loop that ends pauses, which then finds out how long to sleep.
     const dueInMs = pause.until === undefined ? undefined : 0;
     return { pause: begun, effects: { isHoldChanged: true, dueInMs } };
   });
@@ -42,6 +49,7 @@ export function endPause(
 ): Promise<{ readonly wasPaused: boolean; readonly effects: Effects }> {
   return database.transaction(async (tx) => {
     await namespaceLock(tx, namespaceId);
+    // While a limit is inactive, the pauses of its keys are saved apart. A saved pause must go too, or it would return with the limit.
     const wasSaved =
       paused.kind === "key" && (await inactivePauseDelete(tx, namespaceId, paused.name));
     const ended = await store.pauseDelete(tx, namespaceId, paused);
@@ -64,7 +72,8 @@ async function afterEnd(tx: Db, namespaceId: number, ended: readonly Pausable[])
   if (ended.length === 0) return {};
   await store.lanePausesRefresh(tx, namespaceId);
   const workflows = ended.filter(({ kind }) => kind === "workflow");
-  // After the pauses are gone: runs that start meanwhile have waited for that, or are seen here.
+  // Wakes runs only after the pause's row is deleted. A run that reads the pause locks that row, so the delete has waited for it, and this
+  // statement sees it. In the other order, a run that starts in between would never be woken.
   for (const { name } of workflows) await store.pausedRunsWake(tx, namespaceId, name);
   await store.pauseEventInsert(tx, namespaceId, "hold_lifted", ended);
   const keys = ended.filter(({ kind }) => kind === "key").map(({ name }) => name);

@@ -3,18 +3,22 @@ import { jobAwaitTick, jobsWithTicket } from "../../jobs/store/awaited-tick.ts";
 import type { LimitRedriven } from "./change-jobs.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 
-/** @param limit comes second, because a schedule is locked before the keys of limits */
+/**
+ * Wraps the step that applies limits to redriven jobs, so that schedules decide about their ticks first.
+ *
+ * @param limit runs second, because the lock order puts a schedule before the keys of limits
+ */
 export function readmittingTicks(owners: JobOwners, limit: LimitRedriven): LimitRedriven {
   return async (tx, namespaceId, jobs) => {
     const ticks = jobs.flatMap(({ id, schedule_id: ownerId }) => (ownerId ? { id, ownerId } : []));
     if (ticks.length > 0 && owners.schedule?.readmit !== undefined) {
-      const withTurn = await jobsWithTicket(
+      const withTicket = await jobsWithTicket(
         tx,
         ticks.map(({ id }) => id),
       );
       const waitingIds = await owners.schedule.readmit(
         tx,
-        ticks.map((tick) => ({ ...tick, hasTurn: withTurn.has(tick.id) })),
+        ticks.map((tick) => ({ ...tick, hasTurn: withTicket.has(tick.id) })),
       );
       if (waitingIds.length > 0) await jobAwaitTick(tx, waitingIds);
     }

@@ -1,4 +1,7 @@
-/** The engine's sources of risks. */
+/**
+ * The engine's sources of risks, apart from those about dead and waiting jobs, which are in job-risks.ts. Each source reads the rows that
+ * show one kind of trouble, and turns them into subjects with their repair commands. risks/dispatch/risk-reader.ts calls them.
+ */
 import { PAUSES_MAX } from "../../../base/limits.ts";
 import { NEEDS, workflowOfTarget } from "../../deployments/domain/manifest.ts";
 import { resumeCommand } from "../../pauses/domain/pause.ts";
@@ -33,7 +36,7 @@ export function engineRisks(
       DECLARATIONS,
       NAMESAKES,
       UNDELIVERED,
-      SET_ASIDE,
+      QUARANTINED,
       LOST_VALUES,
       loops(loopReports),
     ],
@@ -68,6 +71,7 @@ const OF_JOBS: RiskSource = {
   ...incidentSource({ cancelled_in_doubt: (jobId) => ({ jobId }) }),
 };
 
+/** Jobs whose input was made by another version's template. The repair depends on whether the job belongs to a run. */
 const MISMATCHED: RiskSource = {
   kinds: ["template_mismatch"],
   explains: ["job"],
@@ -84,7 +88,10 @@ const MISMATCHED: RiskSource = {
   },
 };
 
-/** A function cleans up in another job with the same input, which would wait as well. So only a forced cancel ends its run. */
+/**
+ * The repair that gives up a mismatched job. For a run it is a forced cancel: after an ordinary cancel, a function compensates in another
+ * job with the same input, which would wait as well.
+ */
 function giveUp(jobId: string, runId: string | undefined): Repair {
   if (runId === undefined)
     return {
@@ -157,7 +164,7 @@ const UNDELIVERED: RiskSource = {
     })),
 };
 
-const SET_ASIDE: RiskSource = {
+const QUARANTINED: RiskSource = {
   kinds: ["item_set_aside", "item_given_up"],
   find: async (db, query) =>
     (await quarantineCounts(db, query)).map(({ isRetried, ...row }) => {
@@ -171,7 +178,10 @@ const SET_ASIDE: RiskSource = {
     }),
 };
 
-/** Nothing tells a worker that is still at work from one whose report is lost, and a new attempt could run beside the first. */
+/**
+ * Jobs that a polling worker took before the database was restored. Baton cannot tell whether the worker is still at work or its report
+ * was lost. A new attempt could run beside the first, so a person must decide.
+ */
 const POLLED: RiskSource = {
   kinds: ["polled_before_restore"],
   find: async (db, query) =>
@@ -200,9 +210,10 @@ const LOST_VALUES: RiskSource = {
 const PAUSES: RiskSource = {
   kinds: ["paused"],
   find: async (db, { namespaceId }) => {
+    // Pauses are notices, and the readers of all namespaces, such as `doctor`, show no notices.
     if (namespaceId === undefined) return [];
     const all = await pauseList(db, namespaceId, PAUSES_MAX);
-    // Those are `runs_paused`.
+    // Runs that Baton itself has paused are listed as `runs_paused` instead.
     const pauses = all.filter(({ kind, by }) => kind !== "run" || by !== "baton");
     if (pauses.length === 0) return [];
     const [namespace = null] = (await namespaceNames(db, [namespaceId])).values();

@@ -4,7 +4,7 @@ import { jobMinuteAdd } from "../store/job-minute.ts";
 import { incidentNoteTasks } from "../../risks/store/risk.ts";
 import type { JobTally } from "../../outcomes/dispatch/job-tally.ts";
 
-/** One pass. What could not be written counts for a later minute. */
+/** One pass. If a write fails, the counts go back to the tally, and are added to a later minute. */
 export async function writeFlowsOnce(
   db: Db,
   tally: Pick<JobTally, "takeFlows" | "returnFlows">,

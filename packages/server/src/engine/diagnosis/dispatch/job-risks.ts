@@ -1,4 +1,7 @@
-/** Jobs that are dead, or that will not start by themselves. */
+/**
+ * The sources of risks for jobs that need a person: dead jobs by error group, dead jobs that block an ordered key, and queued jobs that
+ * have no worker or have waited too long. Healthy waiting must not be reported, because these risks raise alerts.
+ */
 import type { Db } from "../../../db/db.ts";
 import { blockerRepairs } from "../../ordering/domain/blocker.ts";
 import { mayHaveWorked } from "../../jobs/domain/at-most-once.ts";
@@ -28,7 +31,10 @@ export const DEAD_JOBS: readonly RiskSource[] = [
   { kinds: ["jobs_in_doubt"], find: (db, query) => findDead(db, query, true) },
 ];
 
-/** A doubt does not end after a day: Friday's charge must still be listed on Monday. */
+/**
+ * Finds the error groups that are not known, or have new jobs since they were marked. Ordinary dead jobs count for a day. Jobs in doubt
+ * count at any age: a charge that may have gone through on Friday must still be listed on Monday.
+ */
 async function findDead(db: Db, query: RiskQuery, isInDoubt: boolean): Promise<readonly Found[]> {
   const found: Found[] = [];
   for (const { namespaceId, namespace, task, finishedAfter } of await deadLanes(
@@ -44,7 +50,8 @@ async function findDead(db: Db, query: RiskQuery, isInDoubt: boolean): Promise<r
         { limit: FOUND_MAX, most, isInDoubt },
       );
     const first = await group(FOUND_MAX);
-    // Known errors must not hide an older one.
+    // The first read groups only the latest jobs, to be cheap. If all of those have known errors, it reads more, or a flood of a known
+    // error would hide an older, unknown one.
     const { groups, isPartial } =
       first.isPartial && !first.groups.some(isOpen) ? await group(GROUPED_JOBS_MAX) : first;
     found.push(
@@ -67,12 +74,17 @@ function isOpen({ known }: ErrorGroupView): boolean {
   return known === undefined || known.sinceCount > 0;
 }
 
-/** @param start before the first of its jobs, also of those that were not counted */
+/**
+ * The subject for one error group.
+ *
+ * @param start an instant before the first of its jobs died, including jobs beyond those that were counted
+ */
 function deadGroup(namespace: string, group: ErrorGroupView, start: Date): Found {
   const { task, workflow, fingerprint, jobId, runId, code, known, firstAt } = group;
   const count = known?.sinceCount ?? group.count;
   const since = known && known.at > firstAt ? known.at : firstAt;
-  // Not older or known jobs, nor those that die later. The database has finer instants than these.
+  // The time range keeps the redrive to the jobs of this subject: not older or known ones, nor those that die after the list was read. The
+  // end is 1 ms later, because the database's instants have microseconds.
   const flags = {
     error: fingerprint,
     "finished-after": (known && known.at > start ? known.at : start).toISOString(),
@@ -92,7 +104,7 @@ function deadGroup(namespace: string, group: ErrorGroupView, start: Date): Found
     ...(mayHaveWorked(code) && {
       message: `Check each job's effect before you redrive it. The latest is ${jobId}.`,
     }),
-    // A run decides about its steps.
+    // No redrive is offered for steps, which are repeated by retrying their runs, or for jobs whose effect it could repeat.
     repairs: group.stepCount > 0 || mayHaveWorked(code) ? [] : [redrive],
   };
 }
@@ -115,7 +127,9 @@ export const BLOCKED_KEYS: RiskSource = {
     })),
 };
 
+/** Finds the lanes that no worker can serve (`worker_missing`), and those whose oldest job has waited too long (`queue_behind`). */
 export function waitingJobs(lanes: Lanes, workers: Workers): RiskSource {
+  // The time for which a batch handler lets its batch fill is intended, and does not count.
   const isLate = ({ namespaceId, task, waitedMs }: LaneHead): boolean =>
     waitedMs > BEHIND_MS_MIN + (lanes.task(namespaceId, task)?.batch?.waitMs ?? 0);
   return {
@@ -139,7 +153,7 @@ export function waitingJobs(lanes: Lanes, workers: Workers): RiskSource {
       for (const head of troubled) {
         const { id, namespace, task, queue, since } = head;
         const kind = missing.includes(head) ? "worker_missing" : "queue_behind";
-        // A task can have several lanes in one queue. The oldest comes first.
+        // A task can have several lanes in one queue, which become one subject. The oldest lane comes first, and its fields win.
         const key = JSON.stringify([kind, namespace, task, queue]);
         const first = found.get(key);
         const lack =
@@ -161,7 +175,12 @@ export function waitingJobs(lanes: Lanes, workers: Workers): RiskSource {
   };
 }
 
-/** The reasons, by lane. Such jobs would otherwise look like those that only wait for the next worker with a deadline. */
+/**
+ * Finds the lanes whose oldest job has a timeout longer than any of its workers with deadlines ever had. Such a job would otherwise seem
+ * to wait only for the next worker.
+ *
+ * @returns the explanations, by the id of the lane
+ */
 async function neverFitting(
   db: Db,
   heads: readonly LaneHead[],
@@ -191,7 +210,10 @@ function ableWorkers({ wants, workers }: LaneHead): LaneHead["workers"] {
   return workers.filter((worker) => worker.slots >= slots && hasLabels(worker.labels, requires));
 }
 
-/** A code version or template that no worker has is a kind of its own. */
+/**
+ * Whether a lane counts as `worker_missing`. It does not if its task has workers and only the code version or template is missing: those
+ * cases are reported as `code_version_missing` and `template_mismatch`.
+ */
 function lacksWorker(head: LaneHead): boolean {
   const { requires } = readSelector(head.wants);
   if (head.workers.length === 0) return true;
@@ -199,7 +221,10 @@ function lacksWorker(head: LaneHead): boolean {
   return Object.keys(splitCodeVersions(requires).codeVersions).length === 0 || head.hasVersion;
 }
 
-/** A job that a limit has just released, or that is tried again, is older than its wait. It is late only if no slot is free. */
+/**
+ * Drops the lanes that only seem late. A job that a limit has just released, or that is being retried, can be old although it has only
+ * just become ready. Such a lane counts as late only if its workers have no free slot.
+ */
 async function withoutReleased(db: Db, heads: readonly LaneHead[]): Promise<readonly LaneHead[]> {
   const late = heads.filter(({ mayBeReleased }) => !mayBeReleased);
   const unsure = heads.filter(({ mayBeReleased }) => mayBeReleased);

@@ -23,12 +23,12 @@ export class Summaries {
 
   /** The summary as it is, then again after each change, at most once a second. Ends when the signal aborts. */
   async *watch(namespaceId: number, signal: AbortSignal): AsyncGenerator<SummaryView> {
-    let told = "";
+    let lastSent = "";
     while (!signal.aborted) {
       const summary = await this.#fresh(namespaceId);
       const text = JSON.stringify(summary);
-      if (text !== told) yield summary;
-      told = text;
+      if (text !== lastSent) yield summary;
+      lastSent = text;
       await sleep(SUMMARY_MS, undefined, { signal }).catch(() => undefined);
     }
   }
@@ -37,6 +37,7 @@ export class Summaries {
     const latest = this.#latest.get(namespaceId);
     if (latest !== undefined && performance.now() < latest.freshUntilMs) return latest.summary;
     const startMs = performance.now();
+    // All watchers of the namespace share this read. After a slow read the result is kept longer, which bounds the load on the database.
     const reading: Reading = { summary: this.#read(namespaceId), freshUntilMs: Infinity };
     this.#latest.set(namespaceId, reading);
     const end = (): void => {

@@ -1,4 +1,10 @@
-/** Says why jobs do not run: reads the facts, a short while at most old, and lets engine/diagnosis/domain/wait-reasons.ts decide. */
+/**
+ * Adds wait reasons to jobs, and warns a submitter whose jobs have no worker. It reads the facts, caches those of lanes briefly, and lets
+ * domain/wait-reasons.ts decide.
+ *
+ * An explanation is an extra. If a fact cannot be read, the error is logged and the explanation is left out, so that reading or
+ * submitting a job does not fail because of it.
+ */
 import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import {
@@ -37,8 +43,8 @@ export interface WaitReasonReaderOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** Jobs of one list that are explained. */
-const HOLD_LIST_MAX = 100;
+/** A list with more jobs gets no wait reasons. It also bounds the lanes that one submit is warned of. */
+const EXPLAINED_MAX = 100;
 /** Thousands may ask about jobs of one lane at once: they share an answer that is this old at most. */
 const FACTS_MS_MAX = 1_000;
 /** A producer that submits to a lane without workers is warned by facts that are this old at most. */
@@ -63,7 +69,7 @@ export class WaitReasonReader {
   /** The jobs with every reason why they do not run. An explanation that cannot be read is left out. */
   async explain(scope: Scope, jobs: readonly JobView[]): Promise<readonly JobView[]> {
     const waiting = jobs.filter(isWaiting);
-    if (waiting.length === 0 || jobs.length > HOLD_LIST_MAX) return jobs;
+    if (waiting.length === 0 || jobs.length > EXPLAINED_MAX) return jobs;
     const [facts, limits, crashes] = await Promise.all([
       this.#factsOf(scope.namespaceId, waiting, FACTS_MS_MAX),
       this.limits(scope, waiting),
@@ -87,15 +93,16 @@ export class WaitReasonReader {
     return this.#factsOf(namespaceId, names, FACTS_MS_MAX);
   }
 
-  /** The same for one job. */
+  /** Like {@link explain}, for one job. */
   async explainOne(scope: Scope, job: JobView): Promise<JobView> {
     const [explained] = await this.explain(scope, [job]);
     return explained ?? job;
   }
 
   /**
-   * Adds a warning to the first result of each lane that no worker serves. Costs nothing where a worker of this server does,
-   * and reads for one call at a time: others meanwhile go without.
+   * Adds a warning to the first result of each lane that no worker serves. It sends no statement if a worker of this server serves the
+   * lane. Only one call at a time reads facts, and concurrent calls get no warning, so that a flood of submits does not become a flood of
+   * reads.
    */
   warn(
     scope: Scope,
@@ -107,7 +114,7 @@ export class WaitReasonReader {
     return this.#warnOf(scope, unserved, results);
   }
 
-  /** Lanes of queued jobs that no worker of this server can run, by the place of their first job. */
+  /** Lanes of queued jobs that no worker of this server can run, by the index of their first job. */
   #unservedHere(
     namespaceId: number,
     specs: readonly JobSpec[],
@@ -118,17 +125,17 @@ export class WaitReasonReader {
     const seen = new Set<Lane>();
     let before: JobSpec | undefined;
     for (const [index, spec] of specs.entries()) {
-      // Bulks are mostly of one kind.
+      // Only an optimisation: consecutive jobs of a bulk mostly have the same task and queue.
       if (spec.task === before?.task && spec.queue === before.queue) continue;
       before = spec;
       if (results[index]?.state !== "queued") continue;
       const task = lanes.task(namespaceId, spec.task);
-      const [queue, wants] = [queueOf(spec, task), selectorText(spec, task)];
-      const lane = lanes.find(namespaceId, queue, spec.task, false, wants);
+      const [queue, selector] = [queueOf(spec, task), selectorText(spec, task)];
+      const lane = lanes.find(namespaceId, queue, spec.task, false, selector);
       if (lane === undefined || seen.has(lane) || workers.groupsOf(lane).length > 0) continue;
-      if (seen.size === HOLD_LIST_MAX) break;
+      if (seen.size === EXPLAINED_MAX) break;
       seen.add(lane);
-      unserved.set(index, { queue, task: spec.task, wants });
+      unserved.set(index, { queue, task: spec.task, wants: selector });
     }
     return unserved;
   }
@@ -149,8 +156,8 @@ export class WaitReasonReader {
         const result = results[index];
         if (lane === undefined || result === undefined) continue;
         const job = { ...name, state: "queued", attempt: 0, createdAt: now } as const;
-        const hold = waitReasonsOf(job, lane, namespace).find(isWithoutWorker);
-        if (hold !== undefined) warned[index] = { ...result, warning: hold.message };
+        const reason = waitReasonsOf(job, lane, namespace).find(isWithoutWorker);
+        if (reason !== undefined) warned[index] = { ...result, warning: reason.message };
       }
       return warned;
     } finally {
@@ -175,7 +182,7 @@ export class WaitReasonReader {
     );
   }
 
-  /** The crashes of waiting suspects, by their ids. What cannot be read is left out. */
+  /** The crash counts of those waiting jobs that are poison jobs, by their ids. What cannot be read is left out. */
   async crashes(jobs: readonly JobView[]): Promise<ReadonlyMap<string, number>> {
     const lost = jobs.filter((job) => isWaiting(job) && job.attempt >= POISON_CRASHES);
     if (lost.length === 0) return new Map();
@@ -207,14 +214,14 @@ export class WaitReasonReader {
     const { lanes, now, onError } = this.#options;
     const found = new Map<string, LaneFacts>();
     const missing = new Map<string, LaneName>();
-    for (const { queue, task, wants } of names) {
-      const key = laneKey({ queue, task, wants });
+    for (const { queue, task, wants: selector } of names) {
+      const key = laneKey({ queue, task, wants: selector });
       const known = this.#known.get(`${namespaceId} ${key}`);
       if (known !== undefined && now() - known.readAtMs <= ageMsMax) found.set(key, known.facts);
-      else missing.set(key, { queue, task, wants });
+      else missing.set(key, { queue, task, wants: selector });
     }
     if (missing.size === 0) return found;
-    // A job is worth more than its explanation: who asks for one gets it without the other.
+    // If the facts cannot be read, the caller still gets its job, without wait reasons.
     const rows = await this.#readFacts(namespaceId, [...missing.values()]).catch(
       (error: unknown) => {
         onError(error);
@@ -239,11 +246,13 @@ export class WaitReasonReader {
     const hasLargeJobs = [...lanes.all()].some(
       (lane) => lane.namespaceId === namespaceId && lane.slots > 1,
     );
-    if (names.every(({ wants = ANYWHERE }) => wants === ANYWHERE)) {
+    if (names.every(({ wants: selector = ANYWHERE }) => selector === ANYWHERE)) {
       return laneFacts(db, namespaceId, names, hasLargeJobs);
     }
+    // Some lanes have worker selectors. Labels are matched here, because SQL does not have the rules for comparing versions, and the
+    // statement gets the ids of the matching workers.
     const workers = await workerOffers(db, namespaceId);
-    const wanting = names.map((name) => {
+    const withWorkers = names.map((name) => {
       const { requires, slots = 1 } = readSelector(name.wants ?? ANYWHERE);
       if (requires === undefined && slots === 1) return name;
       const able = workers.filter(
@@ -251,13 +260,13 @@ export class WaitReasonReader {
       );
       return { ...name, workerIds: able.map(({ id }) => id) };
     });
-    return laneFacts(db, namespaceId, wanting, hasLargeJobs);
+    return laneFacts(db, namespaceId, withWorkers, hasLargeJobs);
   }
 }
 
-/** What a watcher is told the changes of. */
-export function waitReasonsText(holds: readonly WaitReason[] | undefined): string {
-  return (holds ?? []).map((hold) => hold.kind).join(" ");
+/** The kinds of wait reasons as one text. A watcher gets an update when this text changes, and not for each change of a message. */
+export function waitReasonsText(reasons: readonly WaitReason[] | undefined): string {
+  return (reasons ?? []).map((reason) => reason.kind).join(" ");
 }
 
 export function isWaiting({ state }: Pick<JobView, "state">): boolean {

@@ -1,6 +1,7 @@
 /**
- * When waiting jobs will start, from how many started lately. A forecast has a range: the pace of the last minutes varies, and
- * so does what follows from it. Where too little was seen, there is no forecast: none is better than a wrong one.
+ * Forecasts when a waiting job will start, or a queue will be empty, from the recent rate of starts. The recent window is cut into equal
+ * buckets. Their mean gives the estimate, and their variance gives its range. With too few starts or too much variance there is no
+ * forecast, because none is better than a wrong one.
  */
 
 /** Jobs of a queue that started, and that came to wait in it, in one moment. */
@@ -24,16 +25,16 @@ export type Forecast =
 
 /** With fewer starts there is no forecast. */
 const STARTS_MIN = 8;
-/** The latest starts tell most about the next ones. The window reaches back to so many, and at least {@link WINDOW_MS_MIN}. */
+/** The window reaches back until it has this many starts, and at least {@link WINDOW_MS_MIN}. Older starts say less about the next ones. */
 const STARTS_WANTED = 500;
 const WINDOW_MS_MIN = 10_000;
-/** The window is cut into equal parts, whose differences tell how steady the pace is. */
-const PARTS = 10;
+/** The window is cut into equal buckets, whose differences show how steady the pace is. */
+const BUCKETS = 10;
 /** Half of the 95 % interval of a mean of ten, in standard errors: Student's t with 9 degrees of freedom. */
 const ERRORS = 2.26;
-/** Also a pace that seemed perfectly steady changes a bit. */
+/** The narrowest range, as a fraction of the mean: even a pace that seemed perfectly steady changes a bit. */
 const SPREAD_MIN = 0.1;
-/** A forecast that may be wrong by more than this says nothing. */
+/** With a wider range than this fraction of the mean, there is no forecast. */
 const SPREAD_MAX = 0.6;
 
 /** When `aheadCount` jobs of the queue will have started, and so the next one does. */
@@ -77,27 +78,27 @@ function forecast(
       reason: `Not known yet: only ${startedCount} jobs of the queue started lately.`,
     };
   }
-  const parts = Array.from({ length: PARTS }, () => 0);
+  const buckets = Array.from({ length: BUCKETS }, () => 0);
   for (const moment of inside) {
-    const part = Math.min(PARTS - 1, Math.floor((moment.agoMs / windowMs) * PARTS));
-    parts[part] = (parts[part] ?? 0) + countOf(moment);
+    const bucket = Math.min(BUCKETS - 1, Math.floor((moment.agoMs / windowMs) * BUCKETS));
+    buckets[bucket] = (buckets[bucket] ?? 0) + countOf(moment);
   }
-  const mean = sum(parts, (part) => part) / PARTS;
+  const mean = sum(buckets, (bucket) => bucket) / BUCKETS;
   if (mean <= 0) {
     return {
       kind: "unknown",
       reason: "The queue is not draining: jobs arrive at least as fast as they start.",
     };
   }
-  const variance = sum(parts, (part) => (part - mean) ** 2) / (PARTS - 1);
-  const spread = Math.max(ERRORS * Math.sqrt(variance / PARTS), SPREAD_MIN * mean);
+  const variance = sum(buckets, (bucket) => (bucket - mean) ** 2) / (BUCKETS - 1);
+  const spread = Math.max(ERRORS * Math.sqrt(variance / BUCKETS), SPREAD_MIN * mean);
   if (spread > SPREAD_MAX * mean) {
     return {
       kind: "unknown",
       reason: "Not known yet: recent throughput varies too much.",
     };
   }
-  const durationAt = (perPart: number): number => (count / perPart) * (windowMs / PARTS);
+  const durationAt = (perBucket: number): number => (count / perBucket) * (windowMs / BUCKETS);
   return {
     kind: "known",
     inMs: durationAt(mean),
@@ -107,8 +108,8 @@ function forecast(
 }
 
 /**
- * The latest moments, back to enough starts. It begins with a moment that does not count itself: before it, nothing may have
- * run at all.
+ * The latest moments, back to enough starts. The oldest one only marks the beginning of the window. Its jobs are not counted, because the
+ * time that led up to them is not in the window, and the rate would be too high.
  */
 function windowOf(moments: readonly Moment[]): {
   readonly windowMs: number;

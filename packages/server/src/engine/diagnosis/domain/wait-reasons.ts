@@ -1,6 +1,9 @@
 /**
- * Why a job does not run. `engine/diagnosis/dispatch/wait-reason-reader.ts` collects the facts, this file decides what follows from them. A new kind
- * of hold is a member of HOLD_KINDS, a fact, and a line here.
+ * Decides why a job does not run, and words each wait reason with its remedy. It has no I/O: dispatch/wait-reason-reader.ts collects the
+ * facts. A job gets all its reasons from limits and pauses, so that removing one does not uncover the next, and at most one from
+ * `workerReason`.
+ *
+ * A new kind of wait reason needs a member of `WAIT_REASON_KINDS`, a fact, and a case here.
  */
 import { commandText, type CommandLine } from "../../../base/shell/command-line.ts";
 import { cutText } from "../../../base/cut-text.ts";
@@ -30,7 +33,7 @@ import type { WaitReasonKind, WaitReason } from "../../jobs/domain/wait-reason-v
 
 /** What decides whether jobs of one task in one queue can start. Workers count while they are connected and take jobs. */
 export interface LaneFacts {
-  /** Of its queue, its task and its namespace. */
+  /** The pauses of the lane's queue, task and namespace. */
   readonly pauses: readonly Pause[];
   /** Workers that have the task and take jobs from the queue. */
   readonly workerCount: number;
@@ -43,7 +46,7 @@ export interface LaneFacts {
   readonly requires?: Labels | undefined;
   /** Slots that each of these jobs takes. Only workers that have them count above. Absent: 1. */
   readonly slots?: number | undefined;
-  /** Slots that a job takes for which a worker may keep its free slots. Absent: no such job waits. */
+  /** The slots of a larger job that waits in another lane, and for which a worker may keep its free slots. Absent: no such job waits. */
   readonly slotsKept?: number | undefined;
   /** Names of workers that would run these jobs, if they were not paused. */
   readonly pausedWorkers: readonly string[];
@@ -51,13 +54,13 @@ export interface LaneFacts {
   readonly workerSeenAt: Date | undefined;
   /** The limits that keep this job waiting. */
   readonly limits?: readonly LimitFacts[] | undefined;
-  /** Whether workers for these jobs are reserved for suspects, which they run or which wait for them. */
+  /** Whether workers for these jobs are reserved for poison jobs, which they run or which wait for them. */
   readonly isReserved?: boolean | undefined;
-  /** Of this job, if it is a suspect. */
+  /** How often this job was lost with its worker, if it is a poison job. */
   readonly crashCount?: number | undefined;
   readonly batch?: TaskBatch | undefined;
   readonly times?: WorkerTimes | undefined;
-  /** Of this job, if its workers have deadlines. */
+  /** The time that this job needs, if its workers have deadlines. */
   readonly need?: TimeNeed | undefined;
 }
 
@@ -66,14 +69,14 @@ export interface LimitFacts {
   readonly limit: string;
   /** "" when all jobs share the permits. */
   readonly key: string;
-  /** Absent: only its rate counts. */
+  /** The permits of each key. Null: the limit has only a rate. */
   readonly count: number | null;
   readonly definition?: Partial<JobLimit>;
   readonly rate?: JobLimit["rate"] | null;
   readonly inUse: number;
   /** When more jobs can start. Absent: when others end. */
   readonly opensAt: Date | null;
-  /** A holder that was told to stop, and still runs. */
+  /** A job that was cancelled or has timed out, but still runs and keeps its permit. */
   readonly overdue?: {
     readonly jobId: string;
     readonly task: string;
@@ -82,13 +85,13 @@ export interface LimitFacts {
   /** The job's own key, if `key` stands for a member of a list in that. */
   readonly list?: string | null;
   readonly blocker?: Blocker | null;
-  /** In place of a blocker that the caller may not see. */
+  /** The kind of wait reason, if the blocker was removed because the caller may not see it. */
   readonly hiddenTurn?: "turn_awaited" | "key_blocked";
-  /** Of its key. */
+  /** The pause of this key, if it has one. */
   readonly pause?: Pause | undefined;
 }
 
-/** What a hold depends on in the job itself. */
+/** What a wait reason depends on in the job itself. */
 export interface WaitingJob {
   readonly task: string;
   readonly queue: string;
@@ -109,13 +112,13 @@ export function waitReasonsOf(
   lane: LaneFacts,
   namespace: string,
 ): readonly WaitReason[] {
-  if (job.state === "scheduled") return [timeHold(job)];
+  if (job.state === "scheduled") return [timeReason(job)];
   if (job.state !== "queued" && job.state !== "waiting") return [];
   const pauses = lane.pauses.map((pause) => {
-    const hold = pauseWaitReason(pause, namespace);
-    return { ...hold, since: later(hold.since, job.createdAt) };
+    const waitReason = pauseWaitReason(pause, namespace);
+    return { ...waitReason, since: later(waitReason.since, job.createdAt) };
   });
-  // A shared order and its limits name the same blocker.
+  // A job in a shared order has a key of that order and one of its own limit, which name the same blocker. Each blocker is reported once.
   const limits = (lane.limits ?? []).filter(
     ({ blocker, pause }, index, all) =>
       !blocker ||
@@ -123,21 +126,21 @@ export function waitReasonsOf(
       index ===
         all.findIndex((one) => one.pause === undefined && one.blocker?.jobId === blocker.jobId),
   );
-  const holds = [
+  const reasons = [
     ...limits.map((one) => limitWaitReason(one, namespace)),
     ...pauses,
-    deadlineHold(lane),
-    workerHold(job, lane, namespace),
+    deadlineReason(lane),
+    workerReason(job, lane, namespace),
   ];
-  return holds.filter((hold) => hold !== undefined);
+  return reasons.filter((waitReason) => waitReason !== undefined);
 }
 
-function deadlineHold({ need, times }: LaneFacts): WaitReason | undefined {
+function deadlineReason({ need, times }: LaneFacts): WaitReason | undefined {
   const message = need && times && missingTimeText(need, times);
   return message === undefined ? undefined : { kind: "time_missing", message };
 }
 
-function timeHold({ attempt, runAt, createdAt, error }: WaitingJob): WaitReason {
+function timeReason({ attempt, runAt, createdAt, error }: WaitingJob): WaitReason {
   const at = runAt === undefined ? "later" : `at ${runAt.toISOString()}`;
   if (attempt === 0) {
     return {
@@ -156,7 +159,7 @@ function timeHold({ attempt, runAt, createdAt, error }: WaitingJob): WaitReason 
   return { kind: "retry_delayed", message: `Attempt ${attempt + 1} starts ${at}.${why}` };
 }
 
-/** The facts without the jobs of other tasks. @param tasks of a restricted caller */
+/** Removes the jobs of other tasks from the facts, so that a wait reason does not reveal their ids. @param tasks of a restricted caller */
 export function limitWithin(
   tasks: ReadonlySet<string>,
   { blocker, overdue, ...facts }: LimitFacts,
@@ -186,7 +189,7 @@ export function limitWaitReason(facts: LimitFacts, namespace: string): WaitReaso
     ? ` (the key ${cutText(facts.list, KEY_SHOWN_MAX)} is a list, which orders by each member; for one key of several parts, write "\${input.a}/\${input.b}")`
     : "";
   const rule = `The limit "${limit}" keeps the order${ofKey}${ofList}`;
-  if (facts.blocker) return turnHold(rule, facts.blocker, namespace);
+  if (facts.blocker) return blockerReason(rule, facts.blocker, namespace);
   if (facts.hiddenTurn) {
     const effect = facts.hiddenTurn === "key_blocked" ? "blocks it" : "comes first";
     const message = `${rule}, and another job ${effect}. A caller with access to all tasks can see which.`;
@@ -215,7 +218,10 @@ export function limitWaitReason(facts: LimitFacts, namespace: string): WaitReaso
   };
 }
 
-/** The command replaces the limit: without these flags, it would lose its key and apply to all jobs. */
+/**
+ * The flags that repeat a limit's definition. `limits set` replaces the whole limit, so a suggested command without them would make the
+ * limit lose its key and apply to all jobs.
+ */
 function limitFlags({ definition = {}, rate }: LimitFacts): NonNullable<CommandLine["flags"]> {
   const { queue, task, key, permits, weight, ordered, counts } = definition;
   return {
@@ -231,7 +237,11 @@ function limitFlags({ definition = {}, rate }: LimitFacts): NonNullable<CommandL
   };
 }
 
-function turnHold(rule: string, blocker: Blocker, namespace: string): WaitReason {
+/**
+ * The reason for a job that waits behind the blocker of its ordered key. A live blocker ends by itself (`turn_awaited`). A dead or
+ * deleted one needs an operator (`key_blocked`).
+ */
+function blockerReason(rule: string, blocker: Blocker, namespace: string): WaitReason {
   const { jobId, state, event, runId, runState } = blocker;
   const explain = (id: string): string =>
     commandText({ name: "explain", operands: [id] }, namespace);
@@ -239,6 +249,7 @@ function turnHold(rule: string, blocker: Blocker, namespace: string): WaitReason
     const message = `${rule}, and job ${jobId} comes first. It is ${state}: ${explain(jobId)}`;
     return { kind: "turn_awaited", message, blocker: { jobId } };
   }
+  // The last repair goes on without the blocker. If there is another before it, that one runs the blocker again.
   const [first, last = first] = blockerRepairs(blocker);
   const [again, skip] = [commandText(first, namespace), commandText(last, namespace)];
   const what = event
@@ -251,7 +262,8 @@ function turnHold(rule: string, blocker: Blocker, namespace: string): WaitReason
     blocker: event ? { event: event.name, eventId: event.id } : { jobId },
   });
   if (event) return blocked(`Fix the cause, and run "${again}". Or, to`);
-  // The command of a hold is shown without its condition.
+  // Clients show `command` without the message's warning. Running this blocker again could repeat its effect, so `command` only explains
+  // it.
   if (first !== last && mayHaveWorked(blocker.errorCode))
     return blocked(
       `It may have had its effect. Only if it had none, run "${again}". Or, to`,
@@ -260,7 +272,7 @@ function turnHold(rule: string, blocker: Blocker, namespace: string): WaitReason
   if (first !== last) return blocked(`Run it again with "${again}". Or, to`);
   if (!runId) return blocked("That job was deleted. To");
   if (runState !== "running") return blocked(`Its run ${runId} will not repeat it. To`);
-  // Its compensation may wait for a key that the asking run blocks, and then neither ends by itself.
+  // The blocker's run is still live. Its compensation may wait for a key that this job's run blocks, and then neither run ends by itself.
   const why = explain(runId);
   return blocked(
     `Its run has not ended; "${why}" shows why. If two runs block each other, or to`,
@@ -268,7 +280,7 @@ function turnHold(rule: string, blocker: Blocker, namespace: string): WaitReason
   );
 }
 
-/** The hold that a pause is. */
+/** The wait reason for a pause. */
 export function pauseWaitReason(pause: Pause, namespace: string): WaitReason {
   const { at, by, until } = pause;
   const command = commandText(resumeCommand(pause), namespace);
@@ -301,7 +313,11 @@ function pauseText({ kind, name, by, reason, until }: Pause): string {
   return `The ${kind} "${name}" is paused${who}${end}${why}.`;
 }
 
-function workerHold(job: WaitingJob, lane: LaneFacts, namespace: string): WaitReason | undefined {
+/**
+ * The reason that lies with the workers. The first case that applies wins. Paused workers and missing versions come before "no worker has
+ * the task", whose advice to start any worker would not help with them.
+ */
+function workerReason(job: WaitingJob, lane: LaneFacts, namespace: string): WaitReason | undefined {
   const { task, queue, createdAt } = job;
   const { slots = 1 } = lane;
   const since = later(lane.workerSeenAt, createdAt);
@@ -398,10 +414,10 @@ function workerHold(job: WaitingJob, lane: LaneFacts, namespace: string): WaitRe
         "It starts when a worker has finished enough other jobs. More workers make that faster.",
     };
   }
-  const hold = slotHold(job, lane, namespace);
-  if (hold?.kind !== "slots_busy") return hold;
+  const waitReason = slotReason(job, lane, namespace);
+  if (waitReason?.kind !== "slots_busy") return waitReason;
   return {
-    ...hold,
+    ...waitReason,
     slots: {
       needed: slots,
       freeMax: Math.max(0, lane.freeSlotsMax),
@@ -410,7 +426,8 @@ function workerHold(job: WaitingJob, lane: LaneFacts, namespace: string): WaitRe
   };
 }
 
-function slotHold(job: WaitingJob, lane: LaneFacts, namespace: string): WaitReason | undefined {
+/** The reason for a job that has suitable workers: their slots are busy, or the free ones are reserved for other jobs. */
+function slotReason(job: WaitingJob, lane: LaneFacts, namespace: string): WaitReason | undefined {
   const { slots = 1, slotsKept } = lane;
   const command = commandText({ name: "worker", flags: { slots: { blank: "n" } } }, namespace);
   const remedy = `Start more workers, or give them more slots: ${command}`;
@@ -423,7 +440,7 @@ function slotHold(job: WaitingJob, lane: LaneFacts, namespace: string): WaitReas
           "The job starts after those. More workers make that faster.",
       };
     }
-    if (slotsKept === undefined) return batchHold(job, lane);
+    if (slotsKept === undefined) return batchReason(job, lane);
     return {
       kind: "slots_busy",
       message: `A job that takes ${slotsKept} slots waits too, and a worker keeps its free slots for that one. ${remedy}`,
@@ -446,8 +463,8 @@ function slotHold(job: WaitingJob, lane: LaneFacts, namespace: string): WaitReas
   };
 }
 
-/** Without one, a job that has free slots is on its way to them. */
-function batchHold({ state }: WaitingJob, { batch, pauses }: LaneFacts): WaitReason | undefined {
+/** The reason for a job whose workers have free slots: its batch is still filling. Undefined means that the job is about to start. */
+function batchReason({ state }: WaitingJob, { batch, pauses }: LaneFacts): WaitReason | undefined {
   if (!batch?.waitMs || state !== "queued" || pauses.length > 0) return undefined;
   const jobs = `${batch.size} jobs${batch.key === undefined ? "" : " with its key"}`;
   return {

@@ -1,4 +1,7 @@
-/** Operations on groups of errors. */
+/**
+ * Operations that list error groups, which are dead jobs with the same fingerprint, and mark them as known. A known group leaves the list
+ * of risks until another of its jobs dies.
+ */
 import { cutText } from "../../../base/cut-text.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX, REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { checkText } from "../../../base/names.ts";

@@ -1,4 +1,4 @@
-/** Operations that tell whether an installation works. */
+/** Operations that show whether an installation works: its background loops, the list of risks, and the diagnosis of `baton doctor`. */
 import { GLOBAL, IN_NAMESPACE, operation } from "../../../base/operation.ts";
 import { checkDatabase } from "../../../db/check-database.ts";
 import { read } from "../../../db/read.ts";
@@ -28,6 +28,7 @@ export const HEALTH = {
     payloads: RISK_PAYLOADS,
     run: (context: EngineContext, shared?: SharedRead): Promise<readonly RiskView[]> => {
       const { risks, sharedRisks, namespaceId, caller } = context;
+      // The caller's rights are part of the cache key. Otherwise a restricted caller could get a list that was read for an administrator.
       const rights = [caller.permissions, caller.tasks, caller.namespaces].map((one) =>
         typeof one === "object" ? [...one] : one,
       );

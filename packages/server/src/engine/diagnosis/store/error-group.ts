@@ -1,4 +1,7 @@
-/** Statements about groups of dead jobs that have the same error. */
+/**
+ * Statements about error groups: dead jobs with the same fingerprint, which jobs/store/error-fingerprint.ts defines. Groups are computed
+ * at each read, from a bounded number of the latest dead jobs. Only an operator's mark that a group is known is stored.
+ */
 import { sql, type Db } from "../../../db/sql.ts";
 import { FUNCTION_TASK_PREFIX, type JobError } from "../../jobs/domain/job.ts";
 import { GROUPS_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
@@ -13,17 +16,25 @@ import {
 } from "../../jobs/store/error-fingerprint.ts";
 import { filterConditions, isInDoubt } from "../../jobs/store/job-change.ts";
 
-/** Dead jobs whose errors are grouped. */
+/** The most dead jobs that one read groups. */
 export const GROUPED_JOBS_MAX = 100_000;
 /** A group has a count for each of this many hours. */
 const TREND_HOURS = 24;
-/** Of a namespace. The oldest mark makes room. */
+/** The most known errors of a namespace. A further mark deletes the oldest. */
 const KNOWN_ERRORS_MAX = 1_000;
 
-/** Fits the index `job_dead_in_doubt`. A run accounts for the doubts of its steps. */
+/**
+ * The condition that a dead job is in doubt and is no step: a run reports the doubts of its steps itself. It must keep matching the
+ * partial index `job_dead_in_doubt`.
+ */
 const isOwnDoubt = sql`(job.run_id is null and ${isInDoubt})`;
 
-/** The unrepaired dead jobs of a filter by their fingerprints, the largest group first. @param most the maximum number of jobs to group, the latest first */
+/**
+ * Groups the unrepaired dead jobs of a filter by their fingerprints, the largest group first.
+ *
+ * @param options `limit` bounds the groups, and `most` the jobs, of which the latest count. `isInDoubt` selects only the jobs in doubt
+ *   (true), only the others (false), or both (absent)
+ */
 export async function errorGroups(
   db: Db,
   namespaceId: number,
@@ -152,7 +163,7 @@ export async function knownErrorDelete(
     delete from baton.known_error where namespace_id = ${namespaceId} and fingerprint = ${fingerprint}`);
 }
 
-interface DeadPlace {
+interface DeadScope {
   readonly namespaceId: number;
   readonly namespace: string;
   /** Only for a query with tasks. */
@@ -161,12 +172,15 @@ interface DeadPlace {
   readonly finishedAfter: Date;
 }
 
-/** Where jobs have died during the last day, or else in doubt at any time. */
+/**
+ * The namespaces in which jobs died during the last day, or with `areInDoubt` those that have dead jobs in doubt of any age. For a
+ * restricted caller, there is a row for each of its tasks that has such jobs.
+ */
 export function deadLanes(
   db: Db,
   query: RiskQuery,
   areInDoubt: boolean,
-): Promise<readonly DeadPlace[]> {
+): Promise<readonly DeadScope[]> {
   const isListed = areInDoubt ? isOwnDoubt : sql`finished_at > ${dayAgo}`;
   return db.query(sql`
     select distinct namespace_id as "namespaceId", ${namespaceName}, ${dayAgo} as "finishedAfter",

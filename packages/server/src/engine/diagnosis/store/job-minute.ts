@@ -1,4 +1,8 @@
-/** Statements about how many jobs came and ended in each minute. */
+/**
+ * Statements for the charts of the dashboard. `baton.job_minute` has a row for each queue and minute, and `baton.task_minute` for each
+ * task and minute. Every server adds its own counts of submitted and finished jobs, and the leader adds samples of the backlog. So a
+ * chart never counts the jobs themselves.
+ */
 import { MINUTE_QUEUES_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -18,7 +22,10 @@ export interface LaneFlow {
   readonly waitMs?: number;
 }
 
-/** Adds to the figures of the current minute, by queue and by task. Those that come when there are too many share a row. */
+/**
+ * Adds to the metrics of the current minute, by queue and by task. If one write has more than `MINUTE_QUEUES_MAX` names in a namespace,
+ * the rest share a row with an empty name, which bounds the table's growth.
+ */
 export async function jobMinuteAdd(db: Db, flows: readonly LaneFlow[]): Promise<void> {
   await db.query(sql`
     with flow as materialized (
@@ -62,12 +69,16 @@ function minuteAdd(table: Statement, name: Statement): Statement {
 export interface LaneBacklog {
   readonly laneId: number;
   readonly backlog: number;
-  /** Of the queued jobs that were counted; null without one. */
+  /** The age of the oldest queued job that was counted; null without one. */
   readonly oldestAgeMs: number | null;
   readonly firstPosition: number | null;
 }
 
-/** The lanes in which jobs wait for a worker or a limit. @param most counted of each kind, the queued ones in each lane */
+/**
+ * The lanes in which jobs wait for a worker or a limit.
+ *
+ * @param most the bound of each count: of the queued jobs of each lane, and of all jobs that wait for limits
+ */
 export function laneBacklogs(db: Db, most: number): Promise<readonly LaneBacklog[]> {
   return db.query(sql`
     select lane.id as "laneId", ready.count + coalesce(waiting.count, 0) as backlog, ready.position as "firstPosition",
@@ -85,7 +96,7 @@ export function laneBacklogs(db: Db, most: number): Promise<readonly LaneBacklog
      where ready.count > 0 or waiting.count > 0`);
 }
 
-/** The latest place in line that was given out. */
+/** The latest queue position that was given out. */
 export async function lastQueuePosition(db: Db): Promise<number> {
   const [row] = await db.query<{ last_value: number }>(
     sql`select last_value from baton.job_queue_position_seq`,

@@ -1,4 +1,7 @@
-/** Statements that read figures of the whole cluster for its metrics. Each looks at a bounded number of rows. */
+/**
+ * Statements that read the gauges of the whole cluster for its metrics: queues, workers, runs and the health of PostgreSQL. Counts of
+ * jobs and runs stop at a bound, so that a huge backlog does not make the metrics slow just when they are needed.
+ */
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { running } from "../../jobs/store/lease-batch.ts";
@@ -6,13 +9,16 @@ import { running } from "../../jobs/store/lease-batch.ts";
 export interface QueueMetrics {
   readonly namespace: string;
   readonly queue: string;
-  /** The queue, its namespace, or the tasks of all jobs that wait in it. */
+  /** With queued jobs: whether all of them are in paused lanes. Without any: whether the queue or its namespace is paused. */
   readonly is_paused: boolean;
   readonly queued_count: number;
   readonly running_count: number;
-  /** Since its oldest queued job was submitted, in seconds; null without one. Jobs of paused tasks count when all are. */
+  /**
+   * Seconds since its oldest queued job was submitted. Jobs of paused tasks count only if all queued jobs are paused, so that an intended
+   * pause of one task does not look like a late queue.
+   */
   readonly oldest_age: number | null;
-  /** Of the queued job that has stood in line for longest. */
+  /** The queue position of the job that has been ready for longest. `QueueClock` turns it into a time. */
   readonly first_position: number | null;
 }
 
@@ -62,7 +68,7 @@ export function queueMetrics(
 
 export interface ClusterCounts {
   readonly scheduled_count: number;
-  /** For a limit. */
+  /** Jobs that wait for a limit. */
   readonly waiting_count: number;
   readonly dead_count: number;
   readonly worker_count: number;
@@ -78,7 +84,7 @@ export interface ClusterCounts {
   readonly schedule_lateness: number;
   /** What is paused, by kind; runs and schedules are not in it. */
   readonly pauses: Readonly<Record<string, number>>;
-  /** Latest place in line that was given out. */
+  /** The latest queue position that was given out. */
   readonly last_position: number;
 }
 
@@ -112,10 +118,10 @@ export function clusterCounts(db: Db, most: number): Promise<readonly ClusterCou
 }
 
 export interface DatabaseHealth {
-  /** Of the table of live jobs, by PostgreSQL's own estimate. */
+  /** Dead rows in the table of live jobs, by PostgreSQL's own estimate. */
   readonly dead_rows: number;
   readonly database_bytes: number;
-  /** Of the transaction that holds the oldest snapshot in this database, in seconds; 0 without one. */
+  /** The age of the transaction that has the oldest snapshot in this database, in seconds; 0 without one. */
   readonly snapshot_age: number;
   readonly connection_count: number;
   readonly connections_max: number;

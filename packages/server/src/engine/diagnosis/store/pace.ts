@@ -1,11 +1,14 @@
-/** Statements that find out how many jobs wait in a queue, and how fast they start. */
+/**
+ * Statements that feed the forecasts of domain/forecast.ts: how many jobs wait in a queue, and how fast they have started lately. The
+ * pace comes from the event log, so it includes the starts of all servers. Every read is bounded.
+ */
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { Moment } from "../domain/forecast.ts";
 
 /** Events that are looked at, the latest first; each is about the jobs of one transaction. */
 const EVENTS_MAX = 2_000;
-/** Jobs of these events: counting more takes longer than a tenth of a second. */
+/** The most jobs of these events that are counted. More would take longer than a tenth of a second. */
 const EVENT_JOBS_MAX = 400_000;
 const PACE_MINUTES = 10;
 

@@ -1,4 +1,8 @@
-/** What decides whether queued jobs can start, as far as the tables know. */
+/**
+ * Statements that read the facts behind wait reasons: a lane's workers, free slots and pauses, and the limit keys that a job waits for.
+ * They read the tables and not this server's memory, because a job's workers may be connected to any server. domain/wait-reasons.ts
+ * explains each fact and decides what follows.
+ */
 import { textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
@@ -23,13 +27,13 @@ export interface LaneFactsRow extends LaneName {
 /** The condition that a worker is given jobs. */
 const takesJobs = sql`(${isOpen} and not ${isWorkerPaused})`;
 
-/** A lane, and the workers that have the labels and slots which its jobs want. */
+/** A lane, and the workers that have the labels and slots of its worker selector. */
 export interface WantingLane extends LaneName {
-  /** Absent: all. */
+  /** Absent: all workers with the lane's task and queue. */
   readonly workerIds?: readonly number[] | undefined;
 }
 
-/** What lanes can want of connected workers. */
+/** The labels and slots of the connected workers, to match worker selectors against. */
 export function workerOffers(
   db: Db,
   namespaceId: number,
@@ -56,7 +60,7 @@ function toPause({ kind, name, at, by, reason, until }: PauseJson): Pause {
 }
 
 /**
- * Reads the facts about some lanes, of all servers. Looks at each job that their workers hold.
+ * Reads the facts about some lanes, of all servers. Looks at each job that is leased to their workers, to count the free slots.
  *
  * @param hasLargeJobs whether jobs of the namespace may take several slots
  */
@@ -185,7 +189,10 @@ export async function laneFacts(
   }));
 }
 
-/** The limits that keep these jobs waiting, by the ids of the jobs. */
+/**
+ * The limit keys that keep these jobs waiting, by the ids of the jobs: the key that a job waits for, its paused keys, and its ordered
+ * keys in which another job comes first.
+ */
 export async function limitFacts(
   db: Db,
   jobIds: readonly string[],

@@ -10,7 +10,7 @@ import { isOpen } from "../../workers/store/worker.ts";
 
 const isQueued = sql`job.lane_id = lane.id and job.is_in_line and job.state = 'queued'`;
 
-/** A lane, and its job that has been due for longest. */
+/** A lane and its head: the queued job that has been due for longest. */
 export interface LaneHead {
   readonly id: number;
   readonly namespaceId: number;
@@ -23,11 +23,11 @@ export interface LaneHead {
   readonly hasDeadlines: boolean;
   readonly since: Date;
   readonly waitedMs: number;
-  /** Whether it may have spent that time at a limit, or in an attempt. */
+  /** Whether the head may have spent part of `waitedMs` at a limit or in an earlier attempt, and so has not been ready for that long. */
   readonly mayBeReleased: boolean;
-  /** Whether any worker has the code version that it requires. */
+  /** Whether any worker has the code version that the lane requires. */
   readonly hasVersion: boolean;
-  /** Those with its task and queue; only one if it wants nothing. */
+  /** The workers with the lane's task and queue. For a lane without a worker selector only one is read, because any will do. */
   readonly workers: readonly {
     readonly id: number;
     readonly labels: Labels;
@@ -35,7 +35,13 @@ export interface LaneHead {
   }[];
 }
 
-/** Lanes without workers first, then the oldest. What is paused is left out. */
+/**
+ * The lanes with queued jobs that may be in trouble: they have no worker, a worker selector, or an old head. Lanes without workers come
+ * first, then the oldest. Paused lanes are left out, because their wait is intended.
+ *
+ * The ready index is sorted by priority first, so the head is the oldest of the first jobs of all priorities. Reading only the very first
+ * job would miss low-priority jobs that starve.
+ */
 export function laneHeads(db: Db, query: RiskQuery): Promise<readonly LaneHead[]> {
   return db.query(sql`
     with lane as materialized (
@@ -74,7 +80,7 @@ export function laneHeads(db: Db, query: RiskQuery): Promise<readonly LaneHead[]
      limit ${FOUND_MAX}`);
 }
 
-/** By lane, up to 1,000 each. */
+/** Counts the queued jobs of each of these lanes, up to 1,000. */
 export async function laneQueuedCounts(
   db: Db,
   ids: readonly number[],

@@ -1,4 +1,7 @@
-/** Checks the references in what a caller sends. A bad one would otherwise fail only for those who read it. */
+/**
+ * Checks the references to stored values in the payloads that a caller sends. Without this check, a bad reference would be accepted, and
+ * fail later for whoever reads the payload.
+ */
 import { hasOpaque, OPENED_BYTES_MAX, opaqueValuesIn, storedBytesOf } from "@baton/sdk/internal";
 
 import { AppError, valueNotFound } from "../../../base/errors.ts";

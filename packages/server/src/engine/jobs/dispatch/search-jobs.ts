@@ -1,7 +1,7 @@
 /**
- * Looks for jobs in the history, newest first, a stretch at a time. Finished jobs have no index but their ids, so a filter
- * that few of millions match would otherwise read for minutes and then fail. Here it answers with what it found, and with
- * how far it came.
+ * Scans the finished jobs for those that match a filter, newest first, one stretch (a range of ids) at a time. Most filters have no index
+ * there. If few of millions of jobs match, a single query would read for minutes and then time out. This search returns what it has found
+ * when its time is up, and the id at which the next page continues.
  */
 import { AppError } from "../../../base/errors.ts";
 import { jobIdTimeMs } from "../../../base/job-id.ts";
@@ -12,29 +12,29 @@ import {
   SEARCH_MS_MAX,
 } from "../../../base/limits.ts";
 
-/** Jobs from the id `downTo` on (absent: from the first) to below `before` (absent: to the latest). */
+/** A range of ids: at least `downTo` (absent: no lower bound), and less than `before` (absent: no upper bound). */
 export interface Stretch {
   readonly before: string | undefined;
   readonly downTo: string | undefined;
 }
 
 export interface JobSearch<Item> {
-  /** As many items are enough. */
+  /** The search ends when it has found this many items. */
   readonly limit: number;
   readonly before: string | undefined;
   /** No job that was created earlier matches. */
   readonly createdAfter: Date | undefined;
   /** Items of a stretch that match, newest first, at most `limit`. */
   readonly find: (stretch: Stretch, limit: number) => Promise<readonly Item[]>;
-  /** Id of the finished job so many places below `before`; undefined when there are fewer. */
+  /** The id of the `count`th finished job below `before`; undefined when there are fewer. */
   readonly idBelow: (before: string | undefined, count: number) => Promise<string | undefined>;
   /** After this time it answers with what it has found. @default SEARCH_MS_MAX */
   readonly searchMs?: number | undefined;
-  /** The same once it has found anything. @default searchMs */
+  /** The time limit that applies instead of `searchMs` once anything was found. @default searchMs */
   readonly foundMs?: number | undefined;
-  /** Jobs of the first stretch. @default SEARCH_JOBS_FIRST */
+  /** The number of jobs in the first stretch. @default SEARCH_JOBS_FIRST */
   readonly firstCount?: number | undefined;
-  /** Stretches grow only as far as they then take about this long. @default any time */
+  /** The time that one stretch should take. The sizes of stretches adapt to it. @default any time */
   readonly stretchMs?: number | undefined;
   /** Monotonic milliseconds; injected so that tests are exact. */
   readonly nowMs?: () => number;
@@ -46,7 +46,10 @@ export interface SearchPage<Item> {
   readonly stoppedAt: string | undefined;
 }
 
-/** Ids carry the clock of the server that made them, which may differ from the database's by so much. */
+/**
+ * The time in an id comes from a server's clock, and `created_at` from the database's. The search goes this far past `createdAfter`, so
+ * that a difference between the clocks hides no job.
+ */
 const CLOCK_DIFFERENCE_MS_MAX = 24 * 60 * 60 * 1_000;
 
 /** @throws AppError query_timed_out when not even the first stretch could be read in time */
@@ -69,6 +72,8 @@ export async function searchJobs<Item>(search: JobSearch<Item>): Promise<SearchP
       }
       before = downTo;
     } catch (error) {
+      // After a timeout, the stretches that were completed are still a useful page. Without any, the cursor would not advance, and a client
+      // that follows it would loop forever.
       const isProgress = before !== search.before;
       if (!isProgress || !(error instanceof AppError) || error.code !== "query_timed_out")
         throw error;

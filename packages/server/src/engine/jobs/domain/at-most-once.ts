@@ -1,9 +1,10 @@
 /**
- * Jobs with `idempotent: false`. An attempt that may have had its effect is their last, until an operator names the job.
+ * Jobs with `idempotent: false`. An attempt that may have had its effect is their last, until an operator redrives the job by its id.
  *
- * No `true` overrides a `false`, which can come from three places. The job keeps its own, and that of its task at the submit, so a
- * rollback does not take it away. The task's definition also covers older jobs. And a worker's declaration counts for the task until
- * the worker is gone, because a worker with other code can replace the definition.
+ * The declaration can come from three sources, and no `true` overrides a `false` from any of them:
+ * - The job's row, which has the job's own option and that of its task at the submit. So a rollback of the code does not remove it.
+ * - The task's definition, which also covers jobs that were submitted earlier.
+ * - A connected worker's declaration, because a worker with other code can replace the task's definition.
  */
 import { LOST_RESULTS } from "@baton/sdk/internal";
 
@@ -26,7 +27,7 @@ export function doubtOf(cause: JobError | undefined): JobError {
   return { ...cause, code: IN_DOUBT, message, isInDoubt: true };
 }
 
-/** The code alone does not say so: handlers choose their own codes. */
+/** Whether an error came from {@link doubtOf}. The code alone does not prove it, because a handler can throw an error with any code. */
 export function isDoubt(error: JobError | undefined): boolean {
   return error?.code === IN_DOUBT && error.isInDoubt === true;
 }

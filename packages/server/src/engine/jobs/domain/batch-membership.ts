@@ -4,15 +4,18 @@ export interface Membership {
   readonly id: string;
   /** Items in the batch. */
   readonly size: number;
-  /** Those of the job's permits that the batch holds for all its items. */
+  /** The permits that the batch has taken once for all its items, and not for each job. */
   readonly permits?: Readonly<Record<string, number>> | undefined;
-  /** It runs alone because its key has no value that the server can read. */
+  /** The job runs alone, because the server cannot read the value of its batch key. */
   readonly lacksKey?: true | undefined;
-  /** It follows another item in an ordered key. */
+  /** The job follows another item of the batch in an ordered key. */
   readonly followsItem?: true | undefined;
 }
 
-/** Uniform in [0, 1), and the same for all items: with a jitter of their own, they would return one by one. */
+/**
+ * The jitter of a retry: uniform in [0, 1), and the same for all items of a batch. If each item had its own, their retries would become
+ * due at different times, and the batch would fall apart.
+ */
 export function jitterOf({ id }: Membership): number {
   return Buffer.from(id, "base64url").readUInt32BE() / 2 ** 32;
 }

@@ -1,4 +1,7 @@
-/** Checks options against the bounds of their table. */
+/**
+ * Checks the options of jobs, runs and tasks against their rows in the SDK's option table (`option-table.ts`): ranges, lengths, and
+ * options that exclude each other. Functions return the first problem instead of throwing.
+ */
 import { RUN_OPTIONS, type Option, type OptionTable } from "@baton/sdk/internal";
 
 import { isJsonObject } from "../../../base/json/exact-json.ts";
@@ -13,7 +16,10 @@ import {
 } from "../../../base/names.ts";
 import { rangeText, type IntegerRange } from "../../../base/option-text.ts";
 
-/** A fixed range: how far ahead an instant lies is for the database's clock to say, not for this process's. */
+/**
+ * The latest instant that an option may name. It is fixed, because a bound relative to the present would depend on this process's clock,
+ * and only the database's clock decides about time.
+ */
 const INSTANT_MS_MAX = Date.UTC(2200, 0, 1);
 
 /** The first problem of the values that a table names, or undefined. The API that read them has checked their types. */
@@ -34,6 +40,7 @@ export function checkOptions(
   return undefined;
 }
 
+/** Checks one value together with the options beside it, which can exclude it or set its minimum. */
 function checkAmong(
   others: object,
   option: Option,
@@ -43,6 +50,8 @@ function checkAmong(
   const { excludes, toleratedMax, atLeast } = option;
   const rival = excludes?.find((name) => Reflect.get(others, name) !== undefined);
   if (rival !== undefined) return problemAt(field, `and ${rival} are mutually exclusive, got both`);
+  // Earlier releases accepted longer values for this option, so only the wider bound refuses. {@link untidyRunOptions} reports values
+  // between the two.
   if (toleratedMax !== undefined) return checkText(field, String(value), toleratedMax);
   const bound = atLeast && { min: Number(Reflect.get(others, atLeast)) };
   return checkOption(bound ? { ...option, ...bound } : option, field, value);

@@ -1,4 +1,7 @@
-/** Checks a job spec and fills in what its task's definition says. */
+/**
+ * Validates what callers send: job specs, task definitions, reasons and filters. It also picks the options that are stored with a job's
+ * row. Checks return the first problem instead of throwing.
+ */
 import {
   JOB_OPTIONS,
   optionsAt,
@@ -30,7 +33,7 @@ import type { JobSpec } from "./job-spec.ts";
 import type { JobFilter } from "./job-filter.ts";
 import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 
-/** What a job asks for beyond its task's definition; kept with its row, absent when it asks for nothing. */
+/** The column `options` of a job: the spec's options that have no column of their own, and the engine's own notes about the job. */
 export interface JobOptions extends Pick<
   JobSpec,
   keyof RowsWith<typeof JOB_OPTIONS, { isStored: true }>
@@ -38,21 +41,27 @@ export interface JobOptions extends Pick<
   readonly resultBytesMax?: number | undefined;
   readonly mapping?: JobSpec["mapping"];
   readonly nextStep?: JobSpec["nextStep"];
-  /** Of the span that submitted the job. */
+  /** The W3C trace context of the span that submitted the job. */
   readonly traceParent?: string | undefined;
   /** The `idempotencyKey` that its handler gets. Absent: its id. */
   readonly effectKey?: string | undefined;
-  /** Chunks may exist that its attempts must void. */
+  /** Earlier work may have written chunks to the job's streams. Its attempts must void them. */
   readonly hasStreams?: true | undefined;
-  /** Why a limit refuses the job of a run: it fails with this instead of starting. */
+  /**
+   * Set if a limit must read its key from an input that the server cannot read. An owner has no caller to refuse, so its job is inserted,
+   * and fails with this message instead of starting.
+   */
   readonly refusal?: string | undefined;
-  /** Earlier jobs with its debounce key. It stays scheduled until they have finished. */
+  /** Earlier jobs with the same debounce key. This job stays scheduled until they have finished. */
   readonly afterIds?: readonly string[] | undefined;
-  /** A later job has its debounce key, so it gets no further attempt. */
+  /** A later job has taken this job's debounce key, so this job gets no further attempt. */
   readonly isSuperseded?: boolean | undefined;
-  /** The largest batch that it may be in, since one has failed. */
+  /** Set after a batch with this job has failed: the size of the largest batch that the job may join. */
   readonly batchSizeMax?: number | undefined;
-  /** Of a job with a unique key whose submitter is restricted to these tasks. */
+  /**
+   * The tasks that the submitter was restricted to; only for a job with a unique key. A later submit of another task is refused instead
+   * of being answered with this job. See `withHolder` in submit/transactions/job-keys.ts.
+   */
   readonly callerTasks?: readonly string[] | undefined;
 }
 
@@ -66,7 +75,10 @@ const STORED_NAMES: ReadonlySet<string> = new Set([
 
 /** Where steps of workflows wait that need no code of users. Each server runs a worker for it. */
 export const SYSTEM_QUEUE = "system";
-/** Its jobs carry what Conductor's status listeners get. They cannot be submitted to the servers' queue, so that listeners can trust them. */
+/**
+ * The task whose jobs carry the messages for Conductor's status listeners. Callers cannot submit it to the system queue, or they could
+ * forge such messages.
+ */
 export const STATUS_TASK = "conductor-status";
 const RESERVED_TASK: SpecProblem = {
   field: "task",
@@ -83,7 +95,9 @@ export function checkSpec(spec: JobSpec): SpecProblem | undefined {
   );
 }
 
-/** The first problem of a run's options. A version that cannot exist is reported as not found. */
+/**
+ * The first problem of a run's options, or undefined. `version` is not checked, so that a version out of range is reported as not found.
+ */
 export function checkRunOptions(
   run: OptionValues<typeof RUN_OPTIONS> & Pick<JobSpec, "waitedMs">,
 ): SpecProblem | undefined {
@@ -120,7 +134,10 @@ export function checkReason(reason: string | undefined): SpecProblem | undefined
   return checkText("reason", reason, REASON_CHARACTERS_MAX);
 }
 
-/** The first problem of a filter, or undefined: what no job can have is more likely a mistake than a wish for none. */
+/**
+ * The first problem of a filter, or undefined. A value that no job can have, such as a malformed id, is refused: an empty result would
+ * hide the mistake.
+ */
 export function checkFilter(filter: JobFilter): SpecProblem | undefined {
   const { queue, task, tag, jobIds, idPrefix, errorCode } = filter;
   return (
@@ -154,7 +171,7 @@ function checkIdPrefix(prefix: string | undefined): SpecProblem | undefined {
   };
 }
 
-/** What of a spec goes beyond its task's definition, or undefined when nothing does. */
+/** The options of a spec that are stored in the job's row, or undefined when it has none. */
 export function jobOptions(spec: JobSpec): JobOptions | undefined {
   const traceParent = validTraceParent(spec.traceParent);
   let options: Record<string, unknown> | undefined =
@@ -166,7 +183,7 @@ export function jobOptions(spec: JobSpec): JobOptions | undefined {
   return options;
 }
 
-/** Failed attempts until a job is dead: its own wish, its task's, or the default. */
+/** The number of failed attempts after which a job is dead: from the job, else its task, else the spec's fallback, else the default. */
 export function maxAttemptsOf(spec: JobSpec, task: TaskDefinition): number {
   return spec.maxAttempts ?? task.maxAttempts ?? spec.fallback?.maxAttempts ?? MAX_ATTEMPTS_DEFAULT;
 }

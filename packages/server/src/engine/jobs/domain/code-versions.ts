@@ -5,9 +5,9 @@
 import { show, type SpecProblem } from "../../../base/names.ts";
 import type { Labels } from "./worker-selector.ts";
 
-/** Before the name of a workflow. */
+/** A label's name is this prefix and the name of a workflow. */
 export const CODE_LABEL_PREFIX = "baton.code:";
-/** Before a version, so that one like `>=2` is not read as a minimum. */
+/** A label's value is this prefix and the version. Without the prefix, a version named `>=2` would be read as a minimum. */
 export const CODE_VALUE_PREFIX = "=";
 
 export function checkCodeVersion(field: string, version: string): SpecProblem | undefined {

@@ -1,6 +1,7 @@
 /**
- * Filters take the fingerprint of an error group in place of an error code. A field of its own would be ignored by older
- * servers, which would then redrive more jobs than were meant; this way they match none.
+ * A filter selects an error group by having its fingerprint in the field `errorCode`. A separate field would be dangerous during an
+ * upgrade: an older server would ignore it, and redrive more jobs than were meant. As an error code, the fingerprint matches no job
+ * there.
  */
 
 export const FINGERPRINT_PREFIX = "err_";

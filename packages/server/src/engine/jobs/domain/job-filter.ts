@@ -30,6 +30,9 @@ export const Filter = Type.Object(
   },
 );
 export type JobFilter = View<typeof Filter> & {
-  /** Only for lists and counts. It hides no job that a bulk change could touch, so that changes what its user has seen. */
+  /**
+   * Hides the succeeded and cancelled jobs that run durable functions; only for lists and counts. No cancel or redrive can touch those
+   * jobs, so a bulk change with the same filter changes only jobs that its user has seen.
+   */
   readonly hideEndedFunctions?: boolean | undefined;
 };

@@ -8,7 +8,7 @@ import type { NextStep } from "./time-fit.ts";
 export type Debounce = NonNullable<JobSpec["debounce"]>;
 
 /**
- * What a caller asks for, after its door has translated names and before it is checked.
+ * What a caller asks for, after its endpoint has translated names and before it is checked.
  * Absent options come from the task's definition, then from the option table. All durations are milliseconds.
  */
 export interface JobSpec extends OptionValues<typeof JOB_OPTIONS> {
@@ -17,18 +17,21 @@ export interface JobSpec extends OptionValues<typeof JOB_OPTIONS> {
   readonly input: string;
   /** Time spent in an outbox, which is taken off the delay. */
   readonly waitedMs?: number | undefined;
-  /** Of a call's first job: whether its sender has no earlier job under way. @default true, but false from an outbox */
+  /**
+   * Whether the sender has no earlier job under way. Only a call's first job is asked; see submit/dispatch/require-order.ts.
+   * @default true, but false from an outbox
+   */
   readonly isInOrder?: boolean | undefined;
   readonly retry?: RetryPolicy | undefined;
-  /** What counts when neither the job nor its task says. It is not checked here. */
+  /** Options that apply when neither the job nor its task sets them. They are not validated. */
   readonly fallback?: Pick<JobSpec, "maxAttempts" | "retry"> | undefined;
-  /** Replaces the server's limit. Only owners set it, no API. */
+  /** Replaces the server's limit on the size of the result. Only owners set it, no API. */
   readonly resultBytesMax?: number | undefined;
-  /** Only functions set it, no API. */
+  /** The step that a function runs next, for workers with deadlines. Only functions set it, no API. */
   readonly nextStep?: NextStep | undefined;
-  /** Only events, ticks and their runs set it, no API. */
+  /** How a template made the input, so that it can be made again for other code. Only events, ticks and their runs set it, no API. */
   readonly mapping?: Mapping | undefined;
-  /** Of W3C Trace Context; ignored when it is none. */
+  /** The header `traceparent` of W3C Trace Context. An invalid value is ignored. */
   readonly traceParent?: string | undefined;
 }
 

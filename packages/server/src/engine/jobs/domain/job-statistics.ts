@@ -1,4 +1,4 @@
-/** Counts of jobs: by state, by error and over time. */
+/** The schemas of statistics that callers get: counts of jobs by state, groups of dead jobs with the same error, and time series. */
 import { Type } from "typebox";
 
 import { instant, optional, resource, type View } from "../../../base/schema.ts";

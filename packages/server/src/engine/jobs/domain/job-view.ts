@@ -87,7 +87,7 @@ export const Job = resource(
 );
 /** A job as callers see it. Its `input` is base64 where it has an `inputContentType`. */
 export interface JobView extends View<typeof Job> {
-  /** What it wants of workers, see wants.ts. Absent: nothing. */
+  /** The job's worker selector as text, see worker-selector.ts. Absent: any worker with its task and queue can run it. */
   readonly wants?: string | undefined;
 }
 

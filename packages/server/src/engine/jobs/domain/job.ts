@@ -1,7 +1,9 @@
 /**
- * States and outcomes of jobs, and the one table of transitions. The diagram in docs/concepts.md is generated from it. Tests
- * hold the rest to it: engine/jobs/store/job-state.test.ts the checks of the tables, test/engine/jobs.ci.test.ts each change that a random sequence of
- * commands makes to them, and engine/outcomes/domain/outcome.test.ts each decision about an attempt.
+ * States and outcomes of jobs, and the one table of transitions. The diagram in docs/job-reference.md is generated from that table. Three
+ * tests compare the rest of the server with it:
+ * - engine/jobs/store/job-state.test.ts: the constraints of the tables;
+ * - test/engine/jobs.ci.test.ts: each change that a random sequence of commands makes;
+ * - engine/outcomes/domain/outcome.test.ts: each decision about an attempt.
  */
 
 export const JOB_STATES = [
@@ -15,14 +17,14 @@ export const JOB_STATES = [
 ] as const;
 export type JobState = (typeof JOB_STATES)[number];
 
-/** States of jobs that are not over: their rows stand in `baton.job`. */
+/** States of jobs that are not over: their rows are in `baton.job`. */
 export const LIVE_STATES = [
   "waiting",
   "scheduled",
   "queued",
   "running",
 ] as const satisfies readonly JobState[];
-/** States that a job never leaves by itself: their rows stand in `baton.job_finished`. */
+/** States that a job never leaves by itself: their rows are in `baton.job_finished`. */
 export const FINAL_STATES = [
   "succeeded",
   "dead",
@@ -64,7 +66,7 @@ export interface JobError {
   readonly code: string;
   readonly message: string;
   readonly stack?: string | undefined;
-  /** It is fatal, but its attempt may have had an effect. */
+  /** The error allows no retry, but the attempt may have had its effect. */
   readonly isInDoubt?: boolean | undefined;
 }
 
@@ -74,12 +76,15 @@ export type Owner =
       readonly kind: "run";
       readonly id: string;
       readonly step: number;
-      /** Of a step that forks. */
+      /** The index of the branch, if the step forks. */
       readonly branch: number | undefined;
     }
   | { readonly kind: "schedule"; readonly id: string };
 
-/** The fence: a write about a running job is valid only for this pair. */
+/**
+ * The fence: a write about a running job names the job and the attempt, and changes nothing unless that attempt still runs. So a worker
+ * that has lost the job cannot overwrite the work of a later attempt.
+ */
 export interface AttemptRef {
   readonly jobId: string;
   readonly attempt: number;
@@ -97,7 +102,7 @@ export interface NewLogLine extends Readonly<Record<"jobId" | "level" | "message
   readonly fields: string | undefined;
 }
 
-/** Before the name of a durable function, it is the task of the jobs that run it. */
+/** The jobs that run a durable function have a task that is this prefix and the function's name. */
 export const FUNCTION_TASK_PREFIX = "function:";
 
 /** The error of a redriven job, and the reason for the pause of a retried run, while its tick waits. */
@@ -106,5 +111,5 @@ export const TICK_AWAITED = {
   message: "It waits for the running tick of its schedule, whose ticks must not overlap.",
 } as const;
 
-/** The schedule wakes such a job or run. It looks by itself only in case the schedule was deleted. */
+/** How often a job or run that waits for a tick checks by itself. Normally the schedule wakes it, but a deleted schedule cannot. */
 export const TICK_AWAITED_POLL_MS = 30_000;

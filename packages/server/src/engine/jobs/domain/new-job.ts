@@ -1,4 +1,7 @@
-/** What follows from a job's spec alone, before anything is looked up or written. */
+/**
+ * What follows from a job's spec and its task's definition, without I/O: the job's queue, the optional columns of its row, its keys, and
+ * the fingerprint that recognises a repeated submit.
+ */
 import { hasOpaque } from "@baton/sdk/internal";
 
 import { fingerprintsOf, type Fingerprints } from "../../../base/json/fingerprints.ts";
@@ -17,16 +20,17 @@ export const DEFAULT_QUEUE = "default";
 export { SYSTEM_QUEUE };
 /** Jobs of that queue that a server runs itself: events that workflows publish. */
 export const EVENT_TASK = "conductor-event";
-/** The built-in tasks of that worker. */
+/** The built-in tasks that the servers' own workers run in the system queue. */
 export const SYSTEM_TASKS: ReadonlySet<string> = new Set(["script", "jq", "http"]);
 
-/** Where a job goes: where it says, else where its task says. */
+/** A job's queue: that of its spec, else that of its task, else the default. */
 export function queueOf(spec: Pick<JobSpec, "queue">, task: TaskDefinition | undefined): string {
+  // `checkSpec` refuses a status job that names the system queue. It must not get there through its task's queue either.
   const isReserved = task?.name === STATUS_TASK && task.queue === SYSTEM_QUEUE;
   return spec.queue ?? (isReserved ? undefined : task?.queue) ?? DEFAULT_QUEUE;
 }
 
-/** What few jobs have. */
+/** The optional properties of a new job. A job without any takes the shortest insert. */
 export interface NewJobExtra {
   readonly delayMs?: number | undefined;
   readonly runAt?: Date | undefined;
@@ -36,20 +40,22 @@ export interface NewJobExtra {
   readonly uniqueKey?: string | undefined;
   readonly tags?: readonly string[] | undefined;
   readonly options?: JobOptions | undefined;
-  /** Of a job that had finished under the same id. */
+  /** The attempts of a finished job with the same id, which this one continues. */
   readonly attemptsBefore?: number | undefined;
   readonly owner?: Owner | undefined;
-  /** What it takes while it runs. Its lane is a limited one. */
+  /** The permits that the job takes while it runs, by limit key. Such a job is in a limited lane. */
   readonly permits?: Permits | undefined;
-  /** Its part of a line that keys share. */
+  /** The job's fair share, if the keys of a limit share a queue by weight. */
   readonly share?: FairShare | undefined;
-  /** Limits that do not let it wait. */
+  /** The job's limits whose `whenFull` refuses, drops or replaces jobs instead of letting them wait. */
   readonly caps?: readonly Cap[] | undefined;
-  /** Those of its keys in which it takes a turn. */
+  /** The ordered limit keys in which the job takes a ticket. */
   readonly orderedKeys?: readonly string[] | undefined;
+  /** All its ordered limits count batches, so consecutive jobs of one key can run in one batch. */
   readonly batchesTurns?: boolean;
+  /** One of its ordered keys is a list, which is probably a mistake. It is reported as the risk `order_list_key`. */
   readonly hasListKey?: boolean;
-  /** It is inserted as waiting for this, unless it is delayed. */
+  /** The job is inserted in the state `waiting`, with this value of `waits_for`, unless it is delayed. */
   readonly waitsFor?: string | undefined;
 }
 
@@ -66,7 +72,11 @@ export function debounceKeyOf({
   return debounce && `${task}\n${debounce.key}`;
 }
 
-/** The jobs or runs of a call with their places in it; those between them could not be read. */
+/**
+ * Pairs each spec with its index in the caller's request, so that errors name the right item.
+ *
+ * @param unread items of the request that could not be parsed, and so are missing from `specs`
+ */
 export function numberedSpecs<Spec>(
   specs: readonly Spec[],
   unread: readonly { readonly index: number }[],
@@ -80,7 +90,11 @@ export function numberedSpecs<Spec>(
   });
 }
 
-/** A key that an earlier job or run of the same call has, if there is one. @param keys of those before, by field and key */
+/**
+ * Returns a problem if an earlier job or run of the same call has one of this spec's keys.
+ *
+ * @param keys the index of each key so far, by field and key. This spec's keys are added
+ */
 export function repeatedKey(
   keys: Map<string, number>,
   spec: Partial<Pick<JobSpec, "task" | "idempotencyKey" | "uniqueKey" | "debounce">>,
@@ -106,7 +120,7 @@ export function repeatedKey(
   return twin;
 }
 
-/** The part of a delay that has not passed in an outbox. */
+/** The delay that remains after the time that the job has already spent in an outbox. */
 export function delayLeftMs({
   delayMs = 0,
   waitedMs = 0,
@@ -114,7 +128,7 @@ export function delayLeftMs({
   return Math.max(0, delayMs - waitedMs);
 }
 
-/** What a job has beyond the plain, with its task's definition filled in; undefined when it has nothing. */
+/** The optional properties of a new job, with its task's defaults filled in; undefined when it has none. */
 export function newJobExtra(
   spec: JobSpec,
   task: TaskDefinition,
@@ -124,16 +138,19 @@ export function newJobExtra(
   const { runAt, inputContentType, uniqueKey } = spec;
   const delayMs =
     delayLeftMs({ delayMs: spec.debounce?.delayMs ?? spec.delayMs, waitedMs: spec.waitedMs }) ||
-    // A debounced job is always scheduled first: it may have to wait for the one before it.
+    // A debounced job keeps a delay of at least 1 ms. It may have to wait for the job before it, and only scheduled jobs are checked for
+    // that.
     (spec.debounce && 1);
   const queueTimeoutMs = (spec.queueTimeoutMs ?? task.queueTimeoutMs) || undefined;
   const deadlineMs = (spec.deadlineMs ?? task.deadlineMs) || undefined;
   const tags = spec.tags?.length ? spec.tags : undefined;
-  // The statement that ends a job at its queue timeout sees only the job's row.
+  // The task's retry policy is normally not copied to the job. But the statement that ends a job at its queue timeout sees only the job's
+  // row, so `isTimeoutFatal` must be there. A fallback policy is stored too, because no task has it.
   const needsPolicy = queueTimeoutMs !== undefined && task.retry?.isTimeoutFatal === true;
   const retry =
     needsPolicy || task.retry === undefined ? (task.retry ?? spec.fallback?.retry) : undefined;
   const own = jobOptions(retry === undefined ? spec : { ...spec, retry: spec.retry ?? retry });
+  // The job keeps its task's `idempotent: false`, so that it is not repeated after a rollback to code without the declaration.
   const options = isAtMostOnce(task) ? { ...own, idempotent: false } : own;
   const isPlain =
     (delayMs ?? runAt ?? queueTimeoutMs ?? deadlineMs ?? inputContentType) === undefined &&
@@ -145,6 +162,7 @@ export function newJobExtra(
     queueTimeoutMs,
     deadlineMs,
     inputContentType,
+    // One unique index covers all namespaces, so the stored key starts with the namespace.
     uniqueKey: uniqueKey === undefined ? undefined : `${namespaceId}:${uniqueKey}`,
     tags,
     options,
@@ -157,13 +175,16 @@ export function newJobExtra(
   };
 }
 
-/** Tells whether two jobs with one idempotency key ask for the same. */
+/**
+ * Hashes a spec, to tell whether two submits with one idempotency key ask for the same job. What can differ between two sends of one
+ * request is left out, such as the trace or the time in an outbox. Otherwise a retry would get `idempotency_conflict`.
+ */
 export function fingerprintOf(spec: JobSpec): Fingerprints {
   const { idempotencyKey: _key, traceParent: _trace, waitedMs: _waited, retry, ...rest } = spec;
-  // It only says that Python will read the result.
+  // The Python SDK adds this tag to say how it will read the result. It does not make the job a different one.
   const tags = spec.tags?.filter((tag) => tag !== "batonq:exact");
   const around = (input = spec.input): unknown => {
-    // What is left away means the same as its default.
+    // An omitted queue or priority hashes like its default.
     const filled = {
       ...rest,
       isInOrder: undefined,

@@ -1,29 +1,32 @@
 /** Whether a job fits into the time of a worker with a deadline. `lease/store/time-fit.ts` has the same rule for leases. */
 
-/** The step before which a worker has handed a function over, for lack of time. */
+/** The next step of a function that a worker has handed over, because the step would not end before the worker's deadline. */
 export interface NextStep {
   readonly name: string;
   /** 0: none. */
   readonly timeoutMs: number;
-  /** Of that worker. Other code may have another timeout. */
+  /** The code version of that worker. Other code may give the step another timeout. */
   readonly codeVersion: string;
 }
 
-/** What a function needs beyond its next step. Without it, a worker would get back the function that it has just handed over. */
+/**
+ * The time for replaying a function, added to its next step's timeout. Without it, a worker would get back the function that it has just
+ * handed over.
+ */
 export const REPLAY_MS = 250;
 
-/** Of the workers of a lane, if none without a deadline takes jobs. */
+/** The time that the workers of a lane have. It applies only if all workers that take the lane's jobs have deadlines. */
 export interface WorkerTimes {
-  /** The most that one had in the last day. */
+  /** The longest lifetime of any of these workers in the last day. */
   readonly longestMs: number;
-  /** The most that one has now. Absent: none is connected. */
+  /** The longest time that a connected worker has left. Absent: none is connected. */
   readonly leftMs: number | undefined;
 }
 
 export interface TimeNeed {
   /** 0: none. */
   readonly timeoutMs: number;
-  /** Of a function. */
+  /** The name of the next step, if the job runs a function. */
   readonly step?: string | undefined;
 }
 

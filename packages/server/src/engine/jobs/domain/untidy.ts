@@ -2,7 +2,7 @@
 import { AppError } from "../../../base/errors.ts";
 import type { SpecProblem } from "../../../base/names.ts";
 
-/** Of different warnings in the life of a server. */
+/** The most distinct warnings that a server logs in its life. It bounds the set that remembers them. */
 const WARNINGS_MAX = 1_000;
 
 export class Untidy {

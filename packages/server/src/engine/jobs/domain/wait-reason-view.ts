@@ -24,7 +24,7 @@ export const WAIT_REASON_KINDS = [
   "batch_filling",
   "turn_awaited",
   "key_blocked",
-  // Of runs.
+  // The remaining kinds apply to runs.
   "run_paused",
   "workflow_paused",
   "schedule_paused",

@@ -1,6 +1,6 @@
 /**
- * Which workers may run a job, by their labels and slots. What jobs want is part of their lane: so it is decided once for each
- * group of workers and each lane, and never for a job.
+ * The worker selector: which workers may run a job, by their labels and slots. Its text is part of the job's lane (the column `wants`).
+ * So it is matched once for each lane and group of workers, and never for each job.
  */
 import { compareVersions } from "../../../base/compare-versions.ts";
 
@@ -16,21 +16,24 @@ export interface WorkerSelector {
   readonly slots?: number | undefined;
 }
 
-/** What most jobs want: nothing. */
+/** The empty selector, which most jobs have: any worker with the task and queue can run the job. */
 export const ANYWHERE = "";
 /** The server gives this label to workers that can read opaque values, and does not show it. */
 export const VALUES_LABEL = "baton.values";
-/** Another hidden one: the hash of a worker's input templates. A job requires that it is none of those that have not fitted. */
+/**
+ * A hidden label: the hash of a worker's input templates. It is matched the other way round: a job lists the hashes that have not fitted
+ * its input, and any other worker may run it.
+ */
 export const TEMPLATES_LABEL = "baton.templates";
-/** Another hidden one: the hash of a worker's input schemas. A job that another version has refused requires one that accepts it. */
+/** A hidden label: the hash of a worker's input schemas. A job whose input one version has refused requires a version that accepts it. */
 export const SCHEMAS_LABEL = "baton.schemas";
-/** Another hidden one: while this worker's input schema is in force, a call may also have an input that another running version accepts. */
+/** A hidden label: while this worker's input schema is in force, a call may also have an input that another running version accepts. */
 export const OLDER_INPUTS_LABEL = "baton.older-inputs";
 export const HIDDEN_LABELS = [VALUES_LABEL, TEMPLATES_LABEL, SCHEMAS_LABEL, OLDER_INPUTS_LABEL];
 const LEAST = ">=";
 
 /**
- * The same text for the same wishes; a job's own replace those of its task.
+ * The canonical text of a selector, so that equal selectors share a lane. Each field of the job replaces that of its task.
  *
  * {@link SCHEMAS_LABEL} is stored as the member `schemas`, which a server of release 0.4 ignores. Such a server gives that label to no
  * worker, so after a rollback, a job that listed the label under `requires` would wait for ever.
@@ -57,18 +60,18 @@ function sorted(name: string, labels: Labels = {}): Readonly<Record<string, obje
 
 /** Reads what {@link selectorText} wrote. */
 export function readSelector(text: string): WorkerSelector {
-  const { schemas, ...wants } = parseWants(text);
-  if (schemas === undefined) return wants;
-  return { ...wants, requires: { ...wants.requires, [SCHEMAS_LABEL]: schemas } };
+  const { schemas, ...selector } = parseSelector(text);
+  if (schemas === undefined) return selector;
+  return { ...selector, requires: { ...selector.requires, [SCHEMAS_LABEL]: schemas } };
 }
 
 /** As {@link readSelector}, without the version that Baton has chosen for the job's input. */
 export function selectorBesideVersion(text: string): WorkerSelector {
-  const { schemas: _version, ...wants } = parseWants(text);
-  return wants;
+  const { schemas: _version, ...selector } = parseSelector(text);
+  return selector;
 }
 
-function parseWants(text: string): WorkerSelector & { readonly schemas?: string | undefined } {
+function parseSelector(text: string): WorkerSelector & { readonly schemas?: string | undefined } {
   if (text === ANYWHERE) return {};
   const wanted: unknown = JSON.parse(text);
   if (typeof wanted !== "object" || wanted === null) return {};
@@ -98,7 +101,7 @@ export function hasLabels(worker: Labels, wanted: Labels = {}): boolean {
   });
 }
 
-/** For people. Example: `gpu=true, version>=2.1` */
+/** Labels as text for messages. Example: `gpu=true, version>=2.1` */
 export function labelsText(labels: Labels): string {
   return Object.entries(labels)
     .map(([name, value]) => (value.startsWith(LEAST) ? `${name}${value}` : `${name}=${value}`))

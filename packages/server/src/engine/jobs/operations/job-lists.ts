@@ -1,4 +1,7 @@
-/** Operations that show the jobs of a filter. */
+/**
+ * Operations that list, count and watch the jobs of a filter. The finished jobs can be millions and have few indexes, so every read of
+ * them is bounded, and says when its answer is partial.
+ */
 import { encodeCursor } from "../../../base/cursor.ts";
 import { jobIdTimeMs } from "../../../base/job-id.ts";
 import { COUNT_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
@@ -25,13 +28,16 @@ import { finishedJobBelow, historyOf, isRareTag, jobCounts, jobList } from "../s
 import type { EngineContext } from "../../context.ts";
 import { JOB_PAYLOADS, OF_FILTER, withinTasks, withoutRunPayloads } from "./job-policy.ts";
 
-/** Rows of each table that a count for programs looks at: up to seconds of PostgreSQL's time. */
+/** Rows of each table that an exact count looks at. That can take seconds of PostgreSQL's time. */
 const EXACT_COUNT_MAX = 1_000_000;
 
-/** With fewer finished jobs, those of a tag are looked up and sorted; with more, the latest of all are searched. */
+/**
+ * If fewer finished jobs than this have a tag, a list reads all of them by the tag's index, and sorts them. If more have it, scanning
+ * from the newest job fills a page sooner.
+ */
 const TAGGED_JOBS_MAX = 20_000;
 
-/** Finished jobs that a count for screens looks at: a tenth of a second. */
+/** Finished jobs that a quick count looks at. That takes about a tenth of a second. */
 const QUICK_COUNT_JOBS = 100_000;
 
 export interface JobListOptions extends PageOptions {
@@ -62,7 +68,8 @@ export const JOB_LISTS = {
       const { filter = {}, limit = LIST_LIMIT_DEFAULT, shared } = options;
       checkLimit(limit, LIST_LIMIT_MAX);
       refuse(checkFilter(filter));
-      // Holds name other jobs, so callers of different tasks must not share a page.
+      // The caller's tasks are part of the cache key. Wait reasons name other jobs, so a shared page could show a restricted caller the
+      // jobs of tasks that it may not see.
       const tasks = context.caller.tasks && [...context.caller.tasks];
       const effective = [context.namespaceId, tasks, withoutInstants(filter)];
       return context.sharedJobs.read(effective, shared, () =>
@@ -120,14 +127,15 @@ async function jobPage(
   limit: number,
   { cursor, includePayloads = false, searchMs }: JobListOptions,
 ): Promise<Page<JobView>> {
-  const { reads, namespaceId, holds } = context;
-  // The next page may come from an older server, which lacks that condition.
+  const { reads, namespaceId, holds: waitReasons } = context;
+  // A cursor is valid only for the filter that it was made for. The next page may come from an older server that does not know
+  // `hideEndedFunctions`, and would refuse a cursor that includes it.
   const { hideEndedFunctions: _hide, ...released } = filter;
   const list = ["jobs", withoutInstants(released)];
   const { tag } = filter;
   const isLookedUp =
     tag !== undefined &&
-    wantsHistory(filter) &&
+    scansHistory(filter) &&
     (await read(reads, () => isRareTag(reads, tag, TAGGED_JOBS_MAX)));
   const { items, stoppedAt } = await searchJobs({
     limit: limit + 1,
@@ -145,8 +153,9 @@ async function jobPage(
           isTagRare: isLookedUp,
         }),
       ),
+    // Without a lower bound, the search is a single query. That suffices if the filter needs no scan of the finished jobs.
     idBelow: async (before, count) =>
-      wantsHistory(filter) && !isLookedUp
+      scansHistory(filter) && !isLookedUp
         ? read(reads, () =>
             finishedJobBelow(reads, namespaceId, before, count, historyOf(filter.states)),
           )
@@ -160,7 +169,7 @@ async function jobPage(
           nextCursor: encodeCursor(list, stoppedAt),
           searchedBackTo: new Date(jobIdTimeMs(stoppedAt)),
         };
-  return { ...found, items: await holds.explain(context, found.items) };
+  return { ...found, items: await waitReasons.explain(context, found.items) };
 }
 
 function countExactly(
@@ -170,9 +179,12 @@ function countExactly(
   return read(reads, () => jobCount(reads, namespaceId, filter, { most: EXACT_COUNT_MAX }));
 }
 
-/** Exact, except in a long history. */
+/**
+ * Counts within the bounds for screens. `isPartial` says if a bound was reached, or if there are older finished jobs that were not looked
+ * at.
+ */
 export async function countQuickly(context: EngineContext, filter: JobFilter): Promise<JobCounts> {
-  if (!wantsHistory(filter)) return countExactly(context, filter);
+  if (!scansHistory(filter)) return countExactly(context, filter);
   const { reads, namespaceId } = context;
   const [found, older] = await Promise.all([
     read(reads, () =>
@@ -184,7 +196,7 @@ export async function countQuickly(context: EngineContext, filter: JobFilter): P
 }
 
 /** Whether a filter makes PostgreSQL look through the history. */
-function wantsHistory({ states = [], jobIds, idPrefix }: JobFilter): boolean {
+function scansHistory({ states = [], jobIds, idPrefix }: JobFilter): boolean {
   return (
     jobIds === undefined && idPrefix === undefined && (states.length === 0 || states.some(isFinal))
   );

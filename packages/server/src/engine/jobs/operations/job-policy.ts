@@ -1,4 +1,7 @@
-/** The policies that operations on jobs share. */
+/**
+ * The access policies that operations on jobs share: which jobs a caller that is restricted to tasks may use, and which fields a caller
+ * without `payloads:read` or `runs:read` does not get. app/pipeline.ts applies them.
+ */
 import { cutText } from "../../../base/cut-text.ts";
 import { AppError, jobNotFound } from "../../../base/errors.ts";
 import { isUuid } from "../../../base/job-id.ts";
@@ -37,7 +40,7 @@ export const JOB_PAYLOADS: Payloads<JobView> = {
   error: withoutOutput,
 };
 
-/** The jobs of a function repeat the input and output of its run. */
+/** Whether a job runs a durable function. Its input and result repeat those of the run, so a caller needs `runs:read` to see them. */
 export function isOfFunction({ task, runId }: JobView): boolean {
   return runId !== undefined && task.startsWith(FUNCTION_TASK_PREFIX);
 }
@@ -47,8 +50,9 @@ export function withoutRunPayloads(job: JobView): JobView {
 }
 
 /**
- * A polling worker's output of a failed or postponed attempt is stored as a JSON object in the error's stack. Workers need that
- * of a postponed one to continue it.
+ * Removes a payload from an error, for callers who may not read payloads. When a polling worker fails or postpones an attempt, its output
+ * is stored as a JSON object in the error's `stack`. Workers still get the output of a postponed attempt (`IN_PROGRESS`), because they
+ * continue from it.
  */
 export function withoutOutput(error: JobError, caller: Caller): JobError {
   const isNeeded = error.code === "IN_PROGRESS" && isPermitted(caller, "workers:connect");
@@ -57,11 +61,15 @@ export function withoutOutput(error: JobError, caller: Caller): JobError {
     : error;
 }
 
-/** Jobs that servers run themselves start workflows, complete their tasks and run scripts, with the permissions of the server. */
+/**
+ * The extra permissions for submitting jobs that servers run themselves. Such jobs start workflows, complete their tasks and run scripts
+ * with the server's permissions. Without this check, `jobs:submit` alone would allow all that.
+ */
 export async function systemJobNeeds(
   { lanes, namespaceId }: EngineContext,
   jobs: readonly Pick<JobSpec, "task" | "queue">[],
 ): Promise<readonly Permission[]> {
+  // A job that names no queue goes to its task's queue, which may be the system queue. So those tasks are loaded first.
   const tasks = new Set(jobs.flatMap(({ task, queue }) => (queue === undefined ? task : [])));
   await lanes.requireTasks(
     namespaceId,
@@ -78,6 +86,11 @@ export function withinTasks(filter: JobFilter, tasks: AllowedTasks): JobFilter {
   return { ...filter, task: tasks.require(filter.task) };
 }
 
+/**
+ * Refuses a job of another task as if it did not exist, so that a restricted caller cannot probe for ids.
+ *
+ * @throws AppError job_not_found
+ */
 export async function requireOwnJob(
   context: EngineContext,
   jobId: string,

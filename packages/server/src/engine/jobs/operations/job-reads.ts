@@ -1,4 +1,4 @@
-/** Operations that show single jobs. */
+/** Operations that show one job: its row, its spec, its attempts, its log, and its changes. job-policy.ts has their access rules. */
 import { jobNotFound } from "../../../base/errors.ts";
 import {
   ATTEMPT_LIST_MAX,
@@ -38,15 +38,15 @@ export const JOB_READS = {
     payloads: JOB_PAYLOADS,
     withoutRuns: withoutRunPayloads,
     run: async (context: EngineContext, jobId: string): Promise<JobView> => {
-      const { db, holds } = context;
-      const job = await holds.explainOne(context, await requireJob(context, jobId));
+      const { db, holds: waitReasons } = context;
+      const job = await waitReasons.explainOne(context, await requireJob(context, jobId));
       const { runId } = job;
       if (runId === undefined) return job;
       const step = await withRetry(db, () => jobStep(db, jobId, runId));
       return { ...job, step: step && { name: step.name, branch: step.branch ?? undefined } };
     },
   }),
-  /** What submits a job once more: all that was asked for but its start time and its idempotency key. */
+  /** The spec with which the job can be submitted again: all that was asked for, except its start time and its idempotency key. */
   jobSpecGet: operation({
     ...OF_JOB,
     permission: "payloads:read",
@@ -71,6 +71,7 @@ export const JOB_READS = {
       const attempts = await withRetry(db, () =>
         attemptList(db, namespaceId, jobId, ATTEMPT_LIST_MAX),
       );
+      // An empty list can also mean that the job does not exist, which must be `job_not_found`.
       if (attempts.length === 0) await requireJob(context, jobId);
       return attempts;
     },
@@ -91,6 +92,7 @@ export const JOB_READS = {
       const lines = await read(reads, () =>
         logList(db, namespaceId, { jobId, attempt, afterNumber, limit: limit + 1 }),
       );
+      // As above: tells a job without log lines from one that does not exist.
       if (lines.length === 0) await requireJob(context, jobId);
       return page(list, lines, limit, (line) => String(line.number));
     },

@@ -6,7 +6,10 @@ import { errorMember } from "./error-fingerprint.ts";
 
 export const TICK_POLL: Statement = sql`${TICK_AWAITED_POLL_MS}::integer * interval '1 ms'`;
 
-/** Of a job or run. A server of release 0.4 ends the running tick without starting this one, so the wait also ends when no tick runs. */
+/**
+ * The condition that a redriven job or run still waits for a running tick. It also checks that a tick runs, because a server of release
+ * 0.4 ends the running tick without waking the waiting one.
+ */
 export function awaitsTick(id: Statement): Statement {
   return sql`exists (select from baton.schedule_redrive as redrive join baton.schedule_due as due using (schedule_id)
                       where redrive.job_id = ${id} and due.activity -> 'running' is not null)`;
@@ -28,7 +31,7 @@ export async function jobEndTickWait(tx: Db, jobId: string): Promise<void> {
      where id = ${jobId} and state = 'scheduled' and ${errorMember(sql`error`, "code")} = ${TICK_AWAITED.code}`);
 }
 
-/** Those of these jobs that have a turn in an order. */
+/** Returns those of these jobs that have a ticket in an ordered key. */
 export async function jobsWithTicket(tx: Db, jobIds: readonly string[]): Promise<Set<string>> {
   const rows = await tx.query<{ readonly id: string }>(sql`
     select job_id as id from baton.job_turn where job_id = any(${uuidArray(jobIds)}::uuid[])`);

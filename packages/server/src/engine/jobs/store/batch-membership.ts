@@ -17,7 +17,7 @@ export function leasedIn(text: Statement): Statement {
   return sql`'[' || (job.attempt + 1) || ',' || ${text}`;
 }
 
-/** Of a row that was just leased. It is the only text before the other fields, so no JSON is parsed. */
+/** The batch's id in a row that was just leased. The id is the first quoted string of the column, so no JSON needs parsing. */
 export const leasedBatchId: Statement = sql`split_part(job.batch, '"', 2)`;
 
 /** The `Membership` of a running row, or null. */
@@ -25,5 +25,5 @@ export const runningBatch: Statement = sql`(
   case when (job.batch::jsonb->>0)::integer = job.attempt
        then jsonb_build_object('id', job.batch::jsonb->1, 'size', job.batch::jsonb->2) || coalesce(job.batch::jsonb->3, '{}') end)`;
 
-/** The calls of handlers among such rows: a batch is one. */
+/** An aggregate that counts the handler calls among running rows. A whole batch counts as one. */
 export const handlerCount: Statement = sql`(count(*) - count(${runningBatch}) + count(distinct ${runningBatch}->>'id'))`;

@@ -1,4 +1,10 @@
-/** Expressions that tell which jobs have the same error. Conditions are on a row called `job`. */
+/**
+ * SQL expressions that sort dead jobs into error groups. Jobs are in one group if they have the same fingerprint: the same task, error
+ * code and message, apart from words such as ids. A dead job is in no group if its run was repaired since, or if it only repeats the
+ * failure of another job. Otherwise one failure would be listed twice, or stay listed after its repair.
+ *
+ * Conditions are on a row called `job`.
+ */
 import { RUN_REPAIRS, STEP_REPAIRS } from "@baton/sdk/internal";
 
 import { STEP_NUMBERS } from "../../../base/limits.ts";
@@ -25,7 +31,10 @@ const VARIABLE = "[a-zA-Z_.+-]*[0-9@][a-zA-Z0-9_.@+-]*";
 const STATUS =
   "(?i)(?:^|(?:http|smtp|status|code|error|responded with|answered)[^a-z0-9]{1,3})([1-5][0-9][0-9])(?![0-9a-z])";
 
-/** The same for errors of one task and code whose messages differ only in their variable words. Marks of known errors depend on it. */
+/**
+ * The fingerprint of an error: the same for errors of one task and code whose messages differ only in their variable words. Known errors
+ * are stored by this value, so changing the formula would unmark all of them.
+ */
 export function fingerprintOf(task: Statement, code: Statement, message: Statement): Statement {
   const normalised = sql`left(regexp_replace(${message} collate "C", ${VARIABLE}, '#', 'g'), 300)`;
   const status = sql`substring(${message} collate "C" from ${STATUS}::text)`;
@@ -34,7 +43,7 @@ export function fingerprintOf(task: Statement, code: Statement, message: Stateme
   return sql`${FINGERPRINT_PREFIX}::text || left(encode(sha256(convert_to(${text}, 'UTF8')), 'hex'), 16)`;
 }
 
-/** False for a step whose run was told to repeat or skip it after it had died. */
+/** False for a dead step whose run an operator has told to repeat or skip it since it died. */
 export const isUnrepaired = sql`(job.run_id is null or not exists (
   select from baton.run_command as command
    where command.run_id = job.run_id and command.at >= job.finished_at
@@ -49,12 +58,16 @@ export const FUNCTION_LANES = sql`(select id from baton.lane where starts_with(t
 /** The name of the step whose error has failed a function, as JSON text. See `(failure)` in docs/protocol.md. */
 const FIRST_CAUSE = String.raw`"causes": *\[("(?:[^"\\]|\\.)*")`;
 
+/** The `from` clause that finds the latest record with this name in the history of the job's run. */
 function latestRecord(name: Statement): Statement {
   return sql`from baton.function_record where run_id = job.run_id and strpos(head, '"name":' || ${name}) > 0
               order by revision desc, number desc limit 1`;
 }
 
-/** Whether the job of a record is dead, or one in its child run or below. A child can also fail without one, as by a timeout. */
+/**
+ * Whether the work of a function's record has a dead job: the record's own job, or one in its child run or a descendant. A child can also
+ * fail without a dead job, for example by a timeout.
+ */
 const hasDeadWork = sql`exists (
   with recursive work(id) as (
     select substring(head from '"workId":"([0-9a-f-]{36})"')::uuid
@@ -66,7 +79,10 @@ const hasDeadWork = sql`exists (
    where exists (select from baton.job_dead as dead where dead.id = work.id offset 0)
       or exists (select from baton.job_dead as dead where dead.run_id = work.id offset 0))`;
 
-/** The job of a function that has only passed on a rejection, or the death of another job, which counts by itself. */
+/**
+ * True for the dead job of a function that has only passed on another failure: a rejected approval, or a dead job, which is in a group
+ * itself. A failed compensation is a failure of its own.
+ */
 const isConsequence = sql`case
   when job.run_id is not null and job.lane_id in ${FUNCTION_LANES} and ${errorMember(sql`job.error`, "code")} <> 'compensation_failed'
   then (select strpos(head, '"state":"failed"') > 0 and (strpos(head, '"decision":') > 0 or ${hasDeadWork})
@@ -82,7 +98,10 @@ export function isInErrorGroup(fingerprint: string): Statement {
   return sql`case when job.state = 'dead' then ${own} = ${fingerprint} and ${isGrouped} end`;
 }
 
-/** The condition that an error has one of these codes. By its text: `->>` fails for JSON that contains a NUL anywhere. */
+/**
+ * The condition that an error has one of these codes. It matches the text, because `->>` fails for JSON that contains a NUL anywhere, and
+ * one such error would fail the whole statement.
+ */
 export function hasCode(error: Statement, ...codes: readonly string[]): Statement {
   return sql`coalesce(${error}::text ~ ${`"code":"(${codes.join("|")})"`}, false)`;
 }

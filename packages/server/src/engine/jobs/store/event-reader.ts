@@ -1,11 +1,18 @@
-/** Statements of those who read all events, each with a cursor that outlives its server. */
+/**
+ * Statements for readers that follow all events: notifications, and the listeners of plugins. Each reader has a cursor, a row of
+ * `baton.event_reader`, so another server can continue where one has stopped. A reader stays below the horizon, or it would skip the
+ * events of transactions that commit late (ADR 7).
+ *
+ * One server at a time uses a cursor. A reader that works inside a transaction locks the row (`readerLock`, `readerAdvance`). A reader
+ * that calls a plugin leases the row for a time (`readerClaim`, `readerMove`, `readerRelease`).
+ */
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 
 /** How far a reader has come. */
 export interface ReaderRow {
   readonly sequence: number;
-  /** The position behind all events that are certain by now. */
+  /** The horizon: no running transaction can still write an event at or below this position. */
   readonly horizon: number;
   readonly seconds_since: number;
 }
@@ -21,7 +28,7 @@ export function readerGet(db: Db, name: string): Promise<readonly ReaderRow[]> {
   );
 }
 
-/** Locks a reader's place. @returns nothing while another server reads */
+/** Locks a reader's cursor. @returns no row while another server has it locked */
 export function readerLock(tx: Db, name: string): Promise<readonly ReaderRow[]> {
   return tx.query<ReaderRow>(
     sql`select ${columns} from baton.event_reader where name = ${name} for no key update skip locked`,
@@ -45,7 +52,7 @@ export interface EventPage {
   readonly kinds: readonly string[];
   /** Successes in these lanes are read, whatever `kinds` are. */
   readonly awaitedLaneIds: readonly number[];
-  /** At least: events of one sequence stay together. */
+  /** The number of rows. A page can have more: it never ends among the rows of one sequence, because the cursor would skip the rest. */
   readonly limit: number;
 }
 
@@ -110,24 +117,24 @@ export async function readerCreate(db: Db, name: string): Promise<void> {
     on conflict do nothing`);
 }
 
-/** Takes or keeps a reader's place. @returns nothing while another server holds it */
+/** Takes or renews the lease on a reader's cursor. @returns no row while another server has the lease */
 export function readerClaim(
   db: Db,
   name: string,
   holder: string,
-  holdMs: number,
+  leaseMs: number,
 ): Promise<readonly ReaderRow[]> {
   return db.query<ReaderRow>(
     sql`
     update baton.event_reader
-       set holder = ${holder}, held_until = baton.clock() + ${holdMs}::integer * interval '1 ms'
+       set holder = ${holder}, held_until = baton.clock() + ${leaseMs}::integer * interval '1 ms'
      where name = ${name} and (holder is null or holder = ${holder} or held_until < baton.clock())
     returning ${columns}`,
     "reader_hold",
   );
 }
 
-/** Notes how far a reader has come that still holds its place. */
+/** Moves a cursor, unless another server has taken over its lease. */
 export async function readerMove(
   db: Db,
   name: string,
@@ -158,7 +165,7 @@ export async function readerUnsentDays(db: Db): Promise<number> {
 export interface PageEnd {
   /** The last position of the page. Null: no event waits. */
   readonly end_sequence: number | null;
-  /** Of its oldest event. */
+  /** The age of the page's oldest event. */
   readonly age_ms: number | null;
   /** Events up to here were deleted. */
   readonly floor: number;
@@ -185,7 +192,7 @@ export function eventPageEnd(
   );
 }
 
-/** Lets another server take a reader's place at once. */
+/** Gives up the lease on a cursor, so that another server can take it at once. */
 export async function readerRelease(db: Db, name: string, holder: string): Promise<void> {
   await db.query(
     sql`update baton.event_reader set holder = null where name = ${name} and holder = ${holder}`,

@@ -1,4 +1,9 @@
-/** Statements about events, partitions and wake-ups. */
+/**
+ * Statements about the event log, the daily partitions of history tables, and wake-ups between servers.
+ *
+ * An event's position (`sequence`) derives from its transaction's id, so an event can become visible after one with a higher position.
+ * Readers therefore stop at the horizon, below the oldest running transaction (ADR 7).
+ */
 import type { Client } from "pg";
 
 import { answerWithin } from "../../../db/connection-watch.ts";
@@ -34,7 +39,7 @@ export function insertJobEvents(changed: Statement, state?: JobState): Statement
       having count(*) > 0`;
 }
 
-/** The position behind all events that are certain by now. */
+/** The horizon: no running transaction can still write an event at or below this position. */
 export async function eventHorizon(db: Db): Promise<number> {
   const rows = await db.query<{ horizon: number }>(
     sql`select baton.event_horizon() - 1 as horizon`,
@@ -75,8 +80,8 @@ export async function eventPosition(db: Db, saved: number): Promise<number> {
 }
 
 /**
- * Events of jobs after a position, in order. Stops below the oldest running transaction: whatever it writes comes later, so
- * nothing is passed over.
+ * Events of jobs after a position, in order. It stops at the horizon: a watcher whose cursor went beyond it would miss the events of
+ * transactions that are still running.
  */
 export function eventList(
   db: Db,
@@ -115,12 +120,15 @@ export const PARTITIONED = [
 ] as const;
 export type Partitioned = (typeof PARTITIONED)[number];
 
-/** Rows before it are about to be dropped. A day early, because midnight can pass before the drop. */
+/**
+ * The instant before which rows are about to be dropped with their partitions. It includes one more day, because midnight can pass
+ * between this statement and the drop.
+ */
 export function expiryOf(daysKept: number): Statement {
   return sql`(select date_trunc('day', baton.clock(), 'UTC') - make_interval(hours => 24 * ${Math.max(0, daysKept - 1)}::integer))`;
 }
 
-/** Drops partitions whose day ended more than so many days ago. @returns their names */
+/** Drops partitions whose day ended more than `daysKept` days ago. @returns their names */
 export async function partitionDrop(
   db: Db,
   table: Partitioned,

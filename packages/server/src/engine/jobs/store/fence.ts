@@ -9,7 +9,7 @@ export interface AttemptKey {
 /**
  * The condition that a row called `job` runs under a fence of `fences`, the name of a CTE with `id` and `attempt`.
  *
- * The ids are said twice so that PostgreSQL finds the rows by the primary key, whatever its statistics make it believe of
+ * The ids are compared twice so that PostgreSQL finds the rows by the primary key, whatever its statistics make it believe of
  * the table's size.
  */
 export function runsUnder(fences: Statement): Statement {

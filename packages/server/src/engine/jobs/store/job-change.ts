@@ -1,4 +1,10 @@
-/** Statements that people's commands and the clock bring about: cancel, redrive, due, expired. */
+/**
+ * Statements that change jobs outside of attempts: cancel, redrive, queueing scheduled jobs that are due, and finding jobs that have
+ * waited too long. Their transactions are in `changes` and `outcomes`.
+ *
+ * Jobs that may end are found and locked by separate statements. The caller locks their owners in between, as the lock order demands
+ * (transactions/job-owner.ts). So each locking statement checks its condition again.
+ */
 import { ALL, dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
@@ -22,7 +28,7 @@ export interface LockedJob {
 }
 
 /**
- * The conditions of a filter on a row called `job`. States are the caller's business.
+ * The conditions of a filter on a row called `job`. The caller adds the condition on states.
  *
  * @param isLive whether the row is of the table of live jobs, of which none has finished
  */
@@ -49,7 +55,7 @@ export function jobLock(tx: Db, namespaceId: number, jobId: string): Promise<rea
 }
 
 /**
- * Live jobs in these states that match, oldest first. Locks nothing: their owners come first.
+ * Live jobs in these states that match, oldest first. Locks nothing, because the caller must lock their owners first.
  *
  * @param after only jobs whose ids sort after this one
  */
@@ -71,7 +77,10 @@ export function jobFind(
      limit ${limit}`);
 }
 
-/** Locks those of these jobs that are in these states. Waits for those that another transaction is changing, and looks again. */
+/**
+ * Locks those of these jobs that are in these states, in the order of their ids, so that two callers cannot deadlock. It waits for a job
+ * that another transaction is changing, and then checks its state again.
+ */
 export function jobLockMany(
   tx: Db,
   jobIds: readonly string[],
@@ -94,7 +103,7 @@ export function jobOwner(db: Db, jobId: string): Promise<readonly OwnerColumns[]
     select ${ownerColumns} from baton.job_finished as job where id = ${jobId} and not (${hasNoOwner})`);
 }
 
-/** Notes on running jobs that they should stop. */
+/** Records on running jobs that they should stop. A repeated request keeps the time of the first one, and its reason if it had one. */
 export function jobRequestCancel(
   tx: Db,
   jobIds: readonly string[],
@@ -123,7 +132,7 @@ export function finishedLock(
        for update`);
 }
 
-/** The live job that holds a unique key. */
+/** The live job that has taken a unique key. */
 export function jobWithUniqueKey(
   tx: Db,
   uniqueKey: string,
@@ -148,7 +157,10 @@ export async function deadCountInDoubt(
   return row?.count ?? 0;
 }
 
-/** Locks dead jobs that are not in doubt and whose unique key no live job holds, oldest first. */
+/**
+ * Locks the dead jobs that a redrive by filter may repeat, oldest first. It leaves out steps of runs, jobs in doubt, whose effect could
+ * happen twice, and jobs whose unique key a live job has taken.
+ */
 export function deadLockMany(
   tx: Db,
   namespaceId: number,
@@ -171,6 +183,10 @@ export function deadLockMany(
        for update skip locked`);
 }
 
+/**
+ * A job's last attempt is stored in its finished row. This copies it to `baton.attempt` when that row is deleted, or the history would
+ * lose it.
+ */
 const keepLastAttempts = sql`
       insert into baton.attempt (job_id, attempt, outcome, worker_id, leased_at, started_at, finished_at, error)
       select id, attempt, outcome, worker_id, leased_at, started_at, finished_at, error
@@ -246,10 +262,19 @@ export function jobRedrive(
     select id, lane_id, schedule_id from moved`);
 }
 
-/** A debounced job polls for the end of the job before it, so that the statements that end jobs need not look for followers. */
+/**
+ * How often a debounced job checks whether the jobs before it have ended. It polls so that the statements that end jobs need not look for
+ * followers.
+ */
 const FOLLOWER_POLL = sql`interval '250 ms'`;
 
-/** Queues scheduled jobs that are due, earliest first. */
+/**
+ * Queues scheduled jobs that are due, earliest first, each at the end of its queue.
+ *
+ * Two kinds of job are postponed instead (`is_early`): a debounced job while an earlier job with its key is live, and a redriven tick
+ * while another tick of its schedule runs. Queueing them would let both jobs run at once. Their `start_by` moves too, so that this wait
+ * does not use up their queue timeout.
+ */
 export function jobPromote(
   db: Db,
   limit: number,
@@ -315,7 +340,7 @@ const expiredJob = sql`state in ('waiting', 'scheduled', 'queued')
        and (start_by is not null or finish_by is not null)
        and least(start_by, finish_by) <= baton.clock()`;
 
-/** Jobs that wait past their queue timeout or total deadline. Locks nothing: their owners come first. */
+/** Jobs that wait past their queue timeout or total deadline. Locks nothing, because the caller must lock their owners first. */
 export function jobExpired(
   tx: Db,
   limit: number,
@@ -332,7 +357,7 @@ export function jobExpired(
   );
 }
 
-/** Locks those of these jobs that still wait past their queue timeout or total deadline, and that nobody else changes. */
+/** Locks those of these jobs that still wait past their queue timeout or total deadline, skipping locked ones. */
 export function jobLockExpired(
   tx: Db,
   jobIds: readonly string[],

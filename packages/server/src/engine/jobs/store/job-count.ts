@@ -18,9 +18,12 @@ const NO_JOBS: Readonly<Record<JobState, number>> = {
 };
 
 export interface JobCountOptions {
-  /** Jobs counted in each table: live, ended, dead. */
+  /** The most jobs that are counted in each table: live, ended, dead. */
   readonly most: number;
-  /** Only so many of the finished jobs are looked at, the latest. Absent: all. Jobs with a tag have an index. */
+  /**
+   * Only this many of the latest jobs of each finished table are looked at. Absent: all. A filter by tag ignores it, because tags have an
+   * index.
+   */
   readonly latest?: number;
 }
 
@@ -39,19 +42,19 @@ export async function jobCount(
     (select job.state from ${isSearched && !isLive ? latestOf(namespaceId, table, latest) : table} as job
       where ${filterConditions(namespaceId, filter, isLive)} ${inState}
       limit ${most})`;
-  const wants = (candidates: readonly JobState[]): boolean =>
+  const includesAny = (candidates: readonly JobState[]): boolean =>
     states === undefined || states.some((state) => candidates.includes(state));
   const tables = [
-    ...(wants(LIVE_STATES) ? [rowsOf(sql`baton.job`, true)] : []),
-    ...(wants(["succeeded", "cancelled"]) ? [rowsOf(sql`baton.job_ended`, false)] : []),
-    ...(wants(["dead"]) ? [rowsOf(sql`baton.job_dead`, false)] : []),
+    ...(includesAny(LIVE_STATES) ? [rowsOf(sql`baton.job`, true)] : []),
+    ...(includesAny(["succeeded", "cancelled"]) ? [rowsOf(sql`baton.job_ended`, false)] : []),
+    ...(includesAny(["dead"]) ? [rowsOf(sql`baton.job_dead`, false)] : []),
   ];
   const all = tables.reduce((one, other) => sql`${one} union all ${other}`);
   const rows = await db.query<{ state: JobState; count: number }>(sql`
     select state, count(*) as count from (${all}) as job group by state`);
   const counts = { ...NO_JOBS };
   for (const { state, count } of rows) counts[state] = count;
-  // A table that was not counted to its end has as many rows as were looked at.
+  // If a table's count has reached `most`, the table may have more matches.
   const tableCounts = [
     counts.waiting + counts.scheduled + counts.queued + counts.running,
     counts.succeeded + counts.cancelled,

@@ -13,7 +13,7 @@ export function rarerConditions(filter: JobFilter, isLive: boolean): Statement {
 
 const NO_ENDED_FUNCTION = sql`and (job.run_id is null or job.state = 'dead' or job.lane_id not in ${FUNCTION_LANES})`;
 
-/** Clocks of the servers that make ids may differ from the database's by so much. */
+/** The assumed upper bound of the difference between the clock of a server, which ids carry, and that of the database. */
 const CLOCK_DIFFERENCE_MS_MAX = 24 * 60 * 60 * 1_000;
 
 function idCondition({ jobIds, idPrefix }: JobFilter, isLive: boolean): Statement {
@@ -25,12 +25,12 @@ function idCondition({ jobIds, idPrefix }: JobFilter, isLive: boolean): Statemen
   const isOneOf = sql`and job.id = any(${jobIds}::uuid[])`;
   const [first] = [...jobIds].sort();
   if (isLive || first === undefined) return isOneOf;
-  // No job ended before it was made: the partitions of earlier days need not be looked through for each id.
+  // Only an optimisation: no job ends before it is created, so PostgreSQL can skip the partitions of earlier days.
   const since = new Date(Math.max(0, jobIdTimeMs(first) - CLOCK_DIFFERENCE_MS_MAX));
   return sql`${isOneOf} and job.finished_at >= ${since}`;
 }
 
-/** The code of a row's error, as JSON text without quotes. `->>` fails for errors that hold a NUL. */
+/** The code of a row's error, as JSON text without quotes. `->>` fails for errors that contain a NUL. */
 const errorCodeText = sql`substring(job.error::text from '^\\{"code"\\s*:\\s*"((?:[^"\\\\]|\\\\.)*)"')`;
 
 function errorCondition({ errorCode }: JobFilter, isLive: boolean): Statement {

@@ -1,4 +1,9 @@
-/** Statements that look at jobs. */
+/**
+ * Statements that read jobs, their attempts and their log lines, and the conversion of rows to what callers see.
+ *
+ * A job's row moves from `baton.job` to `baton.job_finished` when it ends, and back at a redrive. So a statement that must find a job
+ * reads both tables in one snapshot. `job_ended` and `job_dead` are the two partitions of `job_finished`.
+ */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { readableJson, sql, type Statement } from "../../../db/sql.ts";
@@ -42,7 +47,7 @@ interface JobRow {
 }
 
 function columns(isLive: boolean, includePayloads: boolean): Statement {
-  const places = isLive
+  const tableColumns = isLive
     ? sql`job.run_at, job.leased_at as started_at, null::timestamptz as finished_at, null::text as result`
     : sql`null::timestamptz as run_at, job.started_at, job.finished_at,
           ${includePayloads ? sql`job.result` : sql`null::text`} as result`;
@@ -50,7 +55,7 @@ function columns(isLive: boolean, includePayloads: boolean): Statement {
     job.id, job.lane_id, job.worker_id, job.state, job.priority, job.attempt, job.max_attempts, job.failure_count,
     ${includePayloads ? sql`job.input` : sql`null::text`} as input, job.input_content_type,
     job.error, job.tags, job.options, job.created_at, job.progress::text, job.cancel_requested_at, job.cancel_reason,
-    job.unique_key, job.run_id, ${places}`;
+    job.unique_key, job.run_id, ${tableColumns}`;
 }
 
 function withNames(jobs: Statement): Statement {
@@ -84,9 +89,11 @@ export async function jobSpecGet(
 async function jobRow(db: Db, namespaceId: number, jobId: string): Promise<JobRow | undefined> {
   const isIt = sql`job.id = ${jobId} and ${isOfNamespace(namespaceId)}`;
   const live = sql`select ${columns(true, true)} from baton.job where ${isIt}`;
+  // The first statement is only an optimisation: a live job is found without a look into the daily partitions.
   const [row] = await db.query<JobRow>(withNames(live), "job_get_live");
   if (row !== undefined) return row;
-  // In one snapshot with the live ones: a job may have been redriven since the first look.
+  // Reads the live table again, in one snapshot with the finished one. If the job was redriven since the first statement, reading only the
+  // finished table would give `job_not_found`.
   const [moved] = await db.query<JobRow>(
     withNames(sql`
       ${live}
@@ -170,11 +177,14 @@ export interface JobListQuery {
   /** Only jobs whose id does not sort before this one. */
   readonly downToId?: string | undefined;
   readonly includePayloads: boolean;
-  /** So few have the tag that all of them are read by its index, and then sorted. */
+  /** Whether so few jobs have the filter's tag that all of them should be read by the tag's index, and then sorted. */
   readonly isTagRare?: boolean;
 }
 
-/** Sorts as the id does, but has no index: to read all jobs in its order until some match would take seconds. */
+/**
+ * Sorts as the id does, but has no index. Ordering by it keeps PostgreSQL from walking the index of ids until some jobs have a rare tag,
+ * which would take seconds.
+ */
 const ID_TEXT = sql`job.id::text collate "C"`;
 
 /** Jobs that match, by id, newest first. */
@@ -195,12 +205,12 @@ export async function jobList(
       where ${filterConditions(namespaceId, filter, isLive)} ${inState} ${below} ${from}
       order by ${isTagRare ? ID_TEXT : sql`job.id`} desc
       limit ${limit})`;
-  const wants = (candidates: readonly JobState[]): boolean =>
+  const includesAny = (candidates: readonly JobState[]): boolean =>
     states === undefined || states.some((state) => candidates.includes(state));
   const pages = [
-    ...(wants(LIVE_STATES) ? [page(sql`baton.job`, true)] : []),
-    ...(wants(["succeeded", "cancelled"]) ? [page(sql`baton.job_ended`, false)] : []),
-    ...(wants(["dead"]) ? [page(sql`baton.job_dead`, false)] : []),
+    ...(includesAny(LIVE_STATES) ? [page(sql`baton.job`, true)] : []),
+    ...(includesAny(["succeeded", "cancelled"]) ? [page(sql`baton.job_ended`, false)] : []),
+    ...(includesAny(["dead"]) ? [page(sql`baton.job_dead`, false)] : []),
   ];
   const all = pages.reduce((one, other) => sql`${one} union all ${other}`);
   const rows = await db.query<JobRow>(sql`
@@ -210,7 +220,7 @@ export async function jobList(
   return rows.map(toJob);
 }
 
-/** Whether less than so many finished jobs, of all namespaces, have a tag. */
+/** Whether fewer than `most` finished jobs, of all namespaces, have a tag. */
 export async function isRareTag(db: Db, tag: string, most: number): Promise<boolean> {
   const rows = await db.query<{ count: number }>(sql`
     select count(*) as count
@@ -228,7 +238,7 @@ export function historyOf(states: readonly JobState[] = []): History {
 }
 
 /**
- * The finished job so many places below an id, or below the latest; none when there are fewer. Counts the jobs that a list of
+ * The finished job that is the `count`th below an id, or from the latest; none when there are fewer. Counts the jobs that a list of
  * this namespace reads, which for "default" are those of others, too.
  */
 export async function finishedJobBelow(
@@ -252,7 +262,7 @@ export async function finishedJobBelow(
 
 /** The condition that a row called `job` is in one of these states, at least one. */
 function isIn(states: readonly JobState[]): Statement {
-  // Among many that are queued they are found by their batches.
+  // No index has `state` (ADR 8). Running jobs are found through their lease batches, or this would read the whole backlog.
   if (states.every((state) => state === "running")) return runs;
   return sql`job.state = any(${states}::baton.job_state[])`;
 }
@@ -397,7 +407,7 @@ function toJob(row: JobRow): JobView {
     progress: row.progress ?? undefined,
     cancelRequestedAt: row.cancel_requested_at ?? undefined,
     cancelReason: row.cancel_reason ?? undefined,
-    // Kept with its namespace in front.
+    // The stored key starts with the id of the namespace.
     uniqueKey: row.unique_key?.replace(/^\d+:/, ""),
     worker: row.worker ?? undefined,
     attemptTimeoutMs: row.options?.attemptTimeoutMs,
@@ -405,6 +415,7 @@ function toJob(row: JobRow): JobView {
   };
 }
 
+/** Leaves out the options that describe this one job, such as its effect key. A job that is submitted from the spec must get its own. */
 function toSpec(row: JobRow): JobSpec {
   const {
     traceParent: _trace,

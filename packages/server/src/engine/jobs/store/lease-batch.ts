@@ -1,36 +1,39 @@
 /**
- * Statements about who holds which running jobs. `baton.lease_batch` is an index by worker that costs a row for each
- * statement that leases, not an entry for each job. A job that stands in a batch may be over, or with another worker by now:
- * what counts is the job's own row, which is always looked at too.
+ * Statements that find the running jobs of workers. `baton.job` has no index by worker or state, because that would make each lease
+ * slower (ADR 8). Instead, each statement that leases writes a lease batch for each worker: a row of `baton.lease_batch` with the ids of
+ * the jobs. It has nothing to do with the batches of batch handlers.
+ *
+ * A batch is not updated when a job ends, so a listed job may be over, or leased to another worker. Every reader therefore checks the
+ * job's own row too. But each running job must be in a batch of its worker, or it would not be reclaimed when that worker is lost.
  */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 
-/** Writes batches, one a worker. @param held a relation with `id` and `worker_id`, null for jobs that no worker holds */
-export function insertBatches(held: Statement): Statement {
+/** Writes one batch for each worker. @param jobs a relation with `id` and `worker_id`, which is null for a job that is not leased */
+export function insertBatches(jobs: Statement): Statement {
   return sql`
       insert into baton.lease_batch (worker_id, job_ids)
       select worker_id, array_agg(id)
-        from ${held} as held
+        from ${jobs} as held
        where worker_id is not null
        group by worker_id`;
 }
 
-/** The condition that a row called `job` stands in a batch: jobs are looked for by their ids. @param where which batches */
-const standsInBatch = (where: Statement): Statement =>
+/** The condition that a row called `job` is listed in a batch, which lets PostgreSQL find it by its id. @param where which batches */
+const isListedInBatch = (where: Statement): Statement =>
   sql`job.id = any(array(select unnest(batch.job_ids) from baton.lease_batch as batch ${where}))`;
 
-/** The condition that a row called `job` runs, said so that it is not looked for among all live jobs. */
-export const runs: Statement = sql`${standsInBatch(sql``)} and job.state = 'running'`;
+/** The condition that a row called `job` is running. It goes through the batches, to avoid a scan of all live jobs. */
+export const runs: Statement = sql`${isListedInBatch(sql``)} and job.state = 'running'`;
 
 /** The condition that a row called `job` runs with one of these workers. @param workerIds an array */
 export function runsWith(workerIds: Statement): Statement {
-  return sql`${standsInBatch(sql`where batch.worker_id = any(${workerIds})`)} and job.worker_id = any(${workerIds})`;
+  return sql`${isListedInBatch(sql`where batch.worker_id = any(${workerIds})`)} and job.worker_id = any(${workerIds})`;
 }
 
-/** The same, of jobs that were leased longer ago than that: cheap, as of the others there can be many. */
+/** Like {@link runsWith}, for jobs that were leased more than `forMs` ago. It skips young batches, which can list many short jobs. */
 export function runsLongWith(workerIds: Statement, forMs: number): Statement {
-  const inOldBatch = standsInBatch(sql`
+  const inOldBatch = isListedInBatch(sql`
              where batch.worker_id = any(${workerIds})
                and (batch.generation > 0 or ${isFarFromNow(sql`batch.created_at`, sql`${forMs}::integer`)})`);
   return sql`${inOldBatch} and job.worker_id = any(${workerIds})
@@ -38,16 +41,17 @@ export function runsLongWith(workerIds: Statement, forMs: number): Statement {
 }
 
 /**
- * The condition that an instant is further away than that. One ahead is from before the clock was set back: it must not wait
- * until the clock is there again.
+ * The condition that an instant is more than `ms` from the present, in either direction. After the database's clock was set back,
+ * instants lie in the future. Such rows would otherwise be ignored until the clock has caught up.
  */
 function isFarFromNow(instant: Statement, ms: Statement): Statement {
   return sql`abs(date_part('epoch', baton.clock() - ${instant})) * 1000 > ${ms}`;
 }
 
 /**
- * Running jobs, of one namespace or of all, as a relation `job` to count some of, with `lane_id`: reads batches one by one, as many as
- * needed. A job that its worker was leased again stands in two of them, and runs under the later one.
+ * The running jobs of one namespace or of all, as a relation `job` with `lane_id`, for counts with a limit. It reads only as many batches
+ * as that limit needs. A job that was leased to the same worker twice is listed in two batches. The comparison of times counts it only
+ * for the later one.
  */
 export function running(namespaceId?: number): Statement {
   const ofNamespace =
@@ -64,10 +68,10 @@ export function running(namespaceId?: number): Statement {
 }
 
 /**
- * Takes the batches of one worker away, for who takes back all that it holds. One that a statement under way still writes
- * stays, and is found by the next look at what workers hold that are gone.
+ * Deletes the batches of a worker, for the transaction that reclaims all its jobs. A batch that a concurrent lease is still writing is
+ * not seen. The next sweep over gone workers finds it.
  *
- * @returns ids of jobs that may run with this worker
+ * @returns ids of jobs that may be leased to this worker
  */
 export async function leaseBatchTake(tx: Db, workerId: number): Promise<readonly string[]> {
   const rows = await tx.query<{ readonly id: string }>(sql`
@@ -78,26 +82,29 @@ export async function leaseBatchTake(tx: Db, workerId: number): Promise<readonly
   return rows.map((row) => row.id);
 }
 
-/** Undoes {@link leaseBatchTake} for one job. */
+/** Undoes {@link leaseBatchTake} for one job that could not be reclaimed, so that a later sweep finds it again. */
 export async function leaseBatchRestore(tx: Db, jobId: string): Promise<void> {
   await tx.query(insertBatches(sql`(select id, worker_id from baton.job where id = ${jobId})`));
 }
 
-/** Later generations are looked through no more rarely than this one. */
+/** The highest generation. It bounds the time between two looks at a batch. */
 const GENERATION_MAX = 9;
 
 /**
- * Looks through batches of workers that are not gone: those whose jobs are all over go, of the others what still runs becomes
- * one batch for each worker, of the next generation. Each generation rests twice as long as the one before, so that jobs
- * that run for hours are seldom looked at and those that ended are soon forgotten. What still runs is taken out of the
- * index of ready jobs, where it would be in the way.
+ * Compacts the batches of workers that are not gone. It deletes old batches, and lists their jobs that still run in new batches of the
+ * next generation, one for each worker and generation. Each generation rests twice as long as the one before. So jobs that run for hours
+ * are seldom looked at, and short ones are soon forgotten.
  *
- * A transaction that takes a worker's jobs back holds its row: such workers are passed over.
+ * A lease leaves a job in the ready index (`is_in_line`). This statement removes the jobs that still run, so that scans of that index
+ * need not step over them.
+ *
+ * It skips a worker whose row is locked, because that transaction may be reclaiming the worker's jobs, and would miss a batch that is
+ * replaced meanwhile.
  *
  * @param restMs how old a batch of the first generation must be
- * @param batchesMax looked at
- * @param jobsMax ends with the batch whose jobs go beyond it
- * @returns how many batches were looked through
+ * @param batchesMax the most batches to look at
+ * @param jobsMax it stops after the batch that reaches this number of jobs
+ * @returns how many batches were compacted
  */
 export async function leaseBatchTidy(
   db: Db,

@@ -1,15 +1,21 @@
-/** Statements about namespaces, and the conditions that keep them apart. */
+/**
+ * Statements about namespaces and their quotas, and the conditions that restrict a statement to the jobs of one namespace. A job's row
+ * has no namespace, only a lane. Without one of these conditions, a statement would show or change the jobs of other namespaces.
+ */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobFilter } from "../domain/job-filter.ts";
 import type { NamespaceView } from "../domain/namespace-view.ts";
 
-/** Ids of lanes say their namespace from this namespace on: see migrations/0006-lists.sql, which has these numbers, too. */
+/**
+ * For namespaces with at least this id, a lane's id contains its namespace: `lane_id >> 17`. migrations/0006-lists.sql has the same
+ * numbers.
+ */
 const INDEXED_NAMESPACE_MIN = 2_000;
 
 /**
- * The condition by which an index finds the jobs of one namespace, so that those of others are not read. Always true for
- * "default", whose jobs have no entry there.
+ * Lets a partial index find the jobs of one namespace, so that those of others are not read. It is only an optimisation, and no filter:
+ * for "default" and other namespaces with low ids, which that index omits, it is always true. 262144000 is `2000 << 17`.
  */
 export function isIndexedFor(namespaceId: number): Statement {
   if (namespaceId < INDEXED_NAMESPACE_MIN) return sql`true`;
@@ -36,7 +42,10 @@ export function isOfNamespace(namespaceId: number): Statement {
   return sql`(select lane.namespace_id from baton.lane where lane.id = job.lane_id) = ${namespaceId}`;
 }
 
-/** Makes transactions that bring new names into a namespace take turns. */
+/**
+ * Locks a namespace's row, so that transactions which add names to it, or change its pauses, run one at a time. It does not block inserts
+ * that only refer to the row.
+ */
 export async function namespaceLock(tx: Db, namespaceId: number): Promise<void> {
   await tx.query(sql`select from baton.namespace where id = ${namespaceId} for no key update`);
 }
@@ -126,7 +135,11 @@ export async function quotaPut(db: Db, namespaceId: number, quota: Quota): Promi
      where id = ${namespaceId}`);
 }
 
-/** Jobs that wait for a worker, a time or a limit. @param most counted of each of these, and for workers of each lane */
+/**
+ * Counts the jobs that wait for a worker, a time or a limit.
+ *
+ * @param most the bound of each count: of the scheduled jobs, the waiting ones, and the queued ones of each lane
+ */
 export async function quotaWaitingCount(
   db: Db,
   namespaceId: number,

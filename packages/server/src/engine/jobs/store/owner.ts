@@ -15,7 +15,10 @@ export const ownerColumns: Statement = sql`job.run_id, job.step, job.branch, job
 /** The condition that a row called `job` has no owner. */
 export const hasNoOwner: Statement = sql`job.run_id is null and job.schedule_id is null`;
 
-/** The same as one column `owner`, null for plain jobs: PostgreSQL sends, and `pg` reads, every column of every leased job. */
+/**
+ * The owner as one JSON column, null for jobs without one. A lease returns this instead of four columns, because each column of each row
+ * costs time in PostgreSQL and in `pg`.
+ */
 export const ownerColumn: Statement = sql`case when not (${hasNoOwner}) then json_build_object(
       'run_id', job.run_id, 'step', job.step, 'branch', job.branch, 'schedule_id', job.schedule_id) end as owner`;
 

@@ -1,12 +1,13 @@
 /**
  * Receipts tell a client whose answer was lost whether its call was committed.
  *
- * A call with a request id inserts its receipt in the transaction of its jobs or runs. Recovery inserts a tombstone under the
- * same primary key. Exactly one of the two inserts succeeds: either the client gets the receipt, or the call can never
- * commit, however late it arrives, and is safe to send again under a new id.
+ * A call with a request id inserts its receipt in the transaction of its jobs or runs. Recovery inserts a tombstone under the same
+ * primary key. Exactly one of the two inserts succeeds: either the client gets the receipt, or the call can never commit, however late it
+ * arrives, and is safe to send again under a new id.
  *
- * The receipt of an id that starts with `ffffffff` is held until its caller releases it. The outbox's relay may be down for any time before it
- * sends a request again. If the outbox is in this database, a trigger deletes the entry with the insert of its receipt (ADR 23).
+ * The receipt of an id that starts with `ffffffff` is deferred: it does not expire until its caller releases it. An outbox's relay uses
+ * such ids, because it may be down for any time before it sends a request again. If the outbox is in this database, a trigger deletes the
+ * entry with the insert of its receipt (ADR 23).
  */
 import { uuidOf, type RequestId } from "../../../base/job-id.ts";
 import { NAMED_RECEIPT_KEPT_MS, RECEIPT_KEPT_MS, TOMBSTONE_KEPT_MS } from "../../../base/limits.ts";
@@ -29,9 +30,10 @@ export interface Receipt {
   readonly items: readonly ReceiptItem[];
 }
 
-const IS_HELD = sql`request_id >= 'ffffffff-0000-0000-0000-000000000000'`;
+/** The condition of {@link isDeferred} in SQL. */
+const IS_DEFERRED = sql`request_id >= 'ffffffff-0000-0000-0000-000000000000'`;
 /** Ten years: in effect, until it is released. */
-const HELD_MS_MAX = 3_650 * 86_400_000;
+const DEFERRED_MS_MAX = 3_650 * 86_400_000;
 
 /** The insert of receipts as part of another statement, whose text differs for a lone one. A `where` may follow. */
 export function insertReceipts(receipts: readonly Receipt[]): Statement {
@@ -58,11 +60,15 @@ function fingerprintOf({ requestId }: Receipt): number | undefined {
   return typeof requestId === "string" ? undefined : requestId.fingerprint;
 }
 
+/** Whether a request id is that of an outbox entry, whose receipt is kept until it is released. */
 export function isDeferred(requestId: string): boolean {
   return /^f{8}/i.test(requestId);
 }
 
-/** See `baton.outbox_free_id`. */
+/**
+ * The id that the outbox entry of this request has chosen for its job or run. Undefined if the outbox is not in this database, or if the
+ * id is taken or too old.
+ */
 export async function outboxFreeId(
   db: Db,
   namespace: string,
@@ -82,7 +88,8 @@ export async function outboxIsUsable(db: Db): Promise<boolean> {
 
 function keptMs(receipt: Receipt): number {
   const requestId = uuidOf(receipt.requestId);
-  if (isDeferred(requestId)) return HELD_MS_MAX;
+  if (isDeferred(requestId)) return DEFERRED_MS_MAX;
+  // A UUID of version 8 is derived from a name, such as a webhook's delivery id. Its sender can repeat it weeks later.
   const version = requestId[14];
   return version === "8" ? NAMED_RECEIPT_KEPT_MS : RECEIPT_KEPT_MS;
 }
@@ -90,7 +97,8 @@ function keptMs(receipt: Receipt): number {
 /**
  * Inserts receipts in the transaction of their jobs or runs. Fails when a request id is taken.
  *
- * @param isRepeat whether an earlier try of this server may have committed the same receipts
+ * @param isRepeat whether an earlier try of this server may have committed the same receipts. A stored receipt with the same ids is then
+ *   no conflict
  */
 export async function receiptInsert(
   tx: Db,
@@ -151,7 +159,7 @@ export async function receiptSettle(
 }
 
 /**
- * Lets held receipts expire like others, except those of jobs or runs that the caller could not have asked for. They cannot belong to one
+ * Lets deferred receipts expire like others, except those of jobs or runs that the caller could not have asked for. They cannot belong to one
  * identity: relays with different keys finish each other's entries.
  *
  * @returns false while a server runs that writes no receipts
@@ -169,7 +177,7 @@ export async function receiptRelease(
     with released as (
       update baton.receipt
          set expires_at = least(expires_at, baton.clock() + ${RECEIPT_KEPT_MS}::integer * interval '1 ms')
-       where namespace_id = ${namespaceId} and request_id = any(${uuidArray(requestIds)}::uuid[]) and ${IS_HELD} and ids <> '{}'
+       where namespace_id = ${namespaceId} and request_id = any(${uuidArray(requestIds)}::uuid[]) and ${IS_DEFERRED} and ids <> '{}'
          and (${hasRuns}::boolean or not exists (
                select from baton.run where id = any(ids) union all select from baton.run_finished where id = any(ids)))
          and (${tasks === undefined}::boolean or not exists (

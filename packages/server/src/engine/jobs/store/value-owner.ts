@@ -1,4 +1,7 @@
-/** Keeps stored values for the jobs and runs whose payloads refer to them. */
+/**
+ * A large payload is stored apart, as a stored value, and jobs and runs only refer to it. A row of `baton.value_owner` records each such
+ * reference. It keeps the value from being deleted while that job or run exists, and decides which callers may read the value.
+ */
 import { hasOpaque, opaqueValuesIn, PART_BYTES } from "@baton/sdk/internal";
 
 import { isPermitted, type Caller, type Scope } from "../../../base/scope.ts";
@@ -16,7 +19,12 @@ export function refersToValues(payloads: readonly Owned[]): boolean {
   return payloads.some(({ input }) => hasOpaque(input));
 }
 
-/** Call it before the payloads are committed, or in their transaction. @returns undefined when there is nothing to wait for */
+/**
+ * Records jobs or runs as owners of the stored values in their payloads. Call it before the payloads are committed, or in their
+ * transaction: otherwise a value could be deleted while a job refers to it.
+ *
+ * @returns undefined when no statement is needed
+ */
 export function valuesOwn(db: Db, payloads: readonly Owned[]): Promise<unknown> | undefined {
   if (!refersToValues(payloads)) return undefined;
   const rows = payloads.flatMap(({ id, input = "" }) =>
@@ -34,9 +42,9 @@ export function valuesOwn(db: Db, payloads: readonly Owned[]): Promise<unknown> 
 }
 
 /**
- * The condition that a row called `stored_value` is in a namespace, and open to a caller. One that is restricted to tasks gets the values
- * of their jobs, and those that no job or run has. If it is a worker, it gets those of the runs that have a live job of its
- * tasks too, which functions read.
+ * The condition that a row called `stored_value` is in a namespace, and that a caller may read it. A caller that is restricted to tasks
+ * may read the values of those tasks' jobs, and values without an owner, such as its own fresh upload. If it is a worker, it may also
+ * read the values of runs that have a live job of its tasks, because functions read those.
  */
 export function isValueOf({
   namespaceId,
@@ -64,18 +72,18 @@ function isOfTasks(caller: Caller): Statement {
              where value_id = stored_value.id) as owner)`;
 }
 
-/** The id of one of these values that the caller has not, or that lacks a part. */
+/** The id of one of these values that is missing, not readable by the caller, or not completely uploaded. Undefined if all are usable. */
 export async function valueUnusable(
   db: Db,
   scope: Pick<Scope, "namespaceId" | "caller">,
   values: readonly { readonly id: string; readonly bytes: number }[],
 ): Promise<string | undefined> {
-  const partCounts = values.map(({ bytes }) => Math.max(1, Math.ceil(bytes / PART_BYTES)));
+  const chunkCounts = values.map(({ bytes }) => Math.max(1, Math.ceil(bytes / PART_BYTES)));
   const [row] = await db.query<{ id: string }>(sql`
     select id
       from (select distinct id, part_count
               from unnest(${uuidArray(values.map(({ id }) => id))}::uuid[],
-                          ${integerArray(partCounts)}::integer[]) as named(id, part_count)) as given
+                          ${integerArray(chunkCounts)}::integer[]) as named(id, part_count)) as given
      where not exists (select from baton.stored_value where stored_value.id = given.id and ${isValueOf(scope)})
         or part_count > (select count(*) from baton.value_part where value_id = given.id and index < part_count)
      order by id

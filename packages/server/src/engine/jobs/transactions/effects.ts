@@ -1,4 +1,8 @@
-/** What a write caused beyond its own rows. The caller of the write gives it to the announcer after the commit. */
+/**
+ * Effects are what a write has caused beyond its own rows: jobs that became ready, attempts to stop, caches to reload. A transaction
+ * returns them, and its caller gives them to the announcer (watching/dispatch/announcer.ts) after the commit. Before the commit, a woken
+ * loop would not see the change yet. A lost effect only causes a delay, because polls find the same changes.
+ */
 import type { AttemptRef, FinalState, Outcome } from "../domain/job.ts";
 
 /** A running attempt whose worker must be told to stop. */
@@ -31,13 +35,16 @@ export interface TaskNames {
 export interface Effects {
   /** Lanes that have new ready jobs. */
   readonly queuedLaneIds?: readonly number[] | undefined;
-  /** Lanes whose ready jobs may stand anywhere: taken back from workers, they keep their old places. */
+  /**
+   * Lanes with jobs that returned from workers. These keep their old queue positions, so the next lease must search the lane from its
+   * start.
+   */
   readonly requeuedLaneIds?: readonly number[] | undefined;
   /** Milliseconds until something scheduled is due; 0 when that is not known. */
   readonly dueInMs?: number | undefined;
-  /** The same for a timer of a run. These are frequent, and nothing else needs a look because of them. */
+  /** The same for a timer of a run. It is a separate field because timers are frequent, and should not wake the other timed loops. */
   readonly timerInMs?: number | undefined;
-  /** Jobs whose watchers look again. */
+  /** Jobs that clients who watch them should read again. */
   readonly changedJobIds?: readonly string[] | undefined;
   /** For waits on any server, see `Watchers.hints`. At most 60 ASCII characters each. */
   readonly hints?: readonly string[] | undefined;
@@ -46,11 +53,14 @@ export interface Effects {
   readonly changedTasks?: readonly TaskNames[] | undefined;
   /** A limit of jobs was defined or deleted. */
   readonly isLimitChanged?: boolean | undefined;
-  /** A pause began or ended, a key was closed, or jobs became suspects. */
+  /** A pause began or ended, a key was closed, or jobs became poison jobs. */
   readonly isHoldChanged?: boolean | undefined;
-  /** Not all of its new jobs go to workers at once. Their admission announces them itself. */
+  /**
+   * Whether some of the new jobs were not leased at their insert. It is only information for the caller: the admission announces those
+   * jobs itself.
+   */
   readonly hasQueued?: boolean | undefined;
-  /** For figures only. */
+  /** `arrivals` and `endings` only feed metrics and charts. */
   readonly arrivals?: readonly Arrival[] | undefined;
   readonly endings?: readonly Ending[] | undefined;
 }
@@ -58,24 +68,24 @@ export interface Effects {
 export const NO_EFFECTS: Effects = {};
 
 /** What several writes caused together. */
-export function mergeEffects(parts: readonly Effects[]): Effects {
-  const [first = NO_EFFECTS, ...others] = parts.filter((part) => part !== NO_EFFECTS);
+export function mergeEffects(effects: readonly Effects[]): Effects {
+  const [first = NO_EFFECTS, ...others] = effects.filter((one) => one !== NO_EFFECTS);
   if (others.length === 0) return first;
   const all = [first, ...others];
   return {
-    queuedLaneIds: all.flatMap((part) => part.queuedLaneIds ?? []),
-    requeuedLaneIds: all.flatMap((part) => part.requeuedLaneIds ?? []),
-    dueInMs: earliest(all.flatMap((part) => part.dueInMs ?? [])),
-    timerInMs: earliest(all.flatMap((part) => part.timerInMs ?? [])),
-    changedJobIds: all.flatMap((part) => part.changedJobIds ?? []),
-    hints: all.flatMap((part) => part.hints ?? []),
-    stops: all.flatMap((part) => part.stops ?? []),
-    changedTasks: all.flatMap((part) => part.changedTasks ?? []),
-    isLimitChanged: all.some((part) => part.isLimitChanged),
-    isHoldChanged: all.some((part) => part.isHoldChanged),
-    hasQueued: all.some((part) => part.hasQueued),
-    arrivals: all.flatMap((part) => part.arrivals ?? []),
-    endings: all.flatMap((part) => part.endings ?? []),
+    queuedLaneIds: all.flatMap((one) => one.queuedLaneIds ?? []),
+    requeuedLaneIds: all.flatMap((one) => one.requeuedLaneIds ?? []),
+    dueInMs: earliest(all.flatMap((one) => one.dueInMs ?? [])),
+    timerInMs: earliest(all.flatMap((one) => one.timerInMs ?? [])),
+    changedJobIds: all.flatMap((one) => one.changedJobIds ?? []),
+    hints: all.flatMap((one) => one.hints ?? []),
+    stops: all.flatMap((one) => one.stops ?? []),
+    changedTasks: all.flatMap((one) => one.changedTasks ?? []),
+    isLimitChanged: all.some((one) => one.isLimitChanged),
+    isHoldChanged: all.some((one) => one.isHoldChanged),
+    hasQueued: all.some((one) => one.hasQueued),
+    arrivals: all.flatMap((one) => one.arrivals ?? []),
+    endings: all.flatMap((one) => one.endings ?? []),
   };
 }
 

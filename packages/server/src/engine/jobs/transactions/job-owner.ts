@@ -2,7 +2,7 @@
  * Owners of jobs: workflow runs and schedules. An owner reacts in the transaction that ends its job, so that no crash can come
  * between the two.
  *
- * Locks are taken in one order everywhere: worker, owner (ascending by id), job, everything else. So what ends jobs in a
+ * Locks are taken in one order everywhere: worker, owner (ascending by id), job, everything else. So code that ends jobs in a
  * transaction calls {@link lockOwners} before it locks any of them.
  */
 import { reasonOf } from "../../../base/error-reason.ts";
@@ -24,15 +24,15 @@ export interface OwnedJob {
   /** Absent: nothing reacts to its end. */
   readonly owner: Owner | undefined;
   readonly spec: JobSpec;
-  /** See `JobOptions`. */
+  /** The `idempotencyKey` that the job's handler gets. Absent: the job's id. */
   readonly effectKey?: string | undefined;
-  /** Chunks may exist that its attempts must void. */
+  /** Earlier work may have written chunks to the job's streams. Its attempts must void them. */
   readonly hasStreams?: true | undefined;
   /** A finished job with this id continues with its next attempt. If that job is still live, this one gets a new id and the same key. */
   readonly isAgain?: boolean | undefined;
   /** Defaults for a task without a definition. */
   readonly taskDefaults?: Pick<JobSpec, "maxAttempts"> | undefined;
-  /** Where the task is a workflow. */
+  /** The options of the run, if the task names a workflow. */
   readonly run?: RunOptions | undefined;
 }
 
@@ -54,7 +54,7 @@ export interface OwnedWork {
 export interface RedrivenWork {
   readonly id: string;
   readonly ownerId: string;
-  /** It has kept a turn in an order, so other work may be waiting behind it. */
+  /** The work has kept its ticket in an ordered key, so other work may be waiting behind it. */
   readonly hasTurn: boolean;
 }
 
@@ -62,13 +62,13 @@ export interface RedrivenWork {
 export interface EndedJob extends AttemptRef {
   readonly state: FinalState;
   readonly owner: Owner;
-  /** Of its last attempt. Absent: it was not running. */
+  /** The outcome of its last attempt. Absent: the job was not running. */
   readonly outcome?: Outcome | undefined;
   /** JSON text; only of succeeded jobs. */
   readonly result?: string | undefined;
   readonly error: JobError | undefined;
   readonly isAtMostOnce?: boolean | undefined;
-  /** Of such a job in doubt: the error of its attempt. */
+  /** For an at-most-once job in doubt: the attempt's own error, which `error` has replaced with `in_doubt`. */
   readonly cause?: JobError | undefined;
 }
 
@@ -85,22 +85,26 @@ export interface JobOwner {
    */
   lock(tx: Transaction, ownerIds: readonly string[]): Promise<void>;
   /**
-   * The same, and reads what {@link react} needs of them: a statement less. The reaction holds once, while the transaction
-   * has changed none of them.
+   * Locks like `lock`, and reads in the same statement what {@link react} needs. The returned reaction uses those rows, so it may be
+   * called only once, and only if the transaction has not changed these owners since.
    */
   lockToReact?(tx: Transaction, ownerIds: readonly string[]): Promise<Reaction>;
   /**
    * Reacts to the ends of jobs. When it throws, what it wrote is undone, and it is asked again for the jobs of each owner
-   * alone, so that one faulty owner does not hold up the others. A dead job that is redriven ends once more, with a higher
+   * alone, so that one faulty owner does not delay the others. A dead job that is redriven ends once more, with a higher
    * attempt number.
    */
   readonly react: Reaction;
   /**
-   * Hears that {@link react} threw for these jobs, all of one owner: the jobs have ended all the same. It must not throw
-   * for a reason of its own: then nothing is written, and the end of the jobs is tried again and again.
+   * Called when {@link react} has thrown for these jobs, which all have one owner. The jobs have ended all the same. It must not throw
+   * for a reason of its own: the transaction would roll back, and the end of the jobs would be retried forever.
    */
   fail(tx: Transaction, ended: readonly EndedJob[], failure: JobError): Promise<Effects>;
-  /** Locks the owners of work that lives again. @returns the ids of the work that must wait until its owner wakes it */
+  /**
+   * Locks the owners of redriven work, and counts it as running again.
+   *
+   * @returns the ids of the work that must wait until its owner wakes it
+   */
   readonly readmit?: (tx: Transaction, work: readonly RedrivenWork[]) => Promise<readonly string[]>;
   /** Repeats the work of a dead job, in a transaction of its own. Absent: the job goes back to its queue. */
   readonly redrive?: (
@@ -143,7 +147,10 @@ export async function lockToReact(
   return new Map(await Promise.all(locking));
 }
 
-/** In the order in which they are locked: runs first, as a run that ends settles the tick of its schedule. */
+/**
+ * Groups owners in their lock order: runs before schedules, each kind by id. Runs come first because a run that ends goes on to settle
+ * the tick of its schedule, and the opposite order would deadlock with that.
+ */
 function idsByKind(
   owners: readonly (Owner | undefined)[],
 ): readonly (readonly [Owner["kind"], readonly string[]])[] {
@@ -166,6 +173,10 @@ export async function reactToEnds(
   return effects.length === 0 ? NO_EFFECTS : mergeEffects(effects);
 }
 
+/**
+ * Lets all owners of one kind react together. If that throws, it splits them under savepoints, so that one faulty owner cannot keep the
+ * jobs of the others from ending.
+ */
 async function reactOrFail(
   tx: Transaction,
   owner: JobOwner,
@@ -173,7 +184,7 @@ async function reactOrFail(
 ): Promise<Effects> {
   const effects = await isolate(
     [...Map.groupBy(ended, (job) => job.owner.id).values()],
-    (some) => tx.savepoint((part) => owner.react(part, some.flat())),
+    (some) => tx.savepoint((savepoint) => owner.react(savepoint, some.flat())),
     (jobs, error) => owner.fail(tx, jobs, failureOf(error)),
     isDatabaseTrouble,
   );

@@ -12,7 +12,7 @@ import {
 /** Creates a namespace, if it is new. @returns its id @throws AppError resource_exhausted */
 export function makeNamespace(database: Database, name: string): Promise<number> {
   return database.transaction(async (tx) => {
-    // Two servers that create the last two namespaces at once must not exceed the limit.
+    // The row of the default namespace serves as a global lock. Without it, two servers could both create the last namespace.
     await namespaceLock(tx, DEFAULT_NAMESPACE.namespaceId);
     const known = await namespaceFind(tx, name);
     if (known !== undefined) return known;

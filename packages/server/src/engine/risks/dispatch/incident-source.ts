@@ -3,7 +3,11 @@ import { RISK_KINDS, type RiskKind } from "../domain/risks.ts";
 import { incidentList } from "../store/risk.ts";
 import type { RiskSource } from "./risk-reader.ts";
 
-/** The risks that `incidentNote` records. @param fields of a subject, by its kind */
+/**
+ * A source for risks that are recorded with `incidentNote`.
+ *
+ * @param fields by kind: turns an incident's stored subject into fields, such as `task`
+ */
 export function incidentSource(
   fields: Partial<Record<RiskKind, (subject: string) => Partial<Found>>>,
 ): RiskSource {

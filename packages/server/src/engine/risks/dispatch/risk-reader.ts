@@ -1,4 +1,8 @@
-/** The one list of what needs a person (ADR 27). It asks the sources of all modules, each apart from the others. */
+/**
+ * Reads the one list of what needs a person (ADR 27), by asking the sources of all modules. Each source has its own transaction and time
+ * limit, so a slow or broken one does not hide the others. Its kinds are then reported as `check_failed`, because leaving them out would
+ * look like an all-clear.
+ */
 import { reasonOf } from "../../../base/error-reason.ts";
 import { LOCAL_ADMINISTRATOR, type Scope } from "../../../base/scope.ts";
 import type { Database, Db } from "../../../db/db.ts";
@@ -14,20 +18,24 @@ import { riskTimeoutsSet } from "../store/risk.ts";
 
 export interface RiskSource {
   readonly kinds: readonly RiskKind[];
-  /** For which of these it heeds `workId`. */
+  /** Whether the source can find the risks of one job or run, by `query.workId`. Only such sources are asked about one. */
   readonly explains?: readonly ("job" | "run")[];
-  /** Uses only `db`, which has time limits. It applies the query before its bounds, or one namespace would hide another's risks. */
+  /**
+   * Finds the subjects. It must use only `db`, which has time limits. It must filter by `query` before it applies its limit, or a flood
+   * in one namespace would hide the risks of another.
+   */
   readonly find: (db: Db, query: RiskQuery) => Promise<readonly Found[]>;
 }
 
 interface FindOptions {
+  /** Only the risks of this job or run. */
   readonly of?: { readonly kind: "job" | "run"; readonly id: string };
   readonly hasNotices?: true;
   /** Asks a source again that has timed out, while time is left. Otherwise a short lock would fail `doctor` in a pipeline. */
   readonly shouldRetry?: true;
 }
 
-/** Leaves a connection of the pool to other reads. */
+/** The most sources that are asked at once. It leaves a connection of the pool to other reads. */
 const CONCURRENT_MAX = 3;
 const TIMEOUTS = { statementMs: 3_000, lockMs: 500 };
 /** Below the 8 s for which `baton doctor` waits. */
@@ -42,7 +50,7 @@ export class RiskReader {
   }
 
   /**
-   * Never throws: a kind that cannot be read is a subject of `check_failed`, so that no reader takes it for sound.
+   * Never throws: a kind that cannot be read is a subject of `check_failed`, so that no reader takes it for healthy.
    *
    * @param scope absent: everything of all namespaces
    */
@@ -91,6 +99,7 @@ export class RiskReader {
         const answer = await this.#askOne(source, query).catch(reasonOf);
         if (isOver) return;
         answers.set(source, answer);
+        // A failure that came sooner than the shortest timeout is no timeout, and a retry would only repeat it.
         const hasTimedOut =
           typeof answer === "string" && performance.now() - startMs >= TIMEOUTS.lockMs;
         if (shouldRetry && hasTimedOut) waiting.push(source);
@@ -101,7 +110,8 @@ export class RiskReader {
     await Promise.race([Promise.all(Array.from({ length: CONCURRENT_MAX }, work)), late.promise]);
     clearTimeout(timer);
     isOver = true;
-    // Those that have failed come last next time, so that several slow ones cannot use up the time of the others again.
+    // Sources that have failed are asked last next time. Otherwise a few slow ones would use up the whole time again, and the others would
+    // never be asked.
     const hasFailed = (one: RiskSource): number => Number(typeof answers.get(one) === "string");
     this.sources.sort((a, b) => hasFailed(a) - hasFailed(b));
     return answers;
@@ -110,7 +120,8 @@ export class RiskReader {
   #askOne({ find }: RiskSource, query: RiskQuery): Promise<readonly Found[]> {
     return this.#reads.transaction(async (tx) => {
       await riskTimeoutsSet(tx.unawaited(), TIMEOUTS);
-      // A source with many statements must give its connection back too.
+      // PostgreSQL's timeout applies to each statement alone. This one bounds the whole source, so that one with many statements returns
+      // its connection too.
       const over = AbortSignal.timeout(TIMEOUTS.statementMs);
       const db: Db = {
         query: async (statement, name) => {

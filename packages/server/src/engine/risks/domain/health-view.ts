@@ -1,3 +1,4 @@
+/** The schemas of what `baton doctor` and the list of loops show: background loops, quarantined items, and findings. */
 import { Type } from "typebox";
 
 import { STALLED_MS } from "../../../base/loop-tally.ts";

@@ -1,4 +1,7 @@
-/** Turns what the modules have found into the list of risks, and into the findings of `baton doctor`. */
+/**
+ * Decides which subjects a caller may see, and turns the subjects that sources have found into the list of risks and into the findings of
+ * `baton doctor`. Everything is bounded, so that a flood of trouble still gives a short answer.
+ */
 import { commandWords, shellText, type CommandLine } from "../../../base/shell/command-line.ts";
 import { cutText } from "../../../base/cut-text.ts";
 import type { Finding } from "../../../base/finding.ts";
@@ -6,9 +9,9 @@ import { isPermitted, type Caller, type Permission } from "../../../base/scope.t
 import { RISKS, severityOf, type RiskKind } from "./risks.ts";
 import type { RepairView, RiskView, SubjectView } from "./risk-view.ts";
 
-/** Of each kind, the subjects that are read. */
+/** The most subjects of one kind that a source reads. */
 export const FOUND_MAX = 1_000;
-/** The same where each costs a count of its own, or is a finding of its own. */
+/** The same for subjects that each need a count of their own, or each become a finding. */
 export const GROUPS_MAX = 100;
 export const SUBJECTS_MAX = 10;
 const EXAMPLES_MAX = 5;
@@ -32,17 +35,17 @@ export interface Found extends Omit<SubjectView, "count" | "since" | "repairs"> 
   /** @default 1 */
   readonly count?: number;
   readonly since?: Date | null | undefined;
-  /** Besides those of its kind. */
+  /** A permission that a caller needs to see this subject, besides those of its kind. */
   readonly needs?: Permission;
   readonly repairs?: readonly Repair[];
-  /** Also repairs others like it. */
+  /** A command that repairs this subject and others like it. It is shown only if at least two subjects name the same one. */
   readonly bulkRepair?: Repair;
 }
 
 export interface RiskQuery {
-  /** Absent: all. */
+  /** Absent: all namespaces. */
   readonly namespaceId?: number | undefined;
-  /** Of a restricted caller. */
+  /** The tasks that the caller is restricted to. Absent: all. */
   readonly tasks?: readonly string[] | undefined;
   /** Only what concerns this job or run. */
   readonly workId?: string | undefined;
@@ -59,7 +62,10 @@ export function maySee(caller: Caller, { kind, namespace, task, needs }: Found):
   return namespace !== null || maySeeInstallation(caller);
 }
 
-/** Its subjects can quote the names and data of any namespace. */
+/**
+ * Whether a caller may see the risks that belong to no namespace. Their subjects can quote the names and data of any namespace, so no
+ * restricted caller may.
+ */
 export function maySeeInstallation(caller: Caller): boolean {
   return !caller.namespaces && !caller.tasks && isPermitted(caller, "servers:read");
 }
@@ -83,10 +89,12 @@ export function riskViews(found: readonly Found[]): readonly RiskView[] {
           ...{ kind, namespace, blocks, remedy },
           severity: severityOf(kind),
           cause: what,
+          // Subjects are sorted with the latest first, so this is the oldest.
           since: all.findLast(({ since }) => since)?.since ?? undefined,
           count: countOf(all),
           subjects: all.slice(0, SUBJECTS_MAX).map(subjectView),
           repairs: [...bulks.values()]
+            // A bulk repair is offered only if two or more subjects share it. A single subject has its own repair.
             .flatMap(([, second]) => (second ? repairView(second, namespace) : []))
             .slice(0, SUBJECTS_MAX),
         };
@@ -112,16 +120,21 @@ function subjectView(found: Found): SubjectView {
   };
 }
 
-/** Also names the default namespace: `doctor` shows all, whatever BATON_NAMESPACE says in the reader's shell. */
+/**
+ * Writes a repair as a command. It names even the default namespace: `doctor` shows all namespaces, and BATON_NAMESPACE in the reader's
+ * shell could otherwise direct the command to another one.
+ */
 function repairView(repair: Repair, namespace: string | undefined): RepairView {
   const words = commandWords(repair, repair.isGlobal ? undefined : namespace);
   return { summary: repair.summary, command: shellText(words), words };
 }
 
+/** The findings of `baton doctor`: one for each kind, or one for each subject if the kind has a `check`. Notices are left out. */
 export function riskFindings(found: readonly Found[]): readonly Finding[] {
   return byKind(found).flatMap(([kind, all]): Finding[] => {
     const { what, remedy, check } = RISKS[kind];
-    // A flood of dead jobs can outlast its check, and dead jobs do not fail `doctor`.
+    // A failed check is normally an error, which fails `doctor`. But a flood of dead jobs can make their own check time out, and dead jobs
+    // are only a warning. So that failure is a warning too.
     const isFlood = kind === "check_failed" && all.every(({ name }) => name === "jobs_dead");
     const severity = severityOf(isFlood ? "jobs_dead" : kind);
     if (severity === "notice") return [];
@@ -143,7 +156,7 @@ export function riskFindings(found: readonly Found[]): readonly Finding[] {
 
 const RANKS = { error: 0, warning: 1, notice: 2 };
 
-/** The subjects of each are sorted with the latest first. */
+/** Groups subjects by kind, the most severe kind first. Within a kind, the latest subject comes first. */
 function byKind(found: readonly Found[]): readonly (readonly [RiskKind, readonly Found[]])[] {
   const sorted = found.toSorted(
     (a, b) =>

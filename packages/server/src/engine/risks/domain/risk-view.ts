@@ -1,3 +1,4 @@
+/** The schema of a risk as callers see it: one kind in one namespace, with its subjects and the commands that repair them. */
 import { Type } from "typebox";
 
 import { omitted } from "../../../base/payloads.ts";
@@ -65,4 +66,5 @@ export const RiskSchema = resource(
 );
 export type RiskView = View<typeof RiskSchema>;
 
+/** The fields that a caller without `payloads:read` does not get, because they can quote inputs. */
 export const RISK_PAYLOADS = { subjects: { detail: omitted, key: omitted } };

@@ -1,31 +1,40 @@
-/** The ways in which work can be lost, doubled or stuck, or waits for a person. The modules' sources find them (ADR 27). */
+/**
+ * The table of all kinds of risk: the ways in which work can be lost, doubled or stuck, or waits for a person. A row has the kind's
+ * texts, its severity and who may see it. The sources of the modules find the subjects (ADR 27).
+ */
 import type { Permission } from "../../../base/scope.ts";
 import { MISSING_VERSION_REMEDY } from "../../jobs/domain/code-versions.ts";
 
-/** A job that could have started for so long is late. */
+/** A job that has been ready for this long without starting is reported as `queue_behind`. */
 export const BEHIND_MS_MIN = 5 * 60_000;
 
-/** A shorter block of a worker is not reported. */
+/** A worker that was blocked for less than this is not reported. */
 export const BLOCKED_MS_MIN = 30_000;
 
-/** Also the error of such a job. */
+/** The kind of risk, and the error code, of a job whose input was made by another version's template. */
 export const MISMATCH_CODE = "template_mismatch";
 
 interface RiskRule {
   readonly what: string;
   /** What cannot go on. */
   readonly blocks?: string;
-  /** Without commands that change something: those are repairs, which have their arguments. */
+  /**
+   * Advice in words. A command that changes something belongs in a subject's repairs, which have its arguments, its namespace and
+   * quoting.
+   */
   readonly remedy: string;
-  /** To see it. */
+  /** The permissions that a caller needs to see this kind. */
   readonly needs: readonly Permission[];
-  /** Callers that are restricted to tasks see the subjects of these. */
+  /** A caller that is restricted to tasks sees this kind, but only the subjects of its tasks. */
   readonly isOfTasks?: true;
   /** An error fails `doctor`. A notice is intended, and so is left out of `doctor`, metrics and alerts. @default warning */
   readonly severity?: "error" | "notice";
-  /** Sound deployments cause it too, so it raises no alert. */
+  /** Healthy deployments cause it too, so it raises no alert. */
   readonly isRoutine?: true;
-  /** The released name of its findings in `doctor`, which has one for each subject. @default one `risk: <kind>` for all */
+  /**
+   * The name that earlier releases gave to this kind's findings in `doctor`. Such a kind has one finding for each subject.
+   * @default one finding `risk: <kind>` for all subjects
+   */
   readonly check?: string;
 }
 
@@ -382,7 +391,10 @@ export function severityOf(kind: RiskKind): "error" | "warning" | "notice" {
   return RISKS[kind].severity ?? "warning";
 }
 
-/** Whether a worker ended an attempt in its handler's place. SDKs from before `Outcome.is_abandoned` say so only in these words. */
+/**
+ * Whether an error says that a worker gave up waiting for a handler that did not stop. SDKs from before `Outcome.is_abandoned` report
+ * that only by this wording.
+ */
 export function isAbandonedInReleasedWords({ message }: { readonly message: string }): boolean {
   return /the handler did not end (within|in time)/i.test(message);
 }

@@ -12,7 +12,7 @@ interface LostValue {
   readonly namespace: string;
   /** Some of the jobs and runs that refer to it. */
   readonly ownerIds: readonly string[];
-  /** Of all lost values. */
+  /** The number of all lost values that the query matches, also beyond the limit. */
   readonly lostCount: number;
 }
 

@@ -1,4 +1,9 @@
-/** Statements about work at risk. A risk is read from the tables that show it, or else recorded as an incident when it happens. */
+/**
+ * Statements about incidents, and the conditions that the statements of all sources share.
+ *
+ * Most risks are read from the tables that show the trouble. Trouble that leaves no such trace, such as a lost server, is recorded as an
+ * incident: a row of `baton.incident` with a kind and a subject, which is listed for a day. Namespace 0 stands for the installation.
+ */
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -8,7 +13,10 @@ import type { RiskKind } from "../domain/risks.ts";
 const SUBJECT_CHARACTERS_MAX = 500;
 
 export const dayAgo = sql`(select baton.clock() - interval '1 day')`;
-/** Of an incident that lasts as long as its job waits. */
+/**
+ * The condition that an incident is a template mismatch whose job still has that error. Such an incident lasts as long as its job waits,
+ * also beyond a day. The `case` keeps the subjects of other kinds from being cast to a UUID.
+ */
 const isMismatched = sql`case when kind = 'template_mismatch' then (select strpos(error::text, kind) > 0 from baton.job where id = subject::uuid) end`;
 
 export interface Incident {
@@ -19,7 +27,7 @@ export interface Incident {
   readonly subjects: readonly string[];
 }
 
-/** Reports a risk for a day. */
+/** Records incidents, which are listed for a day. Recording one again starts its day anew. */
 export async function incidentNote(
   db: Db,
   { kind, namespaceId = 0, subjects }: Incident,
@@ -33,7 +41,11 @@ export async function incidentNote(
   );
 }
 
-/** The same as a part of a statement. @param rows selects a namespace id and a subject */
+/**
+ * The same as a fragment of another statement. Rows are written in sorted order, so that two writers cannot deadlock.
+ *
+ * @param rows selects a namespace id and a subject
+ */
 export function incidentInsert(kind: RiskKind, rows: Statement): Statement {
   return sql`
     insert into baton.incident (kind, namespace_id, subject)
@@ -96,7 +108,7 @@ export function isAskedWork({ workId }: RiskQuery, id: Statement): Statement {
   return workId === undefined ? sql`true` : sql`${id} = ${workId}`;
 }
 
-/** For the rest of a transaction. */
+/** Sets the time limits of statements and locks for the rest of a transaction. */
 export async function riskTimeoutsSet(
   tx: Db,
   { statementMs, lockMs }: Readonly<Record<"statementMs" | "lockMs", number>>,
@@ -108,7 +120,7 @@ export async function riskTimeoutsSet(
 const limitHas = (condition: Statement): Statement => sql`(
   select ${condition} from baton.job_limit where job_limit.namespace_id = incident.namespace_id and name = subject)`;
 
-/** Of the incidents that can end before their day is over. */
+/** For the kinds whose cause can be seen to end: the condition that it lasts. An incident leaves the list as soon as that is false. */
 const LASTS: Partial<Record<RiskKind, Statement>> = {
   template_mismatch: isMismatched,
   schedule_undeclared: sql`(
@@ -117,7 +129,10 @@ const LASTS: Partial<Record<RiskKind, Statement>> = {
   order_split: limitHas(sql`definition->>'ordered' = 'true' and definition->>'sharedAs' is null`),
 };
 
-/** The incidents that last, and those of the last day. */
+/**
+ * The incidents of the last day whose causes last, and the template mismatches of any age whose jobs still wait. The latest of each kind
+ * first.
+ */
 export function incidentList(
   db: Db,
   kinds: readonly RiskKind[],

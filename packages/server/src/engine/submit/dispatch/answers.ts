@@ -1,4 +1,7 @@
-/** From checked jobs to the admission, and from its verdicts to what callers get. */
+/**
+ * Converts a caller's checked jobs to candidates for the admission, and the admission's verdicts to the results and errors that the
+ * caller gets.
+ */
 import assert from "node:assert/strict";
 
 import { AppError } from "../../../base/errors.ts";
@@ -12,7 +15,10 @@ import {
 } from "../transactions/candidate.ts";
 import type { CheckedJob } from "./submit-check.ts";
 
-/** Jobs that have one of these in common cannot be in one admission. */
+/**
+ * A job's idempotency, unique and debounce keys, each prefixed by its kind. Two jobs that have one of these in common cannot be in one
+ * admission.
+ */
 export function keysOf({ keyed }: CheckedJob): readonly string[] {
   if (keyed === undefined) return [];
   const { idempotencyKey = "", uniqueKey = "" } = keyed;
@@ -21,6 +27,7 @@ export function keysOf({ keyed }: CheckedJob): readonly string[] {
   );
 }
 
+/** The result for one job, or its error. A duplicate is answered with the id of the earlier job. */
 export function answerOf(
   job: CheckedJob,
   verdict: AdmissionVerdict | undefined,
@@ -59,7 +66,7 @@ function refusal(job: CheckedJob, result: Refusal): AppError {
       );
 }
 
-/** @param callerTasks those that its submitter is restricted to */
+/** Adds to a job what the admission needs to know about its keys. @param callerTasks the tasks that its submitter is restricted to */
 export function candidateOf(
   job: CheckedJob,
   callerTasks?: ReadonlySet<string>,
@@ -67,8 +74,12 @@ export function candidateOf(
   const { keyed, extra, lane } = job;
   if (keyed === undefined) return { job, task: lane.task, callerTasks };
   const debounceKey = debounceKeyOf(keyed);
-  // A replacement leaves no job with its id. This key, which no caller can give, tells a repeated write that it was committed.
+  // After a lost response, a repeated write looks for its job's id to learn whether it was committed. A debounced job that replaces another
+  // leaves no row with its id, so the repeat would replace again, perhaps over a newer input. This made-up idempotency key records the
+  // commit instead. No caller's key can contain a newline.
   const key = keyed.idempotencyKey ?? (debounceKey === undefined ? undefined : `\n${job.id}`);
+  // The job remembers its submitter's restriction, so that its unique key cannot swallow submits of other tasks. See `withHolder` in
+  // transactions/job-keys.ts.
   const isMarked = callerTasks !== undefined && extra?.uniqueKey !== undefined;
   return {
     job: isMarked

@@ -5,9 +5,15 @@ import { INPUT_CHECK_MS_MAX, INPUT_CHECKS_MS_MAX } from "../../../base/limits.ts
 import type { SchemaInput, Verdict } from "./input-schema.ts";
 import { InputSchemas } from "./input-schemas.ts";
 
-/** Compiling a schema counts for the time limit only beyond this: a call may have 1,000 ordinary ones. */
+/**
+ * Time for compiling each schema that does not count against the call's time limit. Otherwise a call with 1,000 ordinary schemas would
+ * time out.
+ */
 const FREE_COMPILE_MS = 25;
-/** Inputs whose schemas are compiled together; so many of the largest can be kept. */
+/**
+ * The most inputs whose schemas are compiled together. The cache has room for this many of the largest schemas, so none is evicted before
+ * its check.
+ */
 const COMPILED_MAX = 50;
 
 const schemas = new InputSchemas();
@@ -30,6 +36,7 @@ function check(inputs: readonly SchemaInput[]): readonly Verdict[] {
     if (leftMs() < INPUT_CHECK_MS_MAX) break;
     // An input that was interrupted is the first of the next round, and so has the whole time.
     const round = schemas.checkWithin(INPUT_CHECK_MS_MAX, left);
+    // The first input had the whole time and a compiled schema, and did not finish.
     if (round.length === 0 && schemas.known(next.schema)) verdicts.push({ kind: "slow" });
     verdicts.push(...round);
   }

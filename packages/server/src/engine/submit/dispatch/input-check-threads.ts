@@ -1,4 +1,7 @@
-/** Threads for input checks that take long. A namespace uses one at a time, so that it delays only its own calls. */
+/**
+ * A pool of threads for the input checks that take too long for the main thread. A namespace uses one thread at a time, so that its slow
+ * schemas cannot occupy the whole pool and delay the submits of other namespaces.
+ */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 
@@ -9,8 +12,9 @@ import type { SchemaInput, Verdict } from "./input-schema.ts";
 
 const THREADS_MAX = 4;
 /**
- * A call that has waited longer is refused: the line, and with it the memory that it holds, stays short. The short limit applies
- * only behind checks that timed out, because on a busy machine the start of a thread alone takes seconds.
+ * A call that has waited longer for a thread is refused, so that the queue of calls, and the memory of their inputs, stays small. The
+ * short limit applies only if a check of the same namespace timed out during the wait. Otherwise it would refuse innocent calls on a busy
+ * machine, where starting a thread alone takes seconds.
  */
 const WAIT_MS_MAX = { behindTimeouts: 5_000, otherwise: 60_000 };
 const PROGRAM = new URL(
@@ -18,7 +22,7 @@ const PROGRAM = new URL(
   import.meta.url,
 );
 
-/** Started when needed. Idle ones keep no process alive. */
+/** Threads without a call. They are started when needed, and do not keep the process alive while idle. */
 const idle: Worker[] = [];
 /** Namespaces that have a call in a thread. */
 const busy = new Set<number>();
@@ -63,13 +67,14 @@ function startNext(): void {
 }
 
 async function ask(inputs: readonly SchemaInput[]): Promise<readonly Verdict[]> {
-  // Sources import the sources of the SDK.
+  // When the server runs from its TypeScript sources, the thread must resolve the SDK to its sources too.
   const execArgv = import.meta.filename.endsWith(".ts") ? ["--conditions=source"] : [];
   const thread = idle.pop() ?? new Worker(PROGRAM, { env: resolverOptions(), execArgv });
   thread.ref();
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
   thread.postMessage(inputs);
-  // The thread limits its time. When it fails, this rejects, and it is not used again.
+  // No timeout is needed here, because the thread limits its own time. If the thread fails, this rejects, and the thread does not return to
+  // the pool.
   const answers: readonly (readonly Verdict[])[] = await once(thread, "message");
   thread.unref();
   idle.push(thread);

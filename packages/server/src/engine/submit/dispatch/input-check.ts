@@ -1,10 +1,12 @@
 /**
  * Checks inputs against the JSON Schemas of their tasks and workflows. Schemas and inputs come from users, and some checks take
- * exponentially long: patterns that backtrack, references that multiply, comparisons of all items with each other. So:
+ * exponentially long: patterns that backtrack, references that multiply, comparisons of all items with each other. One such check on the
+ * main thread would stall every call and lease renewal of the server. So:
  *
  * - Checks that are certainly short run at once.
- * - Others, and compiling, get one short turn on the main thread. A namespace that has used up its credit gets a minimal one.
- * - What is left goes to a thread, with a time limit for each input and one for the call. An input beyond it is refused.
+ * - Other checks, and compiling, get one time slice on the main thread. Each namespace has a credit of such time. If that is used up, it
+ *   gets a minimal slice.
+ * - What is left goes to a thread, with a time limit for each input and one for the call. An input that exceeds a limit is refused.
  */
 import { hasOpaque } from "@baton/sdk/internal";
 
@@ -18,21 +20,24 @@ import { checkInThread } from "./input-check-threads.ts";
 import type { SchemaInput, Verdict } from "./input-schema.ts";
 import { InputSchemas } from "./input-schemas.ts";
 
-/** Steps of the checks of one call that need no time limit: some milliseconds at worst. */
+/** If the checks of one call take at most this many steps, they run without a time limit. That is some milliseconds at worst. */
 const UNTIMED_COST_MAX = 2_000_000;
-const TURN = { compileMs: 100, checkMs: 20 };
-/** Enough for ordinary inputs, which so do not wait behind the slow ones of their namespace. */
-const MINIMAL_TURN = { compileMs: 0, checkMs: 3 };
-/** A namespace earns this share of the main thread's time, and saves up to `CREDIT_MS_MAX`. One turn may overdraw it. */
-const CREDIT_SHARE = 0.2;
+const SLICE = { compileMs: 100, checkMs: 20 };
+/**
+ * The slice of a namespace without credit. It is enough for ordinary inputs, so they need not wait for the thread behind the namespace's
+ * slow ones.
+ */
+const MINIMAL_SLICE = { compileMs: 0, checkMs: 3 };
+/** A namespace earns this fraction of the main thread's time as credit, and saves up to `CREDIT_MS_MAX`. One slice may overdraw it. */
+const CREDIT_FRACTION = 0.2;
 const CREDIT_MS_MAX = 60;
-/** A longer schema would not compile in one turn. */
-const TURN_SCHEMA_CHARACTERS_MAX = 8 * 1024;
-const TOLD_MAX = 1_000;
+/** A longer schema would not compile in one slice. */
+const SLICE_SCHEMA_CHARACTERS_MAX = 8 * 1024;
+const REPORTED_MAX = 1_000;
 
 export interface InputCheckOptions {
   readonly payloadBytesMax: number;
-  /** Told of schemas that cannot be used, once each. */
+  /** Called once for each schema that cannot be used. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -53,13 +58,16 @@ export class InputCheck {
   readonly #schemas = new InputSchemas();
   /** By namespace: when its credit is full again. */
   readonly #fullAtMs = new Map<number, number>();
-  readonly #told = new Set<string>();
+  readonly #reported = new Set<string>();
 
   constructor(options: InputCheckOptions) {
     this.#options = options;
   }
 
-  /** Whether all jobs are known to fit without a wait. */
+  /**
+   * Whether the main thread alone can show that all inputs fit. False does not mean that one is unfit: the caller then uses
+   * {@link checkJobs}.
+   */
   jobsFitNow(namespaceId: number, specs: readonly JobSpec[], taskOf: TaskOf): boolean {
     const inputs = jobInputs(specs, taskOf);
     const verdicts = this.#checkHere(namespaceId, inputs);
@@ -69,7 +77,7 @@ export class InputCheck {
     });
   }
 
-  /** Whether an input is known to fit without a wait. */
+  /** The same for one input. */
   fitsNow(namespaceId: number, given: SchemaInput): boolean {
     return this.#checkHere(namespaceId, [given])[0]?.kind === "fits";
   }
@@ -118,7 +126,12 @@ export class InputCheck {
     return problems;
   }
 
-  /** See `RunParts.checkInputs`. @throws AppError resource_exhausted */
+  /**
+   * Checks the inputs of runs.
+   *
+   * @returns for each run, its input with the schema's defaults filled in, or why it is refused
+   * @throws AppError resource_exhausted
+   */
   async checkRuns(
     namespaceId: number,
     runs: readonly RunInput[],
@@ -165,7 +178,8 @@ export class InputCheck {
     const verdicts = new Map(checked);
     for (const [task, own] of Map.groupBy(unfit, (given) => given.task)) {
       const versions = await running(task);
-      // A schema that no running code declares is an operator's, or that of a version which the caller has chosen.
+      // Another version may accept an input only if the schema that refused it comes from running code that allows this. A schema that no
+      // running code declares was set by an operator, or belongs to a version that the caller has chosen, so its refusal stands.
       let left = own.filter((given) =>
         versions.some((one) => one.allowsOthers && one.schema === given.schema),
       );
@@ -211,6 +225,7 @@ export class InputCheck {
     const schemas = this.#schemas;
     let cost = 0;
     for (const { schema, input } of inputs) {
+      // A schema that is not compiled yet has an unknown cost, and so needs a time limit.
       cost += (schemas.known(schema)?.cost ?? Infinity) * input.length;
     }
     if (cost <= UNTIMED_COST_MAX) {
@@ -218,20 +233,21 @@ export class InputCheck {
     }
     const startMs = performance.now();
     const fullAtMs = Math.max(this.#fullAtMs.get(namespaceId) ?? 0, startMs);
-    const hasCredit = (fullAtMs - startMs) * CREDIT_SHARE < CREDIT_MS_MAX;
-    const { compileMs, checkMs } = hasCredit ? TURN : MINIMAL_TURN;
+    const hasCredit = (fullAtMs - startMs) * CREDIT_FRACTION < CREDIT_MS_MAX;
+    const { compileMs, checkMs } = hasCredit ? SLICE : MINIMAL_SLICE;
     const texts = inputs.map(({ schema }) => schema);
     schemas.compileWithin(
       compileMs,
-      texts.filter((text) => text.length <= TURN_SCHEMA_CHARACTERS_MAX),
+      texts.filter((text) => text.length <= SLICE_SCHEMA_CHARACTERS_MAX),
     );
     const verdicts = schemas.checkWithin(checkMs, inputs);
+    // A minimal slice is free. Otherwise steady traffic could keep a namespace in debt forever.
     const usedMs = hasCredit ? performance.now() - startMs : 0;
-    this.#fullAtMs.set(namespaceId, fullAtMs + usedMs / CREDIT_SHARE);
+    this.#fullAtMs.set(namespaceId, fullAtMs + usedMs / CREDIT_FRACTION);
     return verdicts;
   }
 
-  /** @param task the name of a task or a workflow */
+  /** The error for a verdict, or undefined if the input is accepted. @param task the name of a task or a workflow */
   #refusal(namespaceId: number, task: string, verdict: Verdict): AppError | undefined {
     const details = { field: "input", task };
     switch (verdict.kind) {
@@ -253,16 +269,16 @@ export class InputCheck {
         return new AppError("input_check_timed_out", message, details);
       }
       case "unusable":
-        this.#tell(namespaceId, task, verdict.reason);
+        this.#reportUnusable(namespaceId, task, verdict.reason);
         return undefined;
     }
   }
 
-  #tell(namespaceId: number, task: string, reason: string): void {
+  #reportUnusable(namespaceId: number, task: string, reason: string): void {
     const key = `${namespaceId} ${task} ${reason}`;
-    if (this.#told.has(key)) return;
-    if (this.#told.size === TOLD_MAX) this.#told.clear();
-    this.#told.add(key);
+    if (this.#reported.has(key)) return;
+    if (this.#reported.size === REPORTED_MAX) this.#reported.clear();
+    this.#reported.add(key);
     const message = `Inputs of ${task} are accepted unchecked, because its schema cannot be used: ${reason}`;
     this.#options.onError(new Error(message));
   }
@@ -271,7 +287,7 @@ export class InputCheck {
 function jobInputs(specs: readonly JobSpec[], taskOf: TaskOf) {
   return specs.flatMap((spec) => {
     const schema = taskOf(spec.task)?.inputSchema;
-    // A schema says nothing of bytes, and only the worker can check an opaque value.
+    // A JSON Schema does not apply to binary input. The server cannot read a stored or encrypted value, so only the worker can check that.
     if (schema === undefined || spec.inputContentType !== undefined || hasOpaque(spec.input))
       return [];
     return [{ spec, task: spec.task, schema, input: spec.input }];

@@ -1,4 +1,7 @@
-/** One JSON Schema, compiled: what it says of an input. Nothing here limits time; see input-check.ts. */
+/**
+ * Compiles one JSON Schema into a function that judges inputs, and estimates the cost of that function. For runs it also fills in the
+ * schema's defaults. A fault that only the worker can judge refuses no input. Nothing here limits time; see input-check.ts.
+ */
 import { Ajv2020, type ErrorObject, type Options, type ValidateFunction } from "ajv/dist/2020.js";
 
 import { readJson } from "../../../base/json/exact-json.ts";
@@ -6,10 +9,10 @@ import { partAt, withDefaults } from "../../../base/json/schema-defaults.ts";
 import { faultPath, faultText, mainFault, takeFaults } from "../../../base/json/schema-fault.ts";
 import { secretNames } from "../../../base/secret-text.ts";
 
-/** Characters of a schema that is used; compiling so many takes about 0.4 s. */
+/** A longer schema is not used. Compiling one of this length takes about 0.4 s. */
 const SCHEMA_CHARACTERS_MAX = 64 * 1024;
-/** Parts of a schema that are counted, again for each reference to them. */
-const SCHEMA_PARTS_MAX = 5_000;
+/** The most nodes of a schema that are counted, with references expanded. A schema with more gets an infinite cost. */
+const SCHEMA_NODES_MAX = 5_000;
 
 export interface SchemaInput {
   /** JSON text, as is `input`. */
@@ -65,35 +68,38 @@ function compile(text: string): InputSchema {
   };
   const options: Options = {
     strict: false,
-    // Formats have many readings, and the worker's own counts.
+    // Validators disagree about formats, and the server must not refuse what the worker's validator accepts.
     validateFormats: false,
     validateSchema: false,
     meta: false,
     logger: false,
-    // `constructor` is an ordinary name.
+    // Without this, an input would seem to have inherited properties such as `constructor`.
     ownProperties: true,
-    // What was received, for the message.
+    // Adds the received value to each fault, for the error message.
     verbose: true,
     // As validators of workers do it: 0.3 is a multiple of 0.1.
     multipleOfPrecision: 9,
     code: { regExp: Object.assign(toRegExp, { code: "toRegExp" }) },
   };
-  // One for each schema: what one says of itself, such as its $id, is nothing to the others.
+  // Each schema gets its own instance of Ajv. In a shared one, two schemas with the same $id would conflict, even across namespaces.
   const ajv = new Ajv2020(options);
   const validate = ajv.addSchema(schema, ROOT).compile(schema);
-  // A schema that only refers to itself fills the stack.
+  // A trial run. A schema that only refers to itself overflows the stack here, and so counts as unusable.
   validate(null);
   let validateAll: ValidateFunction | undefined;
   const faultsOf = (value: unknown, isJob: boolean): readonly ErrorObject[] => {
     const faults = validate(value) ? [] : takeFaults(validate);
     if (!isJob || !faults.some(needsSecret)) return faults;
+    // A job's input can have placeholders for secrets, whose faults do not count. `validate` stops at the first fault, so a second
+    // validator must look for real faults behind it.
     validateAll ??= new Ajv2020({ ...options, allErrors: true }).compile(schema);
     validateAll(value);
     return takeFaults(validateAll).filter((fault) => !needsSecret(fault));
   };
   // The Python SDK marks values that only its worker can check, such as those of subclasses.
   const marker = "x-workerChecks" in schema ? schema["x-workerChecks"] : undefined;
-  // Code in another language that passes on such a value escapes its marker.
+  // An input with that marker is accepted unchecked. When code in another language passes such a value on, it escapes the marker with `~`,
+  // so that form counts too.
   const exemptions =
     typeof marker === "string"
       ? [
@@ -116,7 +122,7 @@ function compile(text: string): InputSchema {
       fits: (pointer, value) =>
         ajv.getSchema(ROOT + pointer)?.(JSON.parse(JSON.stringify(value))) === true,
       onInsert: (member) => {
-        // Without its braces.
+        // Counts the size while defaults are inserted, without the member's braces, to stop before a huge input is built.
         characters += JSON.stringify(member).length - 2;
         if (characters > bytesMax) throw new TooLarge();
       },
@@ -132,17 +138,18 @@ function compile(text: string): InputSchema {
       if (exact === undefined || filledBytesMax === undefined) return verdict;
       const filled = fill(input, filledBytesMax);
       if (filled === input) return verdict;
-      // A default need not fit its schema, and may stand in for a required property.
+      // A default need not fit its own schema, so an input that fitted is not judged again. An unfit one is, because a default may supply a
+      // required property.
       const last = verdict.kind === "fits" ? verdict : judge(filled);
       return last.kind === "fits" ? { kind: "fits", filled } : last;
     } catch (error) {
-      // Otherwise the stack is full: this input leads to references without end.
+      // Any other error is a stack overflow: this input leads to references without end.
       return { kind: error instanceof TooLarge ? "too_large" : "slow" };
     }
   };
-  // Defaults in alternatives compile parts of the schema.
+  // To find the defaults of an alternative, `fill` compiles subschemas during the check, and that has no known cost.
   needsTimeLimit ||= exact !== undefined && /"(?:anyOf|oneOf|if)"/.test(text);
-  return { cost: needsTimeLimit ? Infinity : partCountOf(schema), check };
+  return { cost: needsTimeLimit ? Infinity : nodeCountOf(schema), check };
 }
 
 /** Whether a fault depends on the value of a secret, which only the job's worker can check. */
@@ -154,19 +161,19 @@ const ROOT = "baton:input";
 
 class TooLarge extends Error {}
 
-/** The parts of a schema when each reference is replaced by what it leads to; Infinity for many, as when it recurs. */
-function partCountOf(root: object): number {
-  let partCount = 0;
-  const visit = (part: unknown): boolean => {
-    if (typeof part !== "object" || part === null) return true;
-    partCount += 1;
-    if (partCount > SCHEMA_PARTS_MAX) return false;
-    return Object.entries(part).every(([key, value]) =>
+/** The number of a schema's nodes, with each reference replaced by its target. Infinity for too many, as in a recursive schema. */
+function nodeCountOf(root: object): number {
+  let nodeCount = 0;
+  const visit = (node: unknown): boolean => {
+    if (typeof node !== "object" || node === null) return true;
+    nodeCount += 1;
+    if (nodeCount > SCHEMA_NODES_MAX) return false;
+    return Object.entries(node).every(([key, value]) =>
       REFERENCES.has(key) && typeof value === "string" ? visit(partAt(root, value)) : visit(value),
     );
   };
   try {
-    return visit(root) ? partCount : Infinity;
+    return visit(root) ? nodeCount : Infinity;
   } catch {
     return Infinity;
   }

@@ -1,4 +1,7 @@
-/** The compiled schemas of one thread, and checks with a time limit. */
+/**
+ * A bounded cache of the compiled schemas of one thread. It compiles and checks within time limits, and returns what was finished in
+ * time.
+ */
 import { withinTime } from "../../../base/time/within-time.ts";
 import { compileSchema, type InputSchema, type SchemaInput, type Verdict } from "./input-schema.ts";
 
@@ -23,6 +26,7 @@ export class InputSchemas {
     withinTime(timeoutMs, () => {
       for (const text of missing) compiled.push([text, compileSchema(text)]);
     });
+    // The time limit can interrupt the callback at any point. So the cache is changed only afterwards, and stays consistent.
     for (const [text, schema] of compiled) this.#keep(text, schema);
     return compiled.length;
   }

@@ -1,4 +1,8 @@
-/** Inserts the jobs that the engine starts by itself: ticks of schedules and steps of runs. Their specs were checked when their owner was made. */
+/**
+ * Inserts the jobs of owners, which are the ticks of schedules and the steps of runs, in the owner's transaction. Their specs were
+ * validated when the schedule or workflow was stored, and no caller waits who could be given an error. So an unknown task, a full limit
+ * or a bad limit key does not refuse a job here.
+ */
 import { newJobId } from "../../../base/job-id.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { PermitsOfJob } from "../../limits/domain/job-limit.ts";
@@ -18,8 +22,11 @@ interface NumberedJob extends OwnedJob {
   readonly attemptsBefore?: number | undefined;
 }
 
-/** Its lane is decided once: the task's definition may change while its lane is made. */
-interface PlacedJob extends NumberedJob {
+/**
+ * A job with all that selects its lane. That is computed only once, because the task's definition may change while the lane is being
+ * created, and a second computation could name a lane that does not exist.
+ */
+interface RoutedJob extends NumberedJob {
   readonly queue: string;
   readonly wants: string;
   readonly limits: PermitsOfJob;
@@ -34,44 +41,51 @@ export class OwnedJobs {
     this.#placement = placement;
   }
 
-  /** @throws AppError resource_exhausted when a queue is new and has no room */
+  /**
+   * Inserts jobs, and returns effects to announce after the commit. A job that finds a free slot is inserted as leased: the commit
+   * delivers it, and a rollback frees the slot.
+   *
+   * @throws AppError resource_exhausted when a job needs a new queue, and the limit of queues is reached
+   */
   readonly insert = async (tx: Transaction, jobs: readonly OwnedJob[]): Promise<Effects> => {
     const numbered = jobs.some((job) => job.isAgain === true) ? await takeBack(tx, jobs) : jobs;
-    const placed = numbered.map((job) => this.#placed(job));
-    // Where all are known, the insert travels with the transaction's other statements.
-    const unknown = placed.filter((job) => this.#laneOf(job) === undefined);
+    const routed = numbered.map((job) => this.#routed(job));
+    // If all lanes are cached, nothing is awaited here, so the insert is sent together with the transaction's other statements.
+    const unknown = routed.filter((job) => this.#laneOf(job) === undefined);
     if (unknown.length > 0) await Promise.all(unknown.map((job) => this.#makeLane(job)));
-    const all = placed.map((job) => this.#admit(job));
+    const all = routed.map((job) => this.#checkedJobOf(job));
     if (refersToValues(all)) await valuesOwn(tx, all);
     await this.#placement.admit(
       tx,
       all.map((job) => ({ job })),
       { source: "owner" },
     );
+    // A job that repeats a dead step takes over that step's ticket, or it would wait behind the dead job.
     const effects = all.some(isOrdered) ? await inheritTickets(tx, all) : NO_EFFECTS;
     return all.some((job) => job.workerId === undefined)
       ? { ...effects, hasQueued: true }
       : effects;
   };
 
-  #placed(job: NumberedJob): PlacedJob {
+  #routed(job: NumberedJob): RoutedJob {
     const { namespaceId, spec } = job;
     const task = this.#lanes.task(namespaceId, spec.task);
     const queue = queueOf(spec, task);
-    // Nobody is there to be told of a problem: such a job takes the permits that come closest.
+    // `limits.problem`, such as a missing limit key, would refuse a caller's job. There is no caller here, so the job takes the permits
+    // that come closest.
     const limits = this.#lanes.limits.of(namespaceId, queue, spec.task).permitsOf(spec, queue);
     return { queue, limits, wants: selectorText(spec, task), ...job };
   }
 
-  #laneOf({ namespaceId, queue, spec, limits, wants }: PlacedJob): Lane | undefined {
+  #laneOf({ namespaceId, queue, spec, limits, wants }: RoutedJob): Lane | undefined {
     return this.#lanes.find(namespaceId, queue, spec.task, limits.permits !== undefined, wants);
   }
 
-  #makeLane({ namespaceId, queue, spec, limits, wants }: PlacedJob): Promise<Lane> {
+  #makeLane({ namespaceId, queue, spec, limits, wants }: RoutedJob): Promise<Lane> {
     return this.#lanes.ensure(namespaceId, queue, spec.task, limits.permits !== undefined, wants);
   }
 
-  #admit(owned: PlacedJob): CheckedJob {
+  #checkedJobOf(owned: RoutedJob): CheckedJob {
     const { id, namespaceId, owner, spec, effectKey = id, attemptsBefore, hasStreams } = owned;
     const lane = this.#laneOf(owned);
     if (lane === undefined) throw new Error(`the lane of job ${id} was not looked up`);
@@ -80,7 +94,8 @@ export class OwnedJobs {
     const isDefined = known !== undefined && !isWithoutDefinition(known);
     const task = isDefined ? known : { name: spec.task, ...known, ...owned.taskDefaults };
     const job = withTaskDefaults(spec, lane, task, owned.limits, id);
-    // A job with nothing but an owner and a key takes the faster insert.
+    // Options are added only if needed, because a job without any takes the faster insert. `refusal` makes the job fail instead of
+    // starting, if its limit cannot read the key from a stored or encrypted input.
     const refusal = owned.limits.isOpaque === true ? owned.limits.problem?.message : undefined;
     const keyed = ((hasStreams ?? refusal) !== undefined || effectKey !== id) && {
       options: { ...job.extra?.options, effectKey, hasStreams, refusal },
@@ -90,6 +105,11 @@ export class OwnedJobs {
   }
 }
 
+/**
+ * Prepares the jobs that a repair runs again under their earlier ids. A finished job's row is deleted, and the new row continues its
+ * attempt numbers, so an old fence cannot match. If the earlier job is still live, the new one needs another id. Both keep the effect
+ * key, so that the handler's provider can recognise the repeat.
+ */
 async function takeBack(
   tx: Transaction,
   jobs: readonly OwnedJob[],

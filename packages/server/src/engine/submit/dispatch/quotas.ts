@@ -1,6 +1,9 @@
 /**
- * Keeps namespaces to their quotas. Each server counts for itself, and looks at the queues every two seconds, and when a quota
- * seems to be reached: many servers can together go a little beyond it, and a submit below it costs no statement.
+ * Enforces two quotas of a namespace before a submit: the number of waiting jobs, and the submits per second.
+ *
+ * Each server counts for itself, so a submit below the quota costs no statement, and several servers together can exceed it. A server
+ * estimates the waiting jobs as its last count plus the jobs that it has accepted since. It counts again every two seconds, and before it
+ * refuses a submit. The rate is a token bucket.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -15,16 +18,19 @@ interface Use {
   quota: Quota;
   /** Jobs that waited when they were last counted. */
   queuedCount: number;
-  /** Jobs that were submitted here. */
+  /** Jobs that were submitted to this server, in total. */
   submittedCount: number;
-  /** Those of them that are in `queuedCount` for certain. */
+  /** The jobs of `submittedCount` whose submits were over before the last count began. `queuedCount` accounts for them. */
   countedCount: number;
   /** Jobs whose submit has not been answered. */
   openCount: number;
   counting: Promise<void> | undefined;
-  /** No count before this time. */
+  /** The next count waits until this time. */
   restUntilMs: number;
-  /** Jobs that may come now. Below zero after a bulk, until that many seconds have passed. */
+  /**
+   * Jobs that the rate allows at present. A bulk needs only one token and can leave a debt, or a bulk larger than the rate could never
+   * pass.
+   */
   tokens: number;
   filledAtMs: number;
 }
@@ -57,7 +63,7 @@ export class Quotas {
   /**
    * Submits jobs if the quotas of their namespace allow it.
    *
-   * @param resentAfter the error after which the jobs come again at once: from a relay, or a group one by one
+   * @param resentAfter the error after which the sender sends the same jobs again: a relay in order, or the submits of a group one by one
    * @throws AppError resource_exhausted
    */
   async submit<Result>(
@@ -68,7 +74,7 @@ export class Quotas {
   ): Promise<Result> {
     const use = this.#uses.get(namespaceId);
     if (use === undefined) return submit();
-    // Of the jobs that were submitted since the last count, many may have run.
+    // The estimate does not know which jobs have started since the last count. So count again before refusing.
     if (isFull(use, jobCount)) await this.#count(use);
     if (isFull(use, jobCount)) throw queueFull(use);
     takeTokens(use, jobCount);
@@ -77,7 +83,7 @@ export class Quotas {
     try {
       return await submit();
     } catch (error) {
-      // They would pay twice, and might never find tokens.
+      // These jobs are about to be sent again. Without a refund they would pay twice, and the second send might never find tokens.
       if (error instanceof AppError && error.code === resentAfter) use.tokens += jobCount;
       throw error;
     } finally {
@@ -85,7 +91,7 @@ export class Quotas {
     }
   }
 
-  /** Whether so many submits of one job each would all pass now, without a new count. */
+  /** Whether `jobCount` submits of one job each would all pass now, without a new count. */
   hasRoomForEach(namespaceId: number, jobCount: number): boolean {
     const use = this.#uses.get(namespaceId);
     return use === undefined || (!isFull(use, jobCount) && refill(use) >= jobCount);
@@ -109,7 +115,7 @@ export class Quotas {
     const restMs = use.restUntilMs - performance.now();
     if (restMs > 0) await sleep(restMs);
     const startedAtMs = performance.now();
-    // The count may or may not see jobs whose submit is under way: they count as unseen.
+    // The count may or may not see the jobs of open submits. They are taken as unseen, so the estimate errs on the high side.
     const countedCount = use.submittedCount - use.openCount;
     use.queuedCount = await withRetry(this.#reads, () =>
       quotaWaitingCount(this.#reads, use.namespaceId, QUOTA_COUNT_MAX),

@@ -1,4 +1,8 @@
-/** Older relays and streams send jobs concurrently, without knowing their order. So an ordered job is refused until its sender says that no earlier one is left. */
+/**
+ * Relays and streams of bulks can send calls concurrently, so a later call can arrive first. That would swap the jobs of an ordered key.
+ * A call from such a sender that has an ordered job is therefore refused, until the sender states (`isInOrder`) that none of its earlier
+ * calls is under way.
+ */
 import { AppError } from "../../../base/errors.ts";
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import type { CheckedJob } from "./submit-check.ts";

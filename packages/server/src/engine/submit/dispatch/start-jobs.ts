@@ -1,6 +1,10 @@
 /**
- * The one way in: every source hands its new jobs to this. A job whose lane has a free slot and no backlog is inserted
- * as leased to that slot's worker, so that it starts right after the commit; others are queued.
+ * Every source of jobs hands them to this file: submits, app events, schedules and runs. It runs the admission, and adds what needs this
+ * server's memory: free slots of workers. A job whose lane has a free slot and no backlog is inserted as already leased to that worker,
+ * which saves the statement that would lease it (ADR 4). Other jobs are queued.
+ *
+ * A slot is reserved before the insert, so that nothing else takes it. The job is delivered only after the commit, so that no worker runs
+ * a job that is rolled back.
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import { admitJobs, type AdmitOptions, type Admitted } from "../transactions/admit-jobs.ts";
@@ -12,7 +16,7 @@ import type { ReservedSlot } from "../../workers/dispatch/reserved-slot.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { isDelayed, type CheckedJob } from "./submit-check.ts";
 
-/** Between two reports of one lane. Each is a commit. */
+/** The shortest time between two reports of a list key in one lane, because each report costs a commit. */
 const REPORT_MS = 60_000;
 
 export interface PlacementOptions {
@@ -29,7 +33,7 @@ interface Admission extends Pick<AdmitOptions, "source" | "isRepeat" | "receipts
 }
 
 type Slots = readonly (ReservedSlot | undefined)[];
-/** Undefined for a job that was not inserted. */
+/** The state of each job after the insert; undefined for a job that was not inserted. */
 type States = readonly (string | undefined)[];
 
 export class Placement {
@@ -43,29 +47,32 @@ export class Placement {
   }
 
   /**
-   * Admits jobs in a transaction. The commit delivers them to their workers, and announces the others. A rollback frees the slots, and
-   * delivers what was inserted all the same, because only the answer was lost.
+   * Admits jobs in a transaction. Its commit delivers the leased jobs to their workers, and announces the others. A rollback frees the
+   * reserved slots. If only the response to the commit was lost, the jobs are leased all the same, so the workers are then reconciled
+   * with the table.
    *
-   * @param entrants see {@link admitJobs}; of one namespace if any has a key
+   * @param candidates see {@link admitJobs}; of one namespace if any has a key
    */
   async admit(
     tx: Transaction,
-    entrants: readonly Candidate<CheckedJob>[],
+    candidates: readonly Candidate<CheckedJob>[],
     { defer = (deliver) => deliver(), ...admission }: Admission,
   ): Promise<Admitted["verdicts"]> {
     const { idempotencyMs, announce } = this.#options;
-    const jobs = jobsOf(entrants);
+    const jobs = jobsOf(candidates);
     const startMs = performance.now();
     let slots: Slots = [];
-    const { verdicts, effects } = await admitJobs(tx, entrants, {
+    const { verdicts, effects } = await admitJobs(tx, candidates, {
       keepMs: idempotencyMs(),
       namespaceId: jobs[0]?.lane.namespaceId ?? 0,
       place: (fresh, mayStart) => {
+        // `fresh` lacks the duplicates and the refused jobs, which must get no slot.
         const only = fresh.length < jobs.length ? new Set(fresh) : undefined;
         slots = this.#slotsFor(jobs, (job) => only?.has(job) !== false && mayStart(job));
         tx.onRollback(() => this.#workers.unreserve(slots));
         jobs.forEach((job, index) => (job.workerId = slots[index]?.session.id));
-        // Known before the commit, so that no job overtakes this one meanwhile.
+        // Marks the backlog before the commit. Otherwise a later job of the lane could take a slot that becomes free meanwhile, and
+        // overtake this one.
         for (const job of fresh) if (job.workerId === undefined) job.lane.markBacklog();
       },
       ...admission,
@@ -94,13 +101,15 @@ export class Placement {
     const leasedCount = deliveries.filter(Boolean).length;
     this.#workers.assignSeconds.observe((performance.now() - startMs) / 1_000, leasedCount);
     this.#workers.deliver(deliveries, slots);
+    // A job that was queued must not wait behind prefetched jobs of lower priority, so those are recalled. A paused lane's job cannot start
+    // anyway.
     jobs.forEach(({ lane, priority }, index) => {
       if (states[index] !== "queued" || lane.isHeld) return;
       for (const group of this.#workers.groupsOf(lane)) group.recallBelow(priority);
     });
   }
 
-  /** For each job a slot, if there is one; the most urgent jobs choose first. */
+  /** Reserves a slot for each job that may start and finds one. Jobs of higher priority choose first. */
   #slotsFor(jobs: readonly CheckedJob[], mayStart: (job: CheckedJob) => boolean): Slots {
     const slots = jobs.map((): ReservedSlot | undefined => undefined);
     const first = jobs[0]?.priority;
@@ -129,7 +138,7 @@ function effectsOf(jobs: readonly CheckedJob[], states: States): Effects {
       job.lane.countReady(1);
       job.lane.leaseStart.queued(job.priority);
     }
-    // Of a job with an instant only the database knows how far ahead that is.
+    // For a job with `runAt`, only the database's clock knows how far ahead that is. 0 makes the loop for due jobs look it up.
     if (states[index] === "scheduled") {
       dueInMs = Math.min(dueInMs ?? Number.POSITIVE_INFINITY, job.extra?.delayMs ?? 0);
     }

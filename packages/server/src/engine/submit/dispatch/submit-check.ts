@@ -1,4 +1,10 @@
-/** Checks the jobs of a call, and finds their tasks and lanes. */
+/**
+ * Validates the jobs of a call, and finds their tasks, lanes and permits. No job is inserted here. A call is accepted whole or refused
+ * whole.
+ *
+ * There are two paths. The fast one uses only this server's caches, and never refuses: it gives up at anything unusual. The slow one
+ * reads what is missing, creates new lanes, and collects the errors of all bad jobs, so that the caller can fix them at once.
+ */
 import { AppError, refuseBadJobs, type BadJob } from "../../../base/errors.ts";
 import { newJobId, type RequestId } from "../../../base/job-id.ts";
 import { BULK_JOBS_MAX } from "../../../base/limits.ts";
@@ -35,13 +41,16 @@ export interface SubmitCheckOptions {
 /** A checked job, which can be inserted as it is. */
 export interface CheckedJob extends NewJob {
   readonly lane: Lane;
-  /** All that was asked for, of a job that has keys. */
+  /** The job's spec, if it has an idempotency, unique or debounce key. */
   readonly keyed: JobSpec | undefined;
 }
 
 /** Who waits for the answer. */
 export interface Caller {
-  /** It was told `unavailable`: what is not written yet must not be written any more. */
+  /**
+   * The caller has had its answer, such as `unavailable` after a timeout. It may send the jobs again, so a call that still waits for its
+   * batch must not be written.
+   */
   readonly hasLeft: boolean;
 }
 
@@ -68,7 +77,7 @@ export class SubmitCheck {
   /**
    * Checks 1 to BULK_JOBS_MAX specs, all or none.
    *
-   * @param unread jobs of the same call that its door could not read
+   * @param unread jobs of the same call that its endpoint could not read
    * @throws AppError of the one job, or bulk_rejected with every bad one; unavailable
    */
   async admit(
@@ -84,10 +93,10 @@ export class SubmitCheck {
       );
     }
     const known = unread.length === 0 ? this.admitNow(namespaceId, specs) : undefined;
-    return known ?? this.#admitSlowly(namespaceId, specs, unread);
+    return known ?? this.#checkSlowly(namespaceId, specs, unread);
   }
 
-  /** The hot path: everything is known here already, and no two jobs of the call can be in each other's way. */
+  /** The fast path, which sends no statement. @returns undefined if anything needs a lookup or is wrong, such as a key that occurs twice */
   admitNow(namespaceId: number, specs: readonly JobSpec[]): CheckedJob[] | undefined {
     const { lanes } = this.#options;
     const keys = specs.length > 1 && specs.some(hasKey) ? new Map<string, number>() : undefined;
@@ -95,13 +104,14 @@ export class SubmitCheck {
     const jobs: CheckedJob[] = [];
     let hasSchema = false;
     for (const spec of specs) {
+      // An older server would retry such a job. The slow path checks that none is running.
       if (isAtMostOnce(spec) && !lanes.hasAtMostOnce) return undefined;
       const task = lanes.task(namespaceId, spec.task);
       const queue = queueOf(spec, task);
       const limits = this.#permitsOf(namespaceId, spec, queue);
       const { permits, problem } = limits;
-      const wants = selectorText(spec, task);
-      const lane = lanes.find(namespaceId, queue, spec.task, permits !== undefined, wants);
+      const selector = selectorText(spec, task);
+      const lane = lanes.find(namespaceId, queue, spec.task, permits !== undefined, selector);
       if (lane === undefined || task === undefined || (problem ?? this.#problem(spec))) {
         return undefined;
       }
@@ -113,7 +123,7 @@ export class SubmitCheck {
     return this.#inputs.jobsFitNow(namespaceId, specs, taskOf) ? jobs : undefined;
   }
 
-  async #admitSlowly(
+  async #checkSlowly(
     namespaceId: number,
     specs: readonly JobSpec[],
     unread: readonly BadJob[],
@@ -123,7 +133,7 @@ export class SubmitCheck {
     const problems: BadJob[] = [...unread];
     const keys = new Map<string, number>();
     const sound = numberedSpecs(specs, unread).filter(({ spec, index }) => {
-      // Always looked at: a job that is bad itself must not hide that another one has its key.
+      // Records the keys of invalid jobs too. Otherwise the caller would learn of a repeated key only after fixing the other error.
       const repeated = repeatedKey(keys, spec, index);
       const error = this.#problem(spec) ?? (repeated && refusalOf(repeated));
       if (error !== undefined) problems.push({ index, error });
@@ -151,27 +161,31 @@ export class SubmitCheck {
       if (found.problem !== undefined) problems.push({ index, error: refusalOf(found.problem) });
       return { queue, wants: selectorText(spec, task), ...found };
     });
-    const names = runnable.map(({ spec }, place) => ({
-      queue: permits[place]?.queue ?? DEFAULT_QUEUE,
+    const names = runnable.map(({ spec }, position) => ({
+      queue: permits[position]?.queue ?? DEFAULT_QUEUE,
       task: spec.task,
-      isLimited: permits[place]?.permits !== undefined,
-      wants: permits[place]?.wants,
+      isLimited: permits[position]?.permits !== undefined,
+      wants: permits[position]?.wants,
     }));
-    // A call that is refused leaves no queue behind.
+    // If the call is already refused, only asks which lanes would exceed a limit. Creating them would leave queues that no job ever used.
     const roomless = await (problems.length === 0
       ? lanes.ensureAll(namespaceId, names)
       : lanes.refusals(namespaceId, names));
-    runnable.forEach(({ index }, place) => {
-      const error = roomless[place];
+    runnable.forEach(({ index }, position) => {
+      const error = roomless[position];
       if (error !== undefined) problems.push({ index, error });
     });
     refuseBadJobs(problems, specs.length + unread.length);
-    return runnable.map(({ spec }, place) =>
-      this.#admitted(namespaceId, spec, permits[place], names[place]),
+    return runnable.map(({ spec }, position) =>
+      this.#checkedJobOf(namespaceId, spec, permits[position], names[position]),
     );
   }
 
-  /** By the latest schemas, which another server may have been told of. */
+  /**
+   * The jobs whose inputs do not fit their schemas. Before it refuses any, it reads their tasks again: a worker may have registered a
+   * newer schema at another server. Then it also tries the schemas of other running versions, for callers that a rollout has not reached
+   * yet.
+   */
   async #unfitInputs(
     namespaceId: number,
     specs: readonly JobSpec[],
@@ -182,9 +196,10 @@ export class SubmitCheck {
     const unfit = await this.#inputs.checkJobs(namespaceId, specs, taskOf);
     if (unfit.size === 0) return unfit;
     const names = [...new Set([...unfit.keys()].map(({ task }) => task))];
-    // Without the database those that are known here count.
+    // If the database is unavailable, the cached schemas decide.
     await lanes.refreshTasks(namespaceId, names).catch(() => undefined);
     const isSame = names.every((name) => taskOf(name)?.inputSchema === used.get(name));
+    // With an unchanged schema, a check that timed out is not repeated. Only `invalid_input` can change with another version's schema.
     if (isSame && unfit.values().every(({ code }) => code !== "invalid_input")) return unfit;
     const again = isSame ? [...unfit.keys()] : specs;
     return this.#inputs.checkJobs(
@@ -195,8 +210,12 @@ export class SubmitCheck {
     );
   }
 
-  /** @param name of the lane that was made: the task's definition may have changed since */
-  #admitted(
+  /**
+   * Builds a checked job.
+   *
+   * @param name the lane that was created for it. It is not computed again, because the task's definition may have changed since
+   */
+  #checkedJobOf(
     namespaceId: number,
     spec: JobSpec,
     limits: PermitsOfJob | undefined,
@@ -219,6 +238,7 @@ export class SubmitCheck {
     if (problem !== undefined) return refusalOf(problem);
     const bytes = spec.input.length;
     const { payloadBytesMax } = this.#options;
+    // Only an optimisation: a character has at most 4 bytes, so a short input needs no exact count.
     if (bytes <= payloadBytesMax / 4) return undefined;
     const exact = Buffer.byteLength(spec.input);
     if (exact <= payloadBytesMax) return undefined;

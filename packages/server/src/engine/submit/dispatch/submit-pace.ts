@@ -1,9 +1,10 @@
 /**
- * Delays bulks briefly when their workers are fast. A job that finds a free slot is written twice: leased, and finished. One
- * that finds none is written three times, and the jobs after it must queue behind it. So one moment in which submissions are
- * faster than the workers would make every later job more expensive. Why, and with which figures: ADR 4.
+ * Backpressure: delays bulks briefly when their workers are fast. A job that finds a free slot is written twice: inserted as leased, and
+ * finished. A job that finds none is written three times, and later jobs must queue behind it. So one moment in which submits outrun the
+ * workers would make every later job more expensive. ADR 4 has the measurements.
  *
- * Bulks wait only where workers are so fast that PostgreSQL is the bottleneck, and not where many jobs are queued.
+ * This is only an optimisation. Bulks wait only where workers are so fast that PostgreSQL is the bottleneck, and not behind a long
+ * backlog.
  */
 import { canPrefetch } from "../../workers/dispatch/prefetch-buffer.ts";
 import type { WorkerGroup } from "../../workers/dispatch/worker-group.ts";
@@ -12,20 +13,23 @@ import { isDelayed, type CheckedJob, type SubmitCall } from "./submit-check.ts";
 
 /** Bulks of fewer jobs never wait. */
 export const PACED_JOBS_MIN = 100;
-/** A batch of bulks waits for so long at most, all its parts together. */
+/** The longest that a batch of bulks waits, for all its chunks together. */
 export const PACE_MS_MAX = 150;
 /** The same for a group of submits, whose callers each wait for one job. */
 const GROUP_PACE_MS_MAX = 40;
 
-/** Ends in a moment, from 3,000 to 6,000 a second: with fewer the database has time for jobs that are written thrice. */
+/**
+ * Bulks wait only for workers whose `endedLately` is at least this, which means 3,000 to 6,000 attempts a second. At lower rates, the
+ * database has time for the third write.
+ */
 const ENDED_LATELY_MIN = 1_500;
-/** From 1,200 to 2,400 a second. Smaller statements reach the limit of the database sooner. */
+/** The same for groups of submits: 1,200 to 2,400 attempts a second. Their smaller statements reach the limit of the database sooner. */
 const GROUP_ENDED_LATELY_MIN = 600;
-/** From 150 to 300 a second. */
+/** The same for {@link SubmitPace.answersFirst}: 150 to 300 attempts a second. */
 const LOOP_ENDED_LATELY_MIN = 75;
 /** With more ready jobs than this, waiting gains nothing. */
 const BACKLOG_MAX = 50_000;
-/** So many attempts end for each job that is let in while there is a backlog, so that it shrinks. */
+/** During a backlog, waiting jobs are let in once this many attempts have ended for each of them. So the backlog shrinks. */
 const ENDED_PER_JOB = 1.5;
 
 export interface SubmitPaceOptions {
@@ -41,16 +45,16 @@ export class SubmitPace {
   }
 
   /**
-   * Waits where that is worth while.
+   * Waits until the workers have room for the first call, if they are fast enough for that to pay.
    *
-   * @param deadlineMs until then
-   * @returns those of these calls, from the first on, that are to be written now
+   * @param deadlineMs the monotonic time at which it stops waiting
+   * @returns the next chunk to write: the first of these calls, at least one
    */
   async nextPart(calls: readonly SubmitCall[], deadlineMs: number): Promise<readonly SubmitCall[]> {
     const { now } = this.#options;
     const group = this.#groupOf(calls[0]?.jobs[0]);
     const slots = calls[0]?.jobs.length ?? 0;
-    // Workers that can not hold two such calls would have nothing to do while the next one is written.
+    // Workers with too few slots for two such calls would be idle while the next call is written, so waiting would cost throughput.
     if (group === undefined || group.capacity < 2 * slots) return calls;
     const rows = calls.reduce((sum, call) => sum + call.jobs.length, 0);
     const enough = group.endedCount + rows * ENDED_PER_JOB;
@@ -82,13 +86,16 @@ export class SubmitPace {
     return isOver() ? undefined : group.until(isOver, GROUP_PACE_MS_MAX);
   }
 
-  /** Whether the response to a lone job goes before its delivery. At such a rate, its caller is likely to have the next job ready. */
+  /**
+   * Whether to answer the submit of a lone job before the job is delivered. At a high rate, the caller probably sends its next job as
+   * soon as it has the answer.
+   */
   answersFirst(jobs: readonly CheckedJob[]): boolean {
     const group = jobs.length === 1 ? this.#groupOf(jobs[0]) : undefined;
     return group !== undefined && group.endedLately(this.#options.now()) >= LOOP_ENDED_LATELY_MIN;
   }
 
-  /** The workers whose slots a job could find; none when it starts later. */
+  /** The first group of workers that could run a job; undefined if the job is delayed or its lane is paused. */
   #groupOf(job: CheckedJob | undefined): WorkerGroup | undefined {
     if (job === undefined || job.lane.isHeld) return undefined;
     if (isDelayed(job)) return undefined;

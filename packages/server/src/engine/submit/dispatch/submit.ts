@@ -1,4 +1,11 @@
-/** Accepts submitted jobs, and writes them in batches. */
+/**
+ * Accepts the submits of callers, and gathers concurrent calls into batches that share one commit. No timer fills a batch: it has the
+ * calls that arrived while the previous write ran (ADR 4).
+ *
+ * A call is accepted whole or not at all, and is answered only after the commit. If a batch fails, it is halved until the bad call is
+ * alone, so that the others succeed. If the response of the database is lost, the write is repeated with the same job ids, and the
+ * admission finds out whether the first try was committed (transactions/repeats.ts).
+ */
 import { setImmediate } from "node:timers/promises";
 
 import { BatchMeasure } from "../../../base/batch-measure.ts";
@@ -49,13 +56,16 @@ const BOUNDS: BatcherBounds = {
   what: "jobs",
 };
 
-/** Bulks are apart, because they may wait a moment for free slots. */
+/** Bulks have their own batcher, because they may wait for free slots (submit-pace.ts), which must not delay small calls. */
 type Batchers = Readonly<Record<"singles" | "bulks", Batcher<SubmitCall>>>;
 
 export class Submissions {
   readonly batches = new BatchMeasure();
   readonly #options: SubmissionsOptions;
-  /** By the locks that a batch can wait for, which must not delay jobs that need none of them. */
+  /**
+   * Calls are batched by the locks that they can wait for: none, those of permits, or those of keys. So a contended key does not delay
+   * plain jobs.
+   */
   readonly #batchers: Readonly<Record<"none" | "permits" | "keys", Batchers>>;
   readonly #pace: SubmitPace;
 
@@ -72,12 +82,17 @@ export class Submissions {
       }),
       bulks: new Batcher({ ...shared, writesMax: 1, write: (calls) => this.#writeBulks(calls) }),
     });
-    // Calls with one key must take turns: of debounced ones, the last wins.
+    // Calls with keys are written one batch at a time. With two concurrent writes, an earlier debounced call could commit last, and its
+    // input would win.
     this.#batchers = { none: batchers(2), permits: batchers(2), keys: batchers(1) };
     this.#pace = new SubmitPace(options);
   }
 
-  /** Accepts 1 to BULK_JOBS_MAX jobs, all or none. @param id for a lone job @see Operations.submit */
+  /**
+   * Accepts 1 to BULK_JOBS_MAX jobs, all or none. See the operation `submit` in changes/operations/job-changes.ts.
+   *
+   * @param id the id for a lone job, if its outbox entry has chosen one
+   */
   submit(
     scope: Scope,
     specs: readonly JobSpec[],
@@ -97,6 +112,7 @@ export class Submissions {
           scope,
           jobs.map(({ input }) => input),
         );
+        // The jobs own their stored values before they are inserted, so that no value is deleted in between.
         await withRetry(db, async () => valuesOwn(db, jobs));
       }
       const { singles, bulks } = this.#batchersOf(jobs);
@@ -105,7 +121,12 @@ export class Submissions {
     });
   }
 
-  /** @returns undefined unless all are good, need no lookup, and no limit can refuse some or delay the others */
+  /**
+   * Checks the jobs of a group, which are separate submits that the SDK has sent as one call (ADR 21).
+   *
+   * @returns undefined if the submits must be sent one by one: a job is bad or needs a lookup, a limit could refuse one, or jobs without
+   *   limits would wait for the locks of limited ones
+   */
   checkGroup(namespaceId: number, specs: readonly JobSpec[]): readonly CheckedJob[] | undefined {
     const jobs = this.#options.check.admitNow(namespaceId, specs);
     if (jobs === undefined || jobs.some(isCapped) || refersToValues(jobs)) return undefined;
@@ -135,32 +156,38 @@ export class Submissions {
     return jobs.some(isLimited) ? permits : none;
   }
 
-  /** Writes bulks, in parts that find free slots where waiting for these is worth while. */
+  /** Writes bulks in chunks of whole calls, each as large as the free slots allow. See submit-pace.ts. */
   async #writeBulks(calls: readonly SubmitCall[]): Promise<void> {
     const deadlineMs = this.#options.now() + PACE_MS_MAX;
     let rest = calls;
     while (rest.length > 0) {
-      const part = await this.#pace.nextPart(rest, deadlineMs);
-      rest = rest.slice(part.length);
-      await this.#write(part);
+      const chunk = await this.#pace.nextPart(rest, deadlineMs);
+      rest = rest.slice(chunk.length);
+      await this.#write(chunk);
     }
   }
 
   async #write(batch: readonly SubmitCall[]): Promise<void> {
     for (const round of roundsOf(batch)) {
       const calls = round.filter((call) => call.caller?.hasLeft !== true);
-      // Shared by the halves of a batch that fails after a try whose answer was lost: they would insert its jobs again.
+      // A try can lose its response, and the next try can fail, so that the batch is halved. The halves share this object, so they know
+      // that they are repeats. Otherwise they could insert jobs again that the first try has committed.
       const doubt: Doubt = {};
       await isolateCalls(calls, (some) => this.#admit(some, doubt));
-      // That try may have committed only after its slots were freed: the table knows who has which job.
+      // The lost try may have committed only after its slots were freed. Its jobs are then leased to workers that never got them, so those
+      // workers are compared with the table.
       for (const id of doubt.workerIds ?? []) this.#options.workers.reconcile(id);
     }
   }
 
-  /** @returns what answers the calls */
+  /**
+   * Admits the jobs of calls in one commit.
+   *
+   * @returns a function that answers the calls. It is separate, so that an error in it cannot cause a second write
+   */
   async #admit(calls: readonly SubmitCall[], doubt: Doubt): Promise<() => void> {
     const { db, placement, onError } = this.#options;
-    const entrants = calls.flatMap(({ jobs, callerTasks }) =>
+    const candidates = calls.flatMap(({ jobs, callerTasks }) =>
       jobs.map((job) => candidateOf(job, callerTasks)),
     );
     const defer =
@@ -170,10 +197,10 @@ export class Submissions {
     const receiptsOf = (all: readonly AdmissionVerdict[]): readonly Receipt[] =>
       byCall(calls, all, receiptsOfCall).flat();
     const verdicts = await withRetry(db, (isRetry) => {
-      if (isRetry) doubt.workerIds ??= new Set(entrants.flatMap(({ job }) => job.workerId ?? []));
+      if (isRetry) doubt.workerIds ??= new Set(candidates.flatMap(({ job }) => job.workerId ?? []));
       const isRepeat = doubt.workerIds !== undefined;
-      return inOwnCommit(db, entrants, isRepeat, (tx) =>
-        placement.admit(tx, entrants, { source: "call", isRepeat, receiptsOf, defer }),
+      return inOwnCommit(db, candidates, isRepeat, (tx) =>
+        placement.admit(tx, candidates, { source: "call", isRepeat, receiptsOf, defer }),
       );
     });
     return () =>
@@ -185,12 +212,15 @@ export class Submissions {
   }
 }
 
-/** Of a try whose answer was lost. */
+/** `workerIds` is set once a try has failed that may have committed. It has the workers to which that try leased jobs. */
 interface Doubt {
   workerIds?: ReadonlySet<number>;
 }
 
-/** The calls that can share an admission. */
+/**
+ * Splits a batch into rounds, each of which is one admission. An admission with keys needs a single namespace, and each key at most once.
+ * Calls with the same key keep their order.
+ */
 function roundsOf(calls: readonly SubmitCall[]): readonly (readonly SubmitCall[])[] {
   if (calls.length === 1 || !calls.some(({ jobs }) => jobs.some(isKeyed))) return [calls];
   const byNamespace = Map.groupBy(calls, ({ jobs }) => jobs[0]?.lane.namespaceId);
@@ -223,7 +253,12 @@ function answersOf(
   return { results, problems };
 }
 
-/** @throws AppError bulk_rejected, because a call is accepted whole. The other calls of its batch are then written without it */
+/**
+ * The receipt of a call, if it has a request id and was accepted. It runs before the commit.
+ *
+ * @throws AppError bulk_rejected if some of several jobs were refused. That rolls back the call's other jobs, and the other calls of the
+ *   batch are then written without it
+ */
 function receiptsOfCall(
   call: SubmitCall,
   verdicts: readonly AdmissionVerdict[],
@@ -249,7 +284,10 @@ function add(
   });
 }
 
-/** The time to make new lanes and to wait for other batches counts too: each may take as long by itself. */
+/**
+ * Bounds the whole submit. Creating lanes, waiting for earlier batches and the write can each take the full time, so their own limits
+ * would add up.
+ */
 async function withDeadline<Result>(work: (caller: Caller) => Promise<Result>): Promise<Result> {
   const caller = { hasLeft: false };
   try {

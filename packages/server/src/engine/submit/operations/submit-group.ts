@@ -12,7 +12,7 @@ export async function submitGroup(
   specs: readonly JobSpec[],
   requestId?: string,
 ): Promise<Results> {
-  const { db, namespaceId, submissions, quotas, spans, holds, aroundSubmit } = context;
+  const { db, namespaceId, submissions, quotas, spans, holds: waitReasons, aroundSubmit } = context;
   if (aroundSubmit !== undefined || !quotas.hasRoomForEach(namespaceId, specs.length)) return [];
   const jobs = submissions.checkGroup(namespaceId, specs);
   if (jobs === undefined) return [];
@@ -23,10 +23,10 @@ export async function submitGroup(
   const results = await withRequestId(db, { namespaceId, requestId }, () =>
     quotas.submit(namespaceId, specs.length, submit, "bulk_rejected"),
   );
-  return holds.warn(context, specs, results);
+  return waitReasons.warn(context, specs, results);
 }
 
-/** The jobs of a group belong to different traces. */
+/** Gives each job its own span, because the jobs of a group belong to different traces. The last span to open submits all jobs together. */
 function inOwnSpans(
   spans: JobSpans,
   specs: readonly JobSpec[],

@@ -1,6 +1,7 @@
 /**
- * Statements about debounce keys. A key's row names the last job that was created for it, and its lock serializes the calls of all
- * servers. Whether that job can still be replaced is decided on the job's own row, under its lock.
+ * Statements about debounce keys. A key's row names its holder, the last job or run that was created for it. The row's lock serializes
+ * the calls of all servers, so two concurrent calls cannot both create a job. Whether the holder can still be replaced is decided on the
+ * job's own row, under its lock, because a worker may be leasing it at the same moment.
  */
 import { bigintArray, integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
@@ -13,12 +14,18 @@ import type { NewJob } from "./job-insert.ts";
 
 export interface DebounceClaim {
   readonly key: string;
-  /** Of the new job. */
+  /** The id of the new job. */
   readonly id: string;
   readonly delayMs: number;
 }
 
-/** Locks keys, and keeps them for the delay. @param claims distinct keys. @returns their holders; of a new key, the claim's id */
+/**
+ * Locks keys, creates the missing ones, and keeps them at least for the delay. Keys are locked in sorted order, so that two transactions
+ * cannot deadlock.
+ *
+ * @param claims with distinct keys
+ * @returns the holder of each key; for a new key, the claim's own id
+ */
 export async function debounceLock(
   tx: Db,
   namespaceId: number,
@@ -82,10 +89,13 @@ export interface Replacement {
 }
 
 /**
- * Gives holders that are not running the input, options and delay of new jobs. A limit that does not let jobs wait
- * has admitted the holder under its key, so such a job replaces only a holder with the same permits.
+ * Gives existing holders the input, options and delay of new jobs. The start moves back by the delay, but not beyond `maxDelayMs` after
+ * the holder's creation. A holder that has had an attempt gets a new effect key.
  *
- * @returns the holders that were replaced, with the permits of those that have left their line
+ * A holder is not replaced if it is running, or has a ticket in an ordered key. A new job with a `whenFull` limit replaces only a holder
+ * with the same permits: the limit has counted the holder under its key, so a change of keys would bypass the limit.
+ *
+ * @returns the holders that were replaced, with the earlier permits of those that went back to `scheduled`
  */
 export function jobReplace(
   tx: Db,
@@ -155,7 +165,10 @@ export function jobReplace(
       from replaced`);
 }
 
-/** Lets idempotency keys that this transaction has claimed lead to the jobs that their calls have replaced. */
+/**
+ * Points idempotency keys that this transaction has claimed at the holders that their calls have replaced. Otherwise a repeated call
+ * would get the id of a job that was never inserted.
+ */
 export async function idempotencyRedirect(
   tx: Db,
   namespaceId: number,

@@ -1,4 +1,8 @@
-/** Statements about the ids and keys of new jobs. */
+/**
+ * Statements about the ids, idempotency keys and unique keys of new jobs. A key's holder is the job that has taken it. An idempotency key
+ * is a row of `baton.idempotency`, which lasts until it expires, whatever becomes of its job. A unique key is a column of `baton.job`, so
+ * it is free as soon as the job ends. transactions/job-keys.ts combines these statements.
+ */
 import type { Fingerprints } from "../../../base/json/fingerprints.ts";
 import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";
 import type { Db } from "../../../db/db.ts";
@@ -24,7 +28,7 @@ export interface KeyHolder extends PresentJob {
   readonly callerTasks: readonly string[] | null;
 }
 
-/** Of these ids, the jobs that exist, with what decides who may be told of them. */
+/** Of these ids, the jobs that exist, with what decides which callers may learn of them. */
 export function jobHolders(db: Db, ids: readonly string[]): Promise<readonly KeyHolder[]> {
   return db.query<KeyHolder>(sql`
     select job.id, job.state, lane.task, job.options->'callerTasks' as "callerTasks"
@@ -34,7 +38,7 @@ export function jobHolders(db: Db, ids: readonly string[]): Promise<readonly Key
       join baton.lane on lane.id = job.lane_id`);
 }
 
-/** The live jobs that hold these unique keys. */
+/** The live jobs that have taken these unique keys. */
 export function jobByUniqueKey(
   db: Db,
   keys: readonly string[],
@@ -57,7 +61,10 @@ export interface TakenKey {
   readonly job_id: string;
 }
 
-/** Whether a key is held for the same request. */
+/**
+ * Whether a key was taken by the same request, perhaps with its fields in another order. The unordered fingerprint ends with the job's
+ * id, because an older server leaves that column unchanged when it reuses an expired key. A stale value then does not match.
+ */
 export function isTakenFor(holder: TakenKey, { fingerprint, unordered }: Fingerprints): boolean {
   return (
     holder.fingerprint === fingerprint || holder.unordered_fingerprint === unordered + holder.job_id
@@ -68,7 +75,7 @@ export function isTakenFor(holder: TakenKey, { fingerprint, unordered }: Fingerp
  * Claims keys for new jobs; waits for transactions that claim the same. Keys that expired are claimed anew.
  *
  * @param claims distinct keys, sorted, so that two transactions never wait for each other
- * @returns the keys that others hold
+ * @returns the keys that are already taken
  */
 export async function idempotencyClaim(
   tx: Db,
@@ -99,7 +106,7 @@ export async function idempotencyClaim(
   return claims.flatMap(({ key, jobId }) => (won.has(jobId) ? [] : key));
 }
 
-/** Who holds these keys. */
+/** The holders of these idempotency keys. */
 export function idempotencyTaken(
   tx: Db,
   namespaceId: number,

@@ -1,6 +1,9 @@
 /**
- * The one statement that inserts jobs. It has only the groups of columns that some job of the batch uses, so an option costs its own
- * column and nothing else. Each combination is prepared under its own name.
+ * The one statement that inserts jobs. It also writes their events, the lease batches of those that start at once, and the receipts of
+ * their calls. So a plain submit is atomic without a transaction around it.
+ *
+ * The statement has only the groups of columns that some job of the batch uses, so plain jobs do not pay for options. Each combination is
+ * prepared under its own name.
  */
 import { integerArray } from "../../../db/array-parameter.ts";
 import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";
@@ -19,9 +22,9 @@ export interface NewJob {
   readonly priority: number;
   readonly maxAttempts: number;
   readonly input: string;
-  /** The worker that has a slot ready for it: then it is inserted as leased. Set when the job is placed. */
+  /** The worker with a slot reserved for the job, which is then inserted as leased. Set by dispatch/start-jobs.ts. */
   workerId: number | undefined;
-  /** What few jobs have. */
+  /** The optional properties, which few jobs have. */
   readonly extra: NewJobExtra | undefined;
 }
 
@@ -31,11 +34,14 @@ export interface InsertedJob {
 }
 
 /**
- * Inserts jobs: running when they bring a worker and no pause holds them, scheduled when their start lies ahead,
- * queued otherwise.
+ * Inserts jobs. A job is `scheduled` if its start lies ahead, else `waiting` if it has `waitsFor`, else `running` if it has a worker,
+ * else `queued`.
  *
- * @returns only the rows whose state the caller may not know: scheduled and waiting ones, and those of paused lanes in which a job brought a
- *   worker. With `skipConflicts` all inserted rows; those missing lost to another row's id or unique key.
+ * A job with a worker is queued all the same if its lane is paused. The statement checks that itself, because this server's cache may not
+ * know yet of a pause that was set through another server.
+ *
+ * @returns only the rows whose state the caller may not know: scheduled and waiting ones, and queued ones of paused lanes. With
+ *   `skipConflicts`, all inserted rows; a missing job has lost to another row with its id or unique key
  */
 export function jobInsert(
   db: Db,
@@ -45,8 +51,8 @@ export function jobInsert(
 ): Promise<readonly InsertedJob[]> {
   const column = new BatchColumns(jobs);
   const groups = GROUPS.filter(({ isUsed }) => jobs.some(({ extra }) => extra && isUsed(extra)));
-  const more = (partOf: (group: ColumnGroup) => Statement): Statement =>
-    groups.reduce((all, group) => sql`${all}, ${partOf(group)}`, NOTHING);
+  const more = (fragmentOf: (group: ColumnGroup) => Statement): Statement =>
+    groups.reduce((all, group) => sql`${all}, ${fragmentOf(group)}`, NOTHING);
   const text: TextColumn = (valueOf) =>
     column.text(({ extra }) => extra && valueOf(extra)?.toString());
   const isPaused = pausedAmong(jobs);
@@ -98,7 +104,7 @@ const RUN_AT = sql`coalesce(run_at, baton.clock() + delay_ms * interval '1 ms')`
 const LEASES_AND_EVENTS = sql`
     leases as (${insertBatches(sql`inserted`)}),
     events as (${insertJobEvents(sql`inserted`)})`;
-/** PostgreSQL takes longer to set up the aggregates than to insert one row. */
+/** The same for a lone job. Only an optimisation: PostgreSQL takes longer to set up the aggregates than to insert one row. */
 const LEASE_AND_EVENT = sql`
     lease as (
       insert into baton.lease_batch (worker_id, job_ids) select worker_id, array[id] from inserted where state = 'running'
@@ -115,8 +121,9 @@ type TextColumn = (valueOf: (extra: NewJobExtra) => string | number | undefined)
 interface ColumnGroup {
   readonly name: string;
   readonly isUsed: (extra: NewJobExtra) => boolean;
+  /** The expressions that read the group's values from parameters. */
   readonly given: (text: TextColumn) => Statement;
-  /** Of `baton.job`. */
+  /** The columns of `baton.job` that the group fills. */
   readonly columns: Statement;
   /** @default the given columns of these names */
   readonly values?: Statement;
@@ -182,7 +189,7 @@ const WAITS: ColumnGroup = {
 
 const GROUPS: readonly ColumnGroup[] = [OPTIONS, OWNER, KEYS, TIMES, WAITS];
 
-/** The condition that `lane_id` is paused, for the lanes of those jobs that bring a worker. */
+/** The condition that `lane_id` is paused, for the lanes of those jobs that have a worker. */
 function pausedAmong(jobs: readonly NewJob[]): Statement {
   if (jobs.length === 1)
     return sql`(select is_held from baton.lane where lane.id = ${jobs[0]?.laneId})`;

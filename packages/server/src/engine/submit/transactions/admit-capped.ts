@@ -1,4 +1,10 @@
-/** Lets jobs in whose limits do not let them wait: some are refused, some end at once, and some take the place of others. */
+/**
+ * The stage of the admission for caps: limits whose `whenFull` is not `wait`. At a full cap, a new job is refused, is dropped (inserted
+ * and cancelled at once), or replaces an older job, which is cancelled.
+ *
+ * `decideCapped` runs before the insert, and `settleCapped` after it. They are apart because a unique key can still keep a job out, and a
+ * job that is not inserted must not cancel another. The decision itself is in limits/domain/when-full.ts.
+ */
 import type { Transaction } from "../../../db/transaction.ts";
 import { limitIdOf } from "../../limits/domain/job-limit.ts";
 import { LIVE_STATES } from "../../jobs/domain/job.ts";
@@ -18,7 +24,10 @@ import { NO_OWNERS } from "../../jobs/transactions/job-owner.ts";
 import { locksOf } from "../../limits/transactions/key-locks.ts";
 import type { Candidate } from "./candidate.ts";
 
-/** Reasons that jobs of one call end with. Each takes statements of its own, and a bulk may bring thousands of keys. */
+/**
+ * The most distinct cancel reasons in one admission. Each reason costs its own statements, and a bulk may have thousands of keys. Beyond
+ * this number, reasons name only the limit.
+ */
 const REASONS_MAX = 20;
 
 export const ALL_WAIT: CapDecision = {
@@ -27,7 +36,10 @@ export const ALL_WAIT: CapDecision = {
   replaced: new Map(),
 };
 
-/** Decides about jobs that this transaction is about to insert. Others with the same keys wait until it ends. */
+/**
+ * Decides about jobs that this transaction is about to insert. It locks their keys until the commit, so that two servers cannot both take
+ * the last room in a key.
+ */
 export async function decideCapped(
   tx: Transaction,
   items: readonly Candidate[],
@@ -37,7 +49,7 @@ export async function decideCapped(
   );
   if (capped.every(({ alwaysWaits }) => alwaysWaits)) return ALL_WAIT;
   const keys = [...new Set(capped.flatMap(({ caps }) => caps.map(({ key }) => key)))];
-  // Sent behind the locks: it sees what was written under them.
+  // The three statements are sent together, but run in order. So the reads see all that the previous owner of the locks has committed.
   const [, members, limits] = await Promise.all([
     store.memberLock(tx, locksOf(keys)),
     store.memberGet(tx, keys),
@@ -54,10 +66,10 @@ export async function decideCapped(
 }
 
 /**
- * Does what was decided, when the jobs are inserted.
+ * After the insert, records the new jobs as members of their keys, and cancels the dropped and replaced jobs.
  *
- * @param accepted ids of those that were
- * @returns the ids of new jobs that have ended, too
+ * @param accepted ids of the capped jobs that were inserted
+ * @returns the effects, and the ids of the new jobs that were cancelled at once
  */
 export async function settleCapped(
   tx: Transaction,
@@ -71,7 +83,8 @@ export async function settleCapped(
   const staying = [...accepted].filter((id) => !dropped.has(id));
   if (staying.length > 0) await store.memberAdd(tx, staying);
   if (ending.length === 0) return { endedIds: new Set(), effects: NO_EFFECTS };
-  // All at once, in the order of their ids.
+  // Locks all jobs in one statement, in the order of their ids. Locking them reason by reason below could deadlock with another
+  // transaction.
   await jobLockMany(tx, ending, LIVE_STATES);
   const effects: Effects[] = [];
   const exact = Map.groupBy(caps, ([, cap]) => reasonOf(cap, reachedText(cap)));

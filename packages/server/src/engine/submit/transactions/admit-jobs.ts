@@ -1,6 +1,9 @@
 /**
- * The one admission: every new job enters the table here (ADR 25). Its stages take their locks in this order: idempotency keys, debounce
- * keys, limits with `whenFull`, shares, permits. A stage that no job of the batch needs sends no statement.
+ * The one admission: every new job enters the table here (ADR 25). It takes candidates, which are checked jobs with their keys, and gives
+ * each a verdict: accepted, duplicate or refused. Each stage decides some candidates, and passes on the rest. A stage that no job of the
+ * batch needs sends no statement.
+ *
+ * The stages take their locks in this order: idempotency keys, debounce keys, limits with `whenFull`, fair shares, permits.
  */
 import type { Database } from "../../../db/db.ts";
 import { asOneStatement, type Transaction } from "../../../db/transaction.ts";
@@ -32,13 +35,16 @@ import { isOrdered } from "../../jobs/domain/new-job.ts";
 import { insertAdmitted } from "./insert-jobs.ts";
 
 interface Exemptions {
-  /** Its jobs wait at a full limit, whatever `whenFull` says: a step or tick has no answer to a refusal. */
+  /** The source's jobs wait at a full limit, whatever `whenFull` says, because a step or tick has no caller to whom a refusal could go. */
   readonly alwaysWaits: boolean;
-  /** Its transaction takes further locks, which would deadlock behind those of permits. So a lease starts its limited jobs. */
+  /**
+   * The source's transaction takes further locks after the admission. Taking them after the locks of permits could deadlock. So its
+   * limited jobs are only queued, and a later lease takes their permits.
+   */
   readonly takesNoPermits: boolean;
 }
 
-/** All that the admission does differently for a source. Outboxes, webhooks and brokers make calls. */
+/** All that the admission does differently for a source. Outboxes, webhooks and brokers count as `call`. */
 const EXEMPTIONS = {
   call: { alwaysWaits: false, takesNoPermits: false },
   event: { alwaysWaits: false, takesNoPermits: true },
@@ -51,59 +57,74 @@ export interface AdmitOptions<Job extends NewJob = NewJob> extends KeyOptions {
   readonly isRepeat?: boolean | undefined;
   /** Sets the `workerId` of each job that is about to be inserted: undefined, unless it may start and finds a slot. */
   readonly place?: (jobs: readonly Job[], mayStart: (job: Job) => boolean) => void;
-  /** The receipts to commit with these verdicts. It throws to roll all back. */
+  /** Returns the receipts to commit with these verdicts. It can throw to roll back the whole admission. */
   readonly receiptsOf?: (verdicts: readonly AdmissionVerdict[]) => readonly Receipt[];
 }
 
 export interface Admitted {
-  /** In the order of the jobs. The states of accepted ones are final only with the commit, because the insert can travel with it. */
+  /**
+   * The verdicts, in the order of the candidates. Call it after the commit for the final states: the insert may be sent together with the
+   * commit, so its result is not known earlier.
+   */
   readonly verdicts: () => readonly AdmissionVerdict[];
   /** What has happened to other jobs. */
   readonly effects: Effects;
 }
 
-/** Runs an admission by itself: as one statement where that is all, which saves two of three. */
+/**
+ * Runs an admission in a transaction of its own. Jobs without keys or limits need only the insert, which then runs without `begin` and
+ * `commit`: one statement instead of three.
+ */
 export function inOwnCommit<Result>(
   database: Database,
-  entrants: readonly Candidate[],
+  candidates: readonly Candidate[],
   isRepeat: boolean,
   admit: (tx: Transaction) => Promise<Result>,
 ): Promise<Result> {
   return isRepeat ||
-    entrants.some((one) => hasRivals(one) || one.idempotency !== undefined || isLimited(one.job))
+    candidates.some((one) => hasRivals(one) || one.idempotency !== undefined || isLimited(one.job))
     ? untilNotOvertaken(() => database.transaction(admit))
     : asOneStatement(database, admit);
 }
 
-/** @param entrants whose idempotency, unique and debounce keys are distinct */
+/**
+ * Decides about candidates, and inserts those that are accepted.
+ *
+ * @param candidates whose idempotency, unique and debounce keys are distinct
+ */
 export async function admitJobs<Job extends NewJob>(
   tx: Transaction,
-  entrants: readonly Candidate<Job>[],
+  candidates: readonly Candidate<Job>[],
   options: AdmitOptions<Job>,
 ): Promise<Admitted> {
-  const { source, isRepeat = false, place, receiptsOf } = options;
+  const { source, isRepeat = false, place: reserveSlots, receiptsOf } = options;
   const verdicts: Verdicts = new Map();
+  // A job without a recorded verdict was inserted as planned: running if it has a worker, and else queued.
   const inOrder = (): readonly AdmissionVerdict[] =>
-    entrants.map(
+    candidates.map(
       ({ job }) =>
         (verdicts.size > 0 && verdicts.get(job.id)) ||
         (job.workerId === undefined ? QUEUED : RUNNING),
     );
-  if (isRepeat) await acceptPresent(tx, entrants, verdicts);
-  if (entrants.some(({ idempotency }) => idempotency !== undefined))
-    await claimKeys(tx, entrants, verdicts, options);
-  const fresh = undecided(entrants, verdicts);
+  if (isRepeat) await acceptPresent(tx, candidates, verdicts);
+  if (candidates.some(({ idempotency }) => idempotency !== undefined))
+    await claimKeys(tx, candidates, verdicts, options);
+  const fresh = undecided(candidates, verdicts);
 
-  // These can wait for other transactions, or end at once, so they must hold neither slots nor permits.
+  // A job with rivals can wait for another transaction's locks, or be cancelled at once. So no job of such a batch gets a slot or permits,
+  // which would be blocked meanwhile. The same goes for a repeat, whose insert can wait for the earlier try. `reserveSlots` is still
+  // called, to clear the workers of that try and to mark the backlog.
   const isContested = isRepeat || fresh.some(hasRivals);
-  if (isContested) place?.(jobsOf(fresh), () => false);
+  if (isContested) reserveSlots?.(jobsOf(fresh), () => false);
   const effects = isContested ? await insertContested(tx, fresh, verdicts, options) : NO_EFFECTS;
-  if (verdicts.size > 0) await describeHolders(tx, entrants, verdicts);
+  if (verdicts.size > 0) await describeHolders(tx, candidates, verdicts);
   const receipts = receiptsOf?.(inOrder()) ?? [];
+  // Receipts are normally part of the insert. They need their own statement if the verdicts depended on the insert, or if nothing is
+  // inserted.
   if (isContested || fresh.length === 0) await receiptInsert(tx.unawaited(), receipts, isRepeat);
   else {
     const jobs = jobsOf(fresh);
-    place?.(jobs, (job) => !EXEMPTIONS[source].takesNoPermits || !isLimited(job));
+    reserveSlots?.(jobs, (job) => !EXEMPTIONS[source].takesNoPermits || !isLimited(job));
     await insertCertain(tx, jobs, verdicts, receipts);
   }
   return { verdicts: inOrder, effects };
@@ -116,12 +137,15 @@ function isLimited({ extra }: NewJob): boolean {
   return extra?.permits !== undefined;
 }
 
-/** Whether unfinished jobs can keep it out, or must give way to it. */
+/**
+ * Whether the job can have rivals: unfinished jobs that keep it out or must give way to it, by a debounce key, a unique key or a
+ * `whenFull` limit.
+ */
 function hasRivals({ job: { extra }, debounce }: Candidate): boolean {
   return (debounce ?? extra?.uniqueKey ?? extra?.caps) !== undefined;
 }
 
-/** Inserts jobs that nothing can keep out. Those that bring a worker start at once, as far as there are permits. */
+/** Inserts jobs that nothing can keep out. Those that have a worker start at once, if their limits have permits for them. */
 async function insertCertain(
   tx: Transaction,
   jobs: readonly NewJob[],
@@ -131,19 +155,22 @@ async function insertCertain(
   const note = (rows: readonly InsertedJob[]): void => {
     for (const { id, state } of rows) verdicts.set(id, { kind: "accepted", state });
   };
+  // No later statement needs the insert's result, so it is sent together with the commit.
   if (!jobs.some(needsItsState))
     return void (await insertAdmitted(tx.unawaited(note), jobs, false, receipts));
-  const places = await findPositions(tx, jobs);
+  const positions = await findPositions(tx, jobs);
   const starting = await decideStarts(tx, jobs);
   for (const job of jobs) {
     if (!starting.ids.has(job.id)) job.workerId = undefined;
     verdicts.set(job.id, job.workerId === undefined ? QUEUED : RUNNING);
   }
   note(await insertAdmitted(tx, jobs, false, receipts));
+  // Permits are taken only for the jobs that the insert has really started. A pause can have queued some, and their permits would never be
+  // returned.
   const states = jobs.map(({ id }) => stateOf(verdicts.get(id)));
   await Promise.all([
     starting.take(jobs.filter((_, index) => states[index] === "running")),
-    takePositions(tx.unawaited(), jobs, states, places),
+    takePositions(tx.unawaited(), jobs, states, positions),
   ]);
 }
 
@@ -152,37 +179,40 @@ function needsItsState(job: NewJob): boolean {
   return isLimited(job) && ((job.workerId ?? job.extra?.share) !== undefined || isOrdered(job));
 }
 
-/** Decides between new jobs and their rivals, and inserts those that stay. */
+/**
+ * Decides between new jobs and their rivals, and inserts those that stay. Earlier jobs are cancelled, and debounce keys change hands,
+ * only after the insert has shown which new jobs exist.
+ */
 async function insertContested(
   tx: Transaction,
-  entrants: readonly Candidate[],
+  candidates: readonly Candidate[],
   verdicts: Verdicts,
   { source, namespaceId, isRepeat }: Omit<AdmitOptions, "place">,
 ): Promise<Effects> {
-  const debounced = await replaceDebounced(tx, namespaceId, entrants);
+  const debounced = await replaceDebounced(tx, namespaceId, candidates);
   for (const [id, jobId] of debounced.holderIds)
     verdicts.set(id, { kind: "duplicate", jobId, state: undefined });
-  const unheld = undecided(entrants, verdicts);
-  const caps = EXEMPTIONS[source].alwaysWaits ? ALL_WAIT : await decideCapped(tx, unheld);
+  const unreplaced = undecided(candidates, verdicts);
+  const caps = EXEMPTIONS[source].alwaysWaits ? ALL_WAIT : await decideCapped(tx, unreplaced);
   for (const [id, cap] of caps.refused)
     verdicts.set(id, { kind: "limit_reached", message: reachedText(cap) });
 
-  const fresh = undecided(unheld, verdicts);
-  const places = await findPositions(tx, jobsOf(fresh));
+  const fresh = undecided(unreplaced, verdicts);
+  const positions = await findPositions(tx, jobsOf(fresh));
   await insertUnlessTaken(tx, fresh, verdicts);
   await takePositions(
     tx,
     jobsOf(fresh),
     fresh.map(({ job }) => stateOf(verdicts.get(job.id))),
-    places,
+    positions,
   );
-  if (isRepeat === true) await refuseOvertaken(tx, entrants, verdicts);
+  if (isRepeat === true) await refuseOvertaken(tx, candidates, verdicts);
 
   const isAccepted = ({ job }: Candidate): boolean => verdicts.get(job.id)?.kind === "accepted";
   await releaseKeys(
     tx,
     namespaceId,
-    unheld.filter((one) => !isAccepted(one)),
+    unreplaced.filter((one) => !isAccepted(one)),
   );
   const accepted = fresh.filter(isAccepted);
   const cappedIds = accepted.flatMap(({ job }) => (job.extra?.caps === undefined ? [] : job.id));

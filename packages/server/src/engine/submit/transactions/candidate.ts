@@ -4,7 +4,7 @@ import type { Submitter } from "../../limits/domain/when-full.ts";
 import type { IdempotencyClaim } from "../store/job-enqueue.ts";
 import type { NewJob } from "../store/job-insert.ts";
 
-/** A job with its keys, on its way in. */
+/** A checked job with its keys, before the admission has decided about it. */
 export interface Candidate<Job extends NewJob = NewJob> extends Submitter {
   readonly job: Job;
   readonly idempotency?: Omit<IdempotencyClaim, "jobId"> | undefined;
@@ -24,7 +24,7 @@ export type AdmissionVerdict =
   | { readonly kind: "duplicate"; readonly jobId: string; readonly state: string | undefined }
   | Refusal;
 
-/** By the ids of new jobs. Each stage adds those that it decides. */
+/** The verdicts so far, by the ids of the new jobs. Each stage adds those that it decides. */
 export type Verdicts = Map<string, AdmissionVerdict>;
 
 export function isRefusal(verdict: AdmissionVerdict): verdict is Refusal {
@@ -32,14 +32,14 @@ export function isRefusal(verdict: AdmissionVerdict): verdict is Refusal {
 }
 
 export function undecided<One extends Candidate>(
-  entrants: readonly One[],
+  candidates: readonly One[],
   verdicts: Verdicts,
 ): readonly One[] {
-  return verdicts.size === 0 ? entrants : entrants.filter(({ job }) => !verdicts.has(job.id));
+  return verdicts.size === 0 ? candidates : candidates.filter(({ job }) => !verdicts.has(job.id));
 }
 
-export function jobsOf<Job extends NewJob>(entrants: readonly Candidate<Job>[]): readonly Job[] {
-  return entrants.map(({ job }) => job);
+export function jobsOf<Job extends NewJob>(candidates: readonly Candidate<Job>[]): readonly Job[] {
+  return candidates.map(({ job }) => job);
 }
 
 /** @returns undefined for a job that was not inserted */

@@ -1,4 +1,8 @@
-/** Lets new jobs with debounce keys replace the jobs that have the same keys and are not running. */
+/**
+ * The stage of the admission for debounce keys. The holder of a key is the last job that was created for it. If that job is live and not
+ * running, a new call overwrites its input and delay, and inserts nothing (`replaceDebounced`). Otherwise the new job is inserted and
+ * becomes the holder (`assignDebounceKeys`). It then waits for any earlier job that still runs, so two jobs of one key never run at once.
+ */
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { LIVE_STATES } from "../../jobs/domain/job.ts";
@@ -32,6 +36,7 @@ export async function replaceDebounced(
       ? []
       : [{ holderId, job, idempotency, maxDelayMs: debounce?.maxDelayMs }];
   });
+  // The holder is about to get the new input, so it must own that input's stored values, or they could be deleted under it.
   await valuesOwn(
     tx,
     candidates.map(({ holderId: id, job: { input } }) => ({ id, input })),
@@ -50,6 +55,7 @@ export async function replaceDebounced(
   return {
     holderIds: new Map(replacing.map(({ job, holderId }) => [job.id, holderId])),
     effects: mergeEffects([
+      // A replaced holder has left the queue. Other jobs that wait for its limit keys must move up.
       await queueReplacements(tx, rows),
       {
         changedJobIds: [...changedJobIds],
@@ -73,6 +79,8 @@ export async function assignDebounceKeys(
   const earlier = await store.debounceAssign(tx, namespaceId, claims);
   if (earlier.size === 0) return NO_EFFECTS;
   const locked = await jobLockMany(tx, [...earlier.values()].flat(), LIVE_STATES);
+  // `afterIds` keeps the new job scheduled until the earlier ones have ended. `isSuperseded` denies those a retry with their outdated
+  // input.
   await store.jobOptionsAdd(tx, [
     ...Array.from(earlier, ([id, afterIds]) => ({ id, options: { afterIds } })),
     ...locked.map(({ id }) => ({ id, options: { isSuperseded: true } })),

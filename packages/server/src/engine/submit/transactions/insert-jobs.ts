@@ -23,9 +23,12 @@ export function insertAdmitted(
 }
 
 /**
- * Lets jobs wait from the start that follow another of the same insert, so that a bulk for one key does not stand before other keys.
- * Where they can share a batch, enough stay in line to fill one.
- * A predecessor from another insert could end without seeing them: a lease decides about those, under the key's lock.
+ * Marks ordered jobs to be inserted as `waiting` if they follow another job of the same insert and key. Otherwise a bulk for one key
+ * would fill the ready index with jobs that cannot start, ahead of other keys. If the jobs can share a batch, enough stay ready to fill
+ * one.
+ *
+ * A job whose predecessor is from another insert stays ready. That predecessor could end before this commit, and then nothing would wake
+ * the job. A lease decides about it, under the key's lock.
  */
 function withWaits(jobs: readonly NewJob[]): readonly NewJob[] {
   const taken = new Map<string, number>();
@@ -34,7 +37,7 @@ function withWaits(jobs: readonly NewJob[]): readonly NewJob[] {
     const key = orderedKeys.find(
       (one) => (taken.get(one) ?? 0) >= (batchesTurns ? LEASE_BATCH_MAX : 1),
     );
-    // With a unique key, it may not be inserted.
+    // A job with a unique key may turn out to be a duplicate. No job may wait for it, or that job would never be woken.
     if (uniqueKey === undefined)
       for (const one of orderedKeys) taken.set(one, (taken.get(one) ?? 0) + 1);
     return key === undefined

@@ -1,4 +1,7 @@
-/** The stages of the admission for idempotency keys and unique keys. */
+/**
+ * The stages of the admission for idempotency keys and unique keys. A key's holder is the job that has taken it. A new job whose key is
+ * taken is not inserted: it is answered with the holder, as a duplicate, or refused as a conflict.
+ */
 import type { Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
 import * as store from "../store/job-enqueue.ts";
@@ -12,27 +15,32 @@ import {
 import { insertAdmitted } from "./insert-jobs.ts";
 
 export interface KeyOptions {
-  /** Of all jobs that have keys. */
+  /** The namespace of all jobs that have keys. */
   readonly namespaceId: number;
   /** How long idempotency keys are kept. */
   readonly keepMs: number;
 }
 
-/** Claims idempotency keys, and decides the jobs whose keys others hold. */
+/**
+ * Claims idempotency keys. A job whose key is already taken is a duplicate if it asks for the same as the holder, and otherwise a
+ * conflict.
+ */
 export async function claimKeys(
   tx: Db,
-  entrants: readonly Candidate[],
+  candidates: readonly Candidate[],
   verdicts: Verdicts,
   { namespaceId, keepMs }: KeyOptions,
 ): Promise<void> {
-  const claims = claimsOf(entrants).sort((a, b) => (a.key < b.key ? -1 : 1));
+  // Sorted, so that two transactions with overlapping keys cannot deadlock.
+  const claims = claimsOf(candidates).sort((a, b) => (a.key < b.key ? -1 : 1));
   const lost = await store.idempotencyClaim(tx, namespaceId, claims, keepMs);
   if (lost.length === 0) return;
-  const held = new Map(
+  const taken = new Map(
     (await store.idempotencyTaken(tx, namespaceId, lost)).map((row) => [row.key, row]),
   );
   for (const claim of claims) {
-    const holder = held.get(claim.key);
+    const holder = taken.get(claim.key);
+    // The claim succeeded, or an earlier try of this same write has made it. A job is no duplicate of itself.
     if (holder === undefined || holder.job_id === claim.jobId) continue;
     verdicts.set(
       claim.jobId,
@@ -43,7 +51,10 @@ export async function claimKeys(
   }
 }
 
-/** A claim must not outlive the job that it was made for: a repeat would be answered with a job that never was. */
+/**
+ * Frees the idempotency keys of jobs that a later stage has kept out. Otherwise a repeated submit would be answered with the id of a job
+ * that never existed.
+ */
 export async function releaseKeys(
   tx: Db,
   namespaceId: number,
@@ -53,22 +64,25 @@ export async function releaseKeys(
   if (claims.length > 0) await store.idempotencyRelease(tx, namespaceId, claims);
 }
 
-function claimsOf(entrants: readonly Candidate[]): store.IdempotencyClaim[] {
-  return entrants.flatMap(({ job, idempotency }) =>
+function claimsOf(candidates: readonly Candidate[]): store.IdempotencyClaim[] {
+  return candidates.flatMap(({ job, idempotency }) =>
     idempotency ? { jobId: job.id, ...idempotency } : [],
   );
 }
 
-/** The holder of a key can end between the insert and the search for it. Then the key is free. */
+/**
+ * The holder of a unique key can end between the insert that it blocked and the search for it. The key is then free, so the insert is
+ * tried once more.
+ */
 const INSERT_TRIES = 2;
 
-/** Inserts the jobs whose ids and unique keys are free, and decides all. */
+/** Inserts the jobs whose ids and unique keys are free, and gives every candidate a verdict. */
 export async function insertUnlessTaken(
   tx: Db,
-  entrants: readonly Candidate[],
+  candidates: readonly Candidate[],
   verdicts: Verdicts,
 ): Promise<void> {
-  let rest = entrants;
+  let rest = candidates;
   for (let tries = 0; tries < INSERT_TRIES && rest.length > 0; tries += 1) {
     for (const { id, state } of await insertAdmitted(tx, jobsOf(rest), true))
       verdicts.set(id, { kind: "accepted", state });
@@ -85,6 +99,8 @@ async function findUniqueHolders(
 ): Promise<void> {
   if (keptOut.length === 0) return;
   const keys = keptOut.map(({ job }) => job.extra?.uniqueKey ?? "");
+  // The caller will be told that the holder does its work. This transaction may write nothing, so it must wait for synchronous standbys
+  // explicitly, or a failover could lose a job that was confirmed.
   const [, rows] = await Promise.all([requireReplicated(tx), store.jobByUniqueKey(tx, keys)]);
   const holders = new Map(rows.map((row) => [row.unique_key, row]));
   for (const { job, onConflict } of keptOut) {
@@ -103,22 +119,24 @@ async function findUniqueHolders(
 /** Completes the verdicts that name an earlier job. */
 export async function describeHolders(
   tx: Db,
-  entrants: readonly Candidate[],
+  candidates: readonly Candidate[],
   verdicts: Verdicts,
 ): Promise<void> {
   const ids = [...verdicts.values()].flatMap((one) => ("jobId" in one ? (one.jobId ?? []) : []));
   if (ids.length === 0) return;
   const holders = new Map((await store.jobHolders(tx, ids)).map((row) => [row.id, row]));
-  for (const entrant of entrants) {
-    const verdict = verdicts.get(entrant.job.id);
+  for (const candidate of candidates) {
+    const verdict = verdicts.get(candidate.job.id);
     if (verdict !== undefined && "jobId" in verdict)
-      verdicts.set(entrant.job.id, withHolder(entrant, verdict, holders.get(verdict.jobId ?? "")));
+      verdicts.set(candidate.job.id, withHolder(candidate, verdict, holders.get(verdict.jobId ?? "")));
   }
 }
 
 /**
- * A duplicate gets its state. It becomes a conflict if either submitter may not use the other's task: one would learn of a foreign job,
- * or keep it from being created.
+ * Adds the holder's state to a duplicate, and protects callers that are restricted to tasks. Unique keys are shared by all tasks of a
+ * namespace, so a duplicate becomes a conflict in two cases:
+ * - This caller may not use the holder's task. It must not learn that job's id.
+ * - The holder's submitter may not use this job's task. By taking the key first, it could otherwise make this job vanish silently.
  */
 function withHolder(
   { task = "", callerTasks }: Candidate,
@@ -127,7 +145,8 @@ function withHolder(
 ): AdmissionVerdict {
   const isShown = callerTasks === undefined || callerTasks.has(holder?.task ?? "");
   if (verdict.kind !== "duplicate") return isShown ? verdict : { kind: verdict.kind };
-  // Only an idempotency key outlives its job, and its duplicates have the same task.
+  // The holder was deleted by retention. Only an idempotency key outlives its job, and its duplicates have the same task, so the id may be
+  // shown.
   if (holder === undefined) return verdict;
   if (!isShown) return { kind: "unique_conflict" };
   return (holder.callerTasks?.includes(task) ?? true)

@@ -1,4 +1,8 @@
-/** An admission that follows one whose answer was lost. The earlier one may have committed, or may still do so. */
+/**
+ * A repeat is an admission that follows a try whose response from the database was lost. That try may have committed, or may still
+ * commit. Both tries use the same job ids, but the primary key alone cannot stop a second insert: a job that has finished has left
+ * `baton.job`. So a repeat looks for its ids in both tables, before and after its insert.
+ */
 import type { Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
 import { isFinal } from "../../jobs/domain/job.ts";
@@ -19,12 +23,12 @@ export function untilNotOvertaken<Result>(transact: () => Promise<Result>): Prom
 /** Accepts the jobs that an earlier try inserted, and that may have run since. If there are any, the commit waits for standbys. */
 export async function acceptPresent(
   tx: Db,
-  entrants: readonly Candidate[],
+  candidates: readonly Candidate[],
   verdicts: Verdicts,
 ): Promise<void> {
   const rows = await jobPresent(
     tx,
-    entrants.map(({ job }) => job.id),
+    candidates.map(({ job }) => job.id),
   );
   if (rows.length > 0) await requireReplicated(tx);
   for (const { id, state } of rows) verdicts.set(id, { kind: "accepted", state });

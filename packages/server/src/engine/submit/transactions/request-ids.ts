@@ -1,4 +1,7 @@
-/** Recovers the lost answer of a call that had a request id. The protocol is in receipt.ts. */
+/**
+ * Lets a client recover the lost response of a call that had a request id, and refuses a second call with the same id. The protocol of
+ * receipts and tombstones is in jobs/store/receipt.ts.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { isUuid, uuidOf, type RequestId } from "../../../base/job-id.ts";
 import { BULK_JOBS_MAX } from "../../../base/limits.ts";
@@ -38,7 +41,7 @@ export async function settleRequest(
   );
 }
 
-/** Lets held receipts expire. @throws AppError invalid_argument, outcome_unknown, unavailable */
+/** Lets the deferred receipts of outbox entries expire. @throws AppError invalid_argument, outcome_unknown, unavailable */
 export async function releaseRequests(
   db: Database,
   scope: Scope,
@@ -65,7 +68,7 @@ export function entryIdOf(
   return withRetry(db, () => outboxFreeId(db, namespace, requestId));
 }
 
-/** Refusals that a call can owe to itself, when a proxy has delivered it twice. */
+/** If a proxy delivers one call twice, the second delivery can be refused with these codes because of what the first has created. */
 const CONFLICTS: ReadonlySet<string> = new Set([
   "unique_conflict",
   "job_limit_reached",
@@ -74,7 +77,12 @@ const CONFLICTS: ReadonlySet<string> = new Set([
   "bulk_rejected",
 ] satisfies AppError["code"][]);
 
-/** Runs a write that inserts the receipt of a request. @throws AppError invalid_argument, request_id_used, idempotency_conflict */
+/**
+ * Runs a write that inserts the receipt of a request. If the request was already committed, the error is `request_id_used`, whatever the
+ * write failed on first. Otherwise a client would take a call for refused although its jobs exist.
+ *
+ * @throws AppError invalid_argument, request_id_used, idempotency_conflict
+ */
 export async function withRequestId<Result>(
   db: Database,
   {
@@ -88,13 +96,16 @@ export async function withRequestId<Result>(
   try {
     return await write();
   } catch (error) {
-    // Two deliveries of an outbox entry can also collide on the id of its job or run.
-    const isSuspect =
+    // Whether an earlier delivery of this call could have caused the error: by a key, a limit or a quota. Two deliveries of an outbox entry
+    // can also collide on the id of its job or run.
+    const mayBeOwnConflict =
       error instanceof AppError
         ? CONFLICTS.has(error.code) || "quota" in error.details
         : isDeferred(requestId) && isDuplicateError(error);
-    if (!isSuspect && !isReceiptConflict(error)) throw error;
-    const mustRead = isSuspect || typeof given !== "string";
+    if (!mayBeOwnConflict && !isReceiptConflict(error)) throw error;
+    // A conflict on the receipt already proves that the id is used. The receipt is read if that is only possible, or to compare its
+    // fingerprint.
+    const mustRead = mayBeOwnConflict || typeof given !== "string";
     if (mustRead && !(await hasReceipt(db, namespaceId, given))) throw error;
     throw new AppError(
       "request_id_used",
@@ -105,7 +116,7 @@ export async function withRequestId<Result>(
   }
 }
 
-/** @throws AppError idempotency_conflict if it is that of another request */
+/** @throws AppError idempotency_conflict if the receipt belongs to a different request with the same id */
 async function hasReceipt(db: Database, namespaceId: number, given: RequestId): Promise<boolean> {
   const found = await withRetry(db, () => receiptFind(db, namespaceId, uuidOf(given)));
   if (found === undefined) return false;
