@@ -6,9 +6,9 @@ export interface Approval {
   /** The name of the step. */
   readonly step: string;
   readonly expiresMs: number;
-  /** Of the run, when the link was made: see `isLinkVoid`. */
+  /** How many executions of steps the run had when the link was made. `isLinkVoid` refuses the link for a later request of the step. */
   readonly executions: number;
-  /** Of the run. Links of 0.1.0 have none, and 0 executions. */
+  /** The run's generation. Links of 0.1.0 have none, and 0 executions. */
   readonly generation?: number | undefined;
 }
 
@@ -21,17 +21,18 @@ export function sealApproval(
   { runId, step, expiresMs, executions, generation }: Approval,
 ): string {
   const parts = [runId, step, expiresMs, executions, generation];
-  const said = Buffer.from(JSON.stringify(parts)).toString("base64url");
-  return `${said}.${sign(key, said)}`;
+  const encoded = Buffer.from(JSON.stringify(parts)).toString("base64url");
+  return `${encoded}.${sign(key, encoded)}`;
 }
 
 /** What a link says; undefined when it was not made with this key. */
 export function openApproval(key: string, token: string): Approval | undefined {
-  const [said = ""] = token.split(".", 1);
-  // The whole token: a used link must have no second spelling.
-  const [given, right] = [Buffer.from(token), Buffer.from(`${said}.${sign(key, said)}`)];
+  const [encoded = ""] = token.split(".", 1);
+  // The whole token is compared, not its decoded signature. A run remembers a used link by the hash of its text, so a second spelling
+  // that passed here would work a second time.
+  const [given, right] = [Buffer.from(token), Buffer.from(`${encoded}.${sign(key, encoded)}`)];
   if (given.length !== right.length || !timingSafeEqual(given, right)) return undefined;
-  const parts: unknown = JSON.parse(Buffer.from(said, "base64url").toString());
+  const parts: unknown = JSON.parse(Buffer.from(encoded, "base64url").toString());
   const list: readonly unknown[] = Array.isArray(parts) ? parts : [];
   const [runId, step, expiresMs, executions, generation] = list;
   if (typeof runId !== "string" || typeof step !== "string" || typeof expiresMs !== "number") {
@@ -43,6 +44,6 @@ export function openApproval(key: string, token: string): Approval | undefined {
   };
 }
 
-function sign(key: string, said: string): string {
-  return createHmac("sha256", key).update(said).digest("base64url");
+function sign(key: string, encoded: string): string {
+  return createHmac("sha256", key).update(encoded).digest("base64url");
 }

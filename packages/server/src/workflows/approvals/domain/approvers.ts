@@ -1,4 +1,4 @@
-/** Who may decide about an approval step, and what a decision says. */
+/** Checks who may decide about an approval step, and reads the decision from the payload of the approval's signal. */
 import { cutText } from "../../../base/cut-text.ts";
 import { isJsonObject } from "../../../base/json/exact-json.ts";
 import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
@@ -54,7 +54,10 @@ export function decisionText(runId: string, step: string, payload: unknown): str
 /** Leaves room for the decision in the 200 characters of an audit object. */
 const STEP_CHARACTERS_SHOWN = 140;
 
-/** Only a payload that says nothing else approves by default: `{ approved: false }` must not. */
+/**
+ * Returns the verdict in a payload; anything but a boolean means that it is invalid. A payload without `isApproved` approves only if it
+ * is empty or has just a comment. Otherwise a misspelled rejection, such as `{ approved: false }`, would approve.
+ */
 function verdictOf(payload: unknown): unknown {
   if (!isJsonObject(payload)) return payload ?? true;
   if ("isApproved" in payload) return payload["isApproved"];

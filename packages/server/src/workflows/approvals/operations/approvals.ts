@@ -1,4 +1,4 @@
-/** The operations on approval steps. */
+/** Operations that list waiting approvals, make an approval link, and show or decide the approval of a link. */
 import { COUNT_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import { IN_NAMESPACE, operation } from "../../../base/operation.ts";
 import { checkLimit, page, positionOf, type PageOptions } from "../../../base/pages.ts";
@@ -23,7 +23,10 @@ import {
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
 import { CHANGES_RUN, REQUEST_PAYLOADS, type WorkflowContext } from "../../context.ts";
 
-/** The first argument is the token of a link: the only credential that these need, and no object for the audit log. */
+/**
+ * The policy of operations whose first argument is the token of a link. The token is their credential, so they need no permission, and
+ * the token must not become the object in the audit log.
+ */
 const BY_LINK = {
   permission: "none",
   namespace: "none",
@@ -89,6 +92,7 @@ export const APPROVALS = {
   }),
 };
 
+/** One page of the waiting approvals of a namespace, with their total count. It reads them from the states of live runs. */
 export async function waitingApprovals(
   {
     reads,
@@ -103,18 +107,20 @@ export async function waitingApprovals(
   const steps = [...programs].flatMap(([programId, program]) =>
     program.steps.flatMap((one, step) => (approvalOf(one) ? { programId, step } : [])),
   );
+  // The count covers all pages, so this query starts from the beginning. It also serves as the first page.
   const all = await approvalAddresses(reads, namespaceId, steps, {
     after: undefined,
     limit: COUNT_MAX,
   });
-  const places = after
+  const addresses = after
     ? await approvalAddresses(reads, namespaceId, steps, { after, limit: limit + 1 })
     : all;
-  const { items, nextCursor } = page("approvals", places, limit, ({ id, step }) => `${id} ${step}`);
+  const { items, nextCursor } = page("approvals", addresses, limit, ({ id, step }) => `${id} ${step}`);
   const waiting = (await approvalRead(reads, items)).flatMap((row) => {
-    // Only the programs of graphs were read.
+    // `programs` has only graphs with an approval step. For a function it gives undefined, and the decider uses the run's state.
     const program = programs.get(row.program_id);
     const asked = deciderOf(row.state, program).askedAt(row, program);
+    // The approval may have been decided since its address was read.
     if (asked === undefined) return [];
     return {
       ...{ runId: row.id, workflow: row.workflow, ...asked },

@@ -1,4 +1,7 @@
-/** Statements that find the approvals which wait. They read the states of live runs, so no second record can disagree with these. */
+/**
+ * Statements that find the waiting approvals. There is no table of them: these statements read the states of live runs, so the list
+ * cannot disagree with the runs.
+ */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import { readableJson, sql, type Db } from "../../../db/sql.ts";
@@ -15,11 +18,18 @@ export async function approvalPrograms(db: Db, namespaceId: number): Promise<rea
 
 export interface ApprovalAddress {
   readonly id: string;
-  /** The number of the step; in a function, its place. */
+  /** In a graph, the number of the step. In a function, the key of the wait in `state.function.waits`. */
   readonly step: number;
 }
 
-/** Where these steps of programs wait, and the approvals of functions, by run and step. */
+/**
+ * The waiting approvals of a namespace, ordered by run id and step.
+ *
+ * In a graph, an approval waits if its letter in `state.steps` is `r`, for running. A function's approvals are not in its program, so
+ * they are found among the waits in its state. The text search before that only saves parsing the states of other runs.
+ *
+ * @param steps the approval steps of the graph programs in use
+ */
 export function approvalAddresses(
   db: Db,
   namespaceId: number,
@@ -54,10 +64,13 @@ export interface ApprovalRow extends ApprovalAddress {
   readonly due_at: Date | null;
 }
 
-/** The runs of these places that are still live. Items of `each` have the workflow and the correlation id of their owner. */
+/**
+ * Reads the runs of these approvals, and omits those that have ended. An item of `each` has no workflow name of its own, so it gets the
+ * workflow and the correlation id of its owner, the nearest run above it that is no item.
+ */
 export function approvalRead(
   db: Db,
-  places: readonly ApprovalAddress[],
+  addresses: readonly ApprovalAddress[],
 ): Promise<readonly ApprovalRow[]> {
   return db.query(sql`
     select run.id, place.step, run.program_id, run.state,
@@ -68,7 +81,7 @@ export function approvalRead(
                       limit 1), run.created_at) as since,
            (select max(due_at) from baton.timer
              where run_id = run.id and what = 'wait' and timer.step % ${STEP_NUMBERS}::integer = place.step) as due_at
-      from unnest(${uuidArray(places.map(({ id }) => id))}::uuid[], ${integerArray(places.map(({ step }) => step))}::integer[])
+      from unnest(${uuidArray(addresses.map(({ id }) => id))}::uuid[], ${integerArray(addresses.map(({ step }) => step))}::integer[])
            as place(id, step)
       join baton.run on run.id = place.id
       left join baton.run as owner on run.workflow = '' and owner.id = (${readableJson(sql`run.state`)} ->> 'ownerId')::uuid

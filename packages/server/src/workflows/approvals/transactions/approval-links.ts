@@ -1,6 +1,9 @@
 /**
- * Makes approval links, and keeps them out of what is stored. Templates get a placeholder, which opens nothing. It becomes the link
- * on a job's way to its worker, and only for jobs of the link's run and the runs below it: every reader can copy a placeholder.
+ * Makes approval links, and keeps them out of everything that is stored.
+ *
+ * A link is a credential, and job inputs are visible to everyone who may read payloads. So a template gets a placeholder, which opens
+ * nothing. The server replaces it with the link when it sends the job to a worker, and only for jobs of the link's run and the runs below
+ * it. Otherwise a reader could copy the placeholder into a job of their own, receive the link, and approve a payment.
  */
 import { LINK_PLACEHOLDER_BEGIN, type GivenSecret } from "../../../base/secret-text.ts";
 import type { Db } from "../../../db/db.ts";
@@ -27,6 +30,7 @@ export class ApprovalLinks implements OwnerLinks {
   /** @param baseUrl ends with a slash */
   constructor(key: string, baseUrl: () => string) {
     this.#key = key;
+    // Placeholders are signed with another key, so that the token in a placeholder does not work as a link.
     this.#placeholderKey = `placeholder ${key}`;
     this.#baseUrl = baseUrl;
   }
@@ -45,6 +49,7 @@ export class ApprovalLinks implements OwnerLinks {
     return openApproval(this.#key, token);
   }
 
+  /** For each genuine placeholder in a text, its link and its signature. It does not check which run may receive them. */
   valuesIn(input: string): readonly (GivenSecret & { reference: string; runId: string })[] {
     const tokens = new Set(Array.from(input.matchAll(PLACEHOLDER), ([, token = ""]) => token));
     return [...tokens].flatMap((token) => {
@@ -59,8 +64,13 @@ export class ApprovalLinks implements OwnerLinks {
     });
   }
 
+  /**
+   * Replaces the placeholders in the input of a job of run `runId`. A placeholder stays as it is if it belongs neither to that run nor to
+   * a run above it.
+   */
   async fill(db: Db, runId: string, input: string): Promise<FilledLinks> {
     const named = this.valuesIn(input);
+    // An optimisation: the ancestors are read only if a placeholder names another run.
     const isOwn = named.every((link) => link.runId === runId);
     const runIds = isOwn ? [runId] : (await runAncestors(db, [runId])).map(({ id }) => id);
     const given = named.filter((link) => runIds.includes(link.runId));
@@ -69,6 +79,7 @@ export class ApprovalLinks implements OwnerLinks {
       input: input.replaceAll(PLACEHOLDER, (whole) =>
         JSON.stringify(values.get(whole) ?? whole).slice(1, -1),
       ),
+      // Only the signatures, which have no slash, are passed on as secrets. The rest of a link is no secret.
       secrets: given.flatMap(({ name, value }) => (value.includes("/") ? [] : [{ name, value }])),
     };
   }

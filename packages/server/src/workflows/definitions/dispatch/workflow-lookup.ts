@@ -1,4 +1,7 @@
-/** Finds the programs of workflows that are to start. Calls of one turn of the event loop share a statement for each workflow. */
+/**
+ * Finds the program of a workflow for a run that is about to start. Lookups of the same workflow in one event-loop tick share one
+ * statement.
+ */
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { TickReads } from "../../../engine/background/dispatch/tick-reads.ts";
@@ -19,7 +22,10 @@ export class WorkflowLookup {
     this.#db = db;
   }
 
-  /** The latest version when this server last looked. The transaction that starts a run must confirm it. */
+  /**
+   * The latest version as this server last read it. Another server may have saved a newer one since, so the transaction that starts a run
+   * must confirm it.
+   */
   recall(namespaceId: number, name: string): WorkflowProgram | undefined {
     return this.#latest.get(`${namespaceId} ${name}`);
   }
@@ -38,7 +44,7 @@ export class WorkflowLookup {
     return this.#reads.read(JSON.stringify([namespaceId, name, version]), () =>
       withRetry(this.#db, async () => {
         const found = await workflowProgram(this.#db, namespaceId, name, version);
-        // Otherwise each run of a bulk would read a program that this server does not know yet.
+        // An optimisation: this fills the program cache. Otherwise each run of a bulk start would read the same new program.
         if (found !== undefined) await this.#programs.read(this.#db, [found.program_id]);
         if (this.#latest.size >= REMEMBERED_MAX) this.#latest.clear();
         if (version === undefined) this.#latest.set(`${namespaceId} ${name}`, found);

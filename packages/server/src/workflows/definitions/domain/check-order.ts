@@ -1,4 +1,8 @@
-/** What is wrong with the order of a program's steps. */
+/**
+ * Finds the mistakes in the order of a program's steps: cycles, steps that can never run, and dependencies that cannot be waited for.
+ * They are reported when the definition is saved, because a run would otherwise hang or leave steps out. step-order.ts derives the
+ * dependencies that are checked here.
+ */
 import type { Program, Step } from "./program.ts";
 import { cyclesOf, isInside, unitOf, type Dependencies } from "./step-order.ts";
 
@@ -36,16 +40,22 @@ export function* orderProblems(
         "warning",
       ];
     }
+    // A translated workflow states its whole order, and may refer to later steps. A compensation is started by the undo log, and has no
+    // dependencies.
     if (dialect === undefined && compensates === undefined)
       yield* crossings(steps, finallyFrom, number);
   }
 }
 
+/** Whether a step is an `end` without a condition, so that the run stops whenever it gets there. */
 function isCertainEnd(step: Step | undefined): boolean {
   return step?.action.kind === "end" && step.if === undefined && step.when === undefined;
 }
 
-/** The steps that a step names or reads, and cannot wait for. */
+/**
+ * Reports the steps that step `number` lists in `needs` or reads, but cannot wait for. A bad `needs` is an error, and a bad read is a
+ * warning.
+ */
 function* crossings(
   steps: readonly Step[],
   finallyFrom: number,
@@ -53,6 +63,8 @@ function* crossings(
 ): Generator<Problem> {
   const { action, needs = [], named = needs, reads = [] } = steps[number] ?? {};
   for (const need of named) {
+    // A unit (a switch, a loop, or a group with rules of its own) is ordered as a whole. So `needs` cannot link a step inside it to a
+    // step outside.
     const unit = [unitOf(steps, need, number), unitOf(steps, number, need)].find(
       (one) => one !== need && one !== number,
     );
@@ -69,6 +81,8 @@ function* crossings(
   }
   for (const read of reads) {
     const { kind } = steps[read]?.action ?? {};
+    // A block ends after its steps, so normally neither can read the other. Reads of an enclosing loop or switch are exempt (a step reads
+    // its loop's `item`), and so is a loop that reads its own steps, as `while` does after each iteration.
     const isAround = isInside(steps, number, read) && kind !== "loop" && kind !== "switch";
     const isWithin = isInside(steps, read, number) && action?.kind !== "loop";
     if (isAround || isWithin || (read >= finallyFrom && number < finallyFrom)) {

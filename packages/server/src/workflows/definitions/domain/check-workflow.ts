@@ -12,7 +12,7 @@ export type CheckedWorkflow =
     }
   | { readonly kind: "problems"; readonly problems: readonly SpecProblem[] };
 
-/** More are not told: a program that writes definitions may make the same mistake in each step. */
+/** Bounds the problems that are reported: a tool that generates definitions may make the same mistake in each step. */
 const PROBLEMS_MAX = 100;
 
 /** Everything that is wrong with a workflow that comes from outside, in its shape and in its meaning. */
@@ -20,7 +20,8 @@ export function checkWorkflow(value: unknown): CheckedWorkflow {
   const { definition, problems: ofShape } = readDefinition(value);
   const compiled = compileWorkflow(definition);
   const ofMeaning = compiled.kind === "problems" ? compiled.problems : [];
-  // Steps that could not be read are missing in what was compiled.
+  // Steps that could not be read are missing from what was compiled. So if the shape has problems, the compiler's complaint about `steps`
+  // as a whole ("at least one step") would mislead, and is filtered out below.
   const badName = definition.name === "" ? undefined : checkWorkName("name", definition.name);
   const problems = [
     ...(badName === undefined ? [] : [badName]),

@@ -1,4 +1,13 @@
-/** Makes a program of a definition, or tells everything that is wrong with it. */
+/**
+ * Compiles a definition into a program, or returns all problems with its meaning, such as unknown names and cycles.
+ *
+ * The compiler numbers the steps, turns each into an action, records which steps its templates read, appends the compensations, and
+ * checks the order. The `steps` of an `each` are compiled into a program of their own, a part. The compiler goes on after a problem, so
+ * that the author sees all of them at once.
+ *
+ * A program is stored under the hash of its JSON. A change in the order or presence of its members gives the same definition another
+ * hash.
+ */
 import { createHash } from "node:crypto";
 
 import { ExpressionError, parseExpression } from "../../../base/expression/parse-expression.ts";
@@ -39,18 +48,18 @@ const ITERATIONS_MAX_DEFAULT = 1_000;
 /** Names that templates can use in every step. */
 const RUN_NAMES = ["input", "variables", "run", "links"];
 const ITEM_NAMES = ["item", "index"];
-/** In templates, these are values. */
+/** Templates read these as literals, so no step can have such a name. */
 const VALUE_NAMES = ["true", "false", "null"];
-/** What templates can read of a step; the last three, while it is a loop that runs. */
+/** The properties of a step that templates can read. Only a running loop has the last three. */
 const STEP_PROPERTIES = ["output", "state", "error", "iteration", "index", "item"];
-/** After so many problems, messages no longer guess what was meant. */
+/** After this many problems, messages omit "did you mean": each guess compares the name with those of all steps. */
 const GUESSES_MAX = 100;
 
 export type CompiledWorkflow =
   | {
       readonly kind: "program";
       readonly program: Program;
-      /** Programs that it runs for each item of a list, by hash. */
+      /** The programs that this one contains, by hash: the parts of its `each` steps, and inline definitions of child workflows. */
       readonly parts: ReadonlyMap<string, Program>;
       /** What is probably a mistake. */
       readonly warnings: readonly SpecProblem[];
@@ -69,8 +78,8 @@ export function hashOf(program: Program): string {
   return createHash("sha256").update(JSON.stringify(program)).digest("hex");
 }
 
-/** A step with its place among the others. */
-interface Placed {
+/** A step's definition with its location: its field path for messages, and the block and case that contain it. */
+interface LocatedStep {
   readonly name: string;
   readonly definition: StepDefinition;
   readonly field: string;
@@ -82,14 +91,14 @@ class Compiler {
   readonly problems: SpecProblem[] = [];
   readonly warnings: SpecProblem[] = [];
   readonly parts: Map<string, Program>;
-  readonly #placed: Placed[] = [];
+  readonly #located: LocatedStep[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #outerNames: ReadonlySet<string>;
   #isSaga = false;
-  /** What its templates name of the program around this one. */
+  /** When a part is compiled: the references of its templates to the program around it. They become the part's input. */
   readonly outerReferences: Reference[] = [];
 
-  /** @param outerNames of the program around this one */
+  /** @param outerNames for a part, the names that templates can use in the program around it */
   constructor(parts: Map<string, Program>, outerNames: Iterable<string> = []) {
     this.parts = parts;
     this.#outerNames = new Set(outerNames);
@@ -97,7 +106,8 @@ class Compiler {
 
   compile(definition: WorkflowDefinition, isInSaga = false): Program {
     if (definition.function !== undefined) {
-      // The steps of a function have their own time limits.
+      // A durable function compiles to one step, which describes the job that runs its code. That job has no attempt timeout, because the
+      // function's steps have their own. The condition makes a server of 0.1.0 fail the run instead of running it as a graph.
       const run = { ...definition.function, attemptTimeoutMs: 0, if: OUTLINE_CONDITION };
       const program = this.compile({
         ...definition,
@@ -112,14 +122,14 @@ class Compiler {
       };
     }
     this.#isSaga = isInSaga || hasCompensation(definition.steps);
-    this.#place(definition.steps, "steps", undefined, undefined);
-    const finallyFrom = this.#placed.length;
-    this.#place(definition.finally ?? {}, "finally", undefined, undefined);
-    if (this.#placed.length === 0) this.#problem("steps", "must have at least one step");
-    if (this.#placed.length > PROGRAM_STEPS_MAX) {
+    this.#numberSteps(definition.steps, "steps", undefined, undefined);
+    const finallyFrom = this.#located.length;
+    this.#numberSteps(definition.finally ?? {}, "finally", undefined, undefined);
+    if (this.#located.length === 0) this.#problem("steps", "must have at least one step");
+    if (this.#located.length > PROGRAM_STEPS_MAX) {
       this.#problem(
         "steps",
-        `must be at most ${PROGRAM_STEPS_MAX} steps, got ${this.#placed.length}`,
+        `must be at most ${PROGRAM_STEPS_MAX} steps, got ${this.#located.length}`,
       );
       return { steps: [], finallyFrom: 0, output: null, outputReads: [] };
     }
@@ -128,7 +138,7 @@ class Compiler {
       const most = `at most ${RUN_VARIABLES_CHARACTERS_MAX} characters as JSON`;
       this.#problem("variables", `must have ${most}, got ${length}`);
     }
-    const own = this.#placed.map((placed, number) => this.#step(placed, number, finallyFrom));
+    const own = this.#located.map((located, number) => this.#step(located, number, finallyFrom));
     const steps = this.#withCompensations(own, finallyFrom);
     const dependencies = dependenciesOf({ steps, finallyFrom, dialect: definition.dialect });
     const program = {
@@ -139,7 +149,7 @@ class Compiler {
     };
     for (const [step, field, problem, kind] of orderProblems(program, dependencies)) {
       const list = kind === "warning" ? this.warnings : this.problems;
-      this.#problem(`${this.#placed[step]?.field}${field}`, problem, list);
+      this.#problem(`${this.#located[step]?.field}${field}`, problem, list);
     }
     const limitProblem = checkTemplate(definition.limit?.key ?? "", ["input"]);
     if (limitProblem !== undefined) {
@@ -147,7 +157,8 @@ class Compiler {
     }
     const given = definition.output;
     const isRight = given === undefined || this.#checkTemplate(given, "output", false);
-    // Names that are wrong make no templates.
+    // The default output is a template that is built from step names. If there are problems, a name may be invalid, and the template
+    // would not parse.
     const output =
       isRight && this.problems.length === 0
         ? (given ?? defaultOutput(steps, finallyFrom, dependencies))
@@ -176,39 +187,39 @@ class Compiler {
     };
   }
 
-  /** Gives each step its number: those of a block stand right behind it. */
-  #place(
+  /** Gives each step its number, depth first: the steps of a block directly follow the block. */
+  #numberSteps(
     steps: StepDefinitions,
     field: string,
     block: number | undefined,
     ofCase: string | undefined,
   ): void {
     for (const [name, definition] of Object.entries(steps)) {
-      const number = this.#placed.length;
-      const placed = { name, definition, field: `${field}.${name}`, block, case: ofCase };
-      this.#placed.push(placed);
+      const number = this.#located.length;
+      const located = { name, definition, field: `${field}.${name}`, block, case: ofCase };
+      this.#located.push(located);
       const taken = [...RUN_NAMES, ...ITEM_NAMES, ...VALUE_NAMES];
       if (taken.includes(name) || this.#outerNames.has(name)) {
-        this.#problem(placed.field, `needs another name: ${name} is reserved in templates`);
+        this.#problem(located.field, `needs another name: ${name} is reserved in templates`);
       } else if (!/^[A-Za-z_][\w-]*$/.test(name)) {
         const expected = "letters, digits, _ and -, beginning with a letter or _";
-        this.#problem(placed.field, `needs a name of ${expected}, got ${JSON.stringify(name)}`);
+        this.#problem(located.field, `needs a name of ${expected}, got ${JSON.stringify(name)}`);
       } else if (this.#numbers.has(name)) {
-        this.#problem(placed.field, `needs a unique name: another step is called ${name}`);
+        this.#problem(located.field, `needs a unique name: another step is called ${name}`);
       }
       this.#numbers.set(name, number);
       // The steps of an `each` are a program of their own.
       if (definition.each === undefined && definition.steps !== undefined) {
-        this.#place(definition.steps, `${placed.field}.steps`, number, undefined);
+        this.#numberSteps(definition.steps, `${located.field}.steps`, number, undefined);
       }
       for (const [label, inner] of Object.entries(definition.cases ?? {})) {
-        this.#place(inner, `${placed.field}.cases.${label}`, number, label);
+        this.#numberSteps(inner, `${located.field}.cases.${label}`, number, label);
       }
     }
   }
 
   #step(
-    { name, definition, field, block, case: ofCase }: Placed,
+    { name, definition, field, block, case: ofCase }: LocatedStep,
     number: number,
     finallyFrom: number,
   ): Step {
@@ -226,13 +237,18 @@ class Compiler {
       this.#checkTemplate(action.onDemand ?? {}, `${field}.onDemand`, false)
         ? this.#stepsOf(namesIn(action.onDemand ?? {}))
         : [];
+    // The stored `needs` has only steps of the same block: those that the definition names, and those that are read or contain a step
+    // that is read. Servers of 0.1.0 order a run by that list alone. Newer servers derive the order from `named` and `reads`
+    // (step-order.ts).
     const named = this.#needs(definition, field, number, finallyFrom);
-    const needs = new Set(named.filter((need) => this.#placed[need]?.block === block));
+    const needs = new Set(named.filter((need) => this.#located[need]?.block === block));
     for (const read of reads) {
       const before = this.#siblingBefore(read, number);
+      // No dependency crosses the boundary of `finally`, which starts only when the other steps have ended.
       if (before !== undefined && before >= finallyFrom === number >= finallyFrom)
         needs.add(before);
     }
+    // step-order.ts uses `needs` where `named` is absent, so `named` is stored only if the two would give different orders.
     const isImplied = (need: number): boolean =>
       named.includes(need) || (reads.has(need) && definition.needsAny !== true);
     const saysSame = named.every((need) => needs.has(need)) && [...needs].every(isImplied);
@@ -264,18 +280,24 @@ class Compiler {
     hasItem = definition.each !== undefined,
   ): readonly number[] {
     const isRight = this.#checkTemplates(definition, field, hasItem);
-    // The input of a part is made of the references in it.
+    // The input of a part consists of its references to this program. They are checked here, where those steps are known. If this program
+    // is a part too, the check also adds the references that lead further out to `outerReferences`.
     if (isRight && definition.steps !== undefined && action.kind === "each") {
       this.#checkTemplate(templatesOf(action.action), field, true);
     }
     return isRight ? this.#stepsOf(namesIn(templatesOf(action))) : [];
   }
 
-  /** Adds a step behind all others for each step that can be undone, which depends on what that one reads. */
+  /**
+   * Appends a compensation step for each step that can be undone: one with `compensate`, or an `each` whose part has compensations.
+   *
+   * The original step also gets the reads of its compensation as dependencies. Otherwise a refund could need the output of a step that
+   * had not run when the charge was made.
+   */
   #withCompensations(steps: readonly Step[], finallyFrom: number): readonly Step[] {
     const added: Step[] = [];
     const own = steps.map((step, number): Step => {
-      const { definition: { compensate, each } = {}, field = "" } = this.#placed[number] ?? {};
+      const { definition: { compensate, each } = {}, field = "" } = this.#located[number] ?? {};
       const items = step.action.kind === "each" ? step.action.action : undefined;
       const part = items?.kind === "run" && items.isUndoable === true ? items : undefined;
       const at = `${field}.compensate`;
@@ -298,7 +320,7 @@ class Compiler {
     return [...own, ...added];
   }
 
-  /** The steps that it names itself. */
+  /** The numbers of the steps that a step lists in `needs`. Reports unknown names, and names across the boundary of `finally`. */
   #needs(
     { needs = [], when }: StepDefinition,
     field: string,
@@ -316,8 +338,8 @@ class Compiler {
       }
       const isFinally = needed >= finallyFrom;
       if (isFinally !== number >= finallyFrom) {
-        const places = isFinally ? ["the end", "before it"] : ["before the end", "at the end"];
-        this.#problem(at, `names ${need}, which runs ${places[0]}; this step runs ${places[1]}`);
+        const phases = isFinally ? ["the end", "before it"] : ["before the end", "at the end"];
+        this.#problem(at, `names ${need}, which runs ${phases[0]}; this step runs ${phases[1]}`);
       } else {
         found.add(needed);
       }
@@ -329,17 +351,17 @@ class Compiler {
   }
 
   /**
-   * The step beside `reader` that has to end before it, so that it can read `read`: `read` itself or a block around it. None when
-   * both are in one other block, which orders them by itself, or when `read` is the loop around the reader.
+   * The step in the same block as `reader` that must end before `reader` can use the output of `read`: either `read` itself, or a block
+   * that contains `read`. Returns undefined if `read` is outside the block of `reader`, or is `reader` or inside it.
    */
   #siblingBefore(read: number, reader: number): number | undefined {
-    const block = this.#placed[reader]?.block;
+    const block = this.#located[reader]?.block;
     for (
       let outer: number | undefined = read;
       outer !== undefined;
-      outer = this.#placed[outer]?.block
+      outer = this.#located[outer]?.block
     ) {
-      if (this.#placed[outer]?.block === block) return outer === reader ? undefined : outer;
+      if (this.#located[outer]?.block === block) return outer === reader ? undefined : outer;
     }
     return undefined;
   }
@@ -383,7 +405,7 @@ class Compiler {
     }
     if (approval !== undefined) {
       const { timeoutMs, approvers, title, details } = approval;
-      const signal = approvalSignal(this.#placed[number]?.name ?? "");
+      const signal = approvalSignal(this.#located[number]?.name ?? "");
       return {
         kind: "wait",
         signal,
@@ -404,6 +426,7 @@ class Compiler {
     return { kind: "pass", output: pass, ...more };
   }
 
+  /** The job or the child run that a step starts. Returns undefined if the step describes neither. */
   #work(definition: StepDefinition, field: string): JobAction | RunAction | undefined {
     const { workflow, steps, delayMs, optionsFrom, input = null } = definition;
     const workflowVersion = definition.workflowVersion ?? definition.workflowVersionFrom;
@@ -441,7 +464,10 @@ class Compiler {
     return steps === undefined ? undefined : this.#part(steps, field);
   }
 
-  /** Steps that run for each item are a program of their own, whose input is what they refer to out here. */
+  /**
+   * Compiles the `steps` of an `each` into a part. Each item runs it as a child run, whose input has the values that the part refers to
+   * in this program.
+   */
   #part(steps: StepDefinitions, field: string): RunAction {
     const outer = [
       ...new Set([...RUN_NAMES, ...ITEM_NAMES, ...this.#numbers.keys(), ...this.#outerNames]),
@@ -461,7 +487,7 @@ class Compiler {
     };
   }
 
-  /** Of a program that is part of this one. */
+  /** Takes over the problems and warnings of a nested program, with `field` in front of their paths. */
   #addProblems(compiler: Compiler, field: string): void {
     for (const list of ["problems", "warnings"] as const) {
       for (const problem of compiler[list]) {
@@ -473,7 +499,7 @@ class Compiler {
     }
   }
 
-  /** Whether all templates of a step are right. */
+  /** Reports the problems in all templates of a step. @returns whether there were none */
   #checkTemplates(definition: StepDefinition, field: string, isForEach: boolean): boolean {
     const { task, workflow, input, each, loop, wait, set, end, pass } = definition;
     const templates: readonly (readonly [unknown, string, boolean])[] = [
@@ -505,7 +531,7 @@ class Compiler {
     return checked.every(Boolean);
   }
 
-  /** @param hasItem it is filled in for each item of a list */
+  /** @param hasItem whether the template is filled in for each item of a list, and so may use `item` and `index` */
   #checkTemplate(template: unknown, field: string, hasItem: boolean): boolean {
     const problems = referenceProblems(template, field, (reference) =>
       this.#referenceProblem(reference, hasItem),
@@ -514,6 +540,7 @@ class Compiler {
     return problems.length === 0;
   }
 
+  /** Returns what is wrong with one reference. It also collects references to the program around a part in `outerReferences`. */
   #referenceProblem(reference: Reference, hasItem: boolean): string | undefined {
     const { name, path } = reference;
     const isOwnItem = hasItem && ITEM_NAMES.includes(name);
@@ -575,10 +602,13 @@ function hasCompensation(steps: StepDefinitions = {}): boolean {
   );
 }
 
-/** A loop keeps the outputs of its steps, unless its own output is never read, or its definition says what it keeps. */
+/**
+ * Makes a loop read its own steps, so that a run keeps their outputs for the output of the loop. That is left out if nothing reads the
+ * loop, if it keeps no iterations, or if its definition says with `outputs` what it keeps.
+ */
 function withLoopReads(steps: readonly Step[], outputReads: readonly number[]): readonly Step[] {
   const read = new Set([...outputReads, ...steps.flatMap(({ reads = [] }) => reads)]);
-  // A loop stands before the loops in it, which it reads.
+  // An outer loop has a lower number than the loops in it. So one pass is enough: it marks them as read before their own check.
   return steps.map((step, number) => {
     const { action, reads = [] } = step;
     const isKept = action.kind === "loop" && action.outputs === undefined && action.keptMax > 0;
@@ -589,7 +619,10 @@ function withLoopReads(steps: readonly Step[], outputReads: readonly number[]): 
   });
 }
 
-/** The outputs of the steps that no step depends on: one alone, or several by name. */
+/**
+ * The output template of a workflow without `output`: the outputs of the steps that no step depends on, one alone or several by name. A
+ * final group is replaced by its own final steps.
+ */
 function defaultOutput(
   steps: readonly Step[],
   finallyFrom: number,

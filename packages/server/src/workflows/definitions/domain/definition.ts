@@ -1,6 +1,9 @@
 /**
- * What people write: the fields of a workflow in JSON or YAML. `read-definition.ts` checks which of them go together, and
- * `compile-workflow.ts` makes a program. Stored definitions are compared as text, so fields never change places.
+ * The fields of a definition, as people write them in JSON or YAML. `read-definition.ts` checks which of them go together, and
+ * `compile-workflow.ts` makes a program.
+ *
+ * Never reorder the fields. A definition is stored with its fields in this order, and is compared with stored versions as text. With
+ * another order, an unchanged definition would be saved as a new version.
  */
 import { JOB_OPTIONS, optionsAt } from "@baton/sdk/internal";
 import { z } from "zod";
@@ -34,7 +37,7 @@ export type StepDefinitions = Readonly<Record<string, StepDefinition>>;
 /** Has exactly one member that says what the step does. */
 export interface StepDefinition extends Given<typeof STEP_FIELDS> {}
 
-// These hold the places and types of the fields that nest. `read-definition.ts` fills them in, with a bound on their depth.
+// Placeholders that give the nested fields their position and type. `read-definition.ts` replaces them with schemas that bound the depth.
 const NestedSteps: z.ZodType<StepDefinitions> = z.never();
 const NestedCases: z.ZodType<Readonly<Record<string, StepDefinitions>>> = z.never();
 const NestedStep: z.ZodType<StepDefinition> = z.never();
@@ -57,7 +60,10 @@ const Loop = fields(
   needsOneOf(["items", "while"], "must have items or while"),
 );
 
-/** A text that is no instant stays in the definition: earlier releases stored such workflows. */
+/**
+ * The `until` of a wait. A text that is no instant is reported, but stays in the definition that was read. Earlier releases stored such
+ * workflows, and `storedBefore` must still recognise one when its worker sends it again.
+ */
 const WaitEnd = text.superRefine((until, context) => {
   const read = until.includes("${") ? undefined : readUntil(until);
   if (read === undefined || read.ms !== undefined) return;
@@ -118,10 +124,10 @@ const TaskName = text.check(
 
 const StepNames: z.ZodType<string | readonly string[]> = z
   .union([text, shape.anyList(text)], shape.expecting("a name or a list of names"))
-  // The compiler takes no holes, which refused names leave.
+  // A name that was refused leaves a hole in the list. `flat` removes it, because the compiler also runs on a definition with problems.
   .overwrite((names) => (typeof names === "string" ? names : names.flat()));
 
-// Stored definitions have the delay apart from the other options.
+// In stored definitions, `delayMs` is not next to the other job options, and the order of the fields must not change.
 const { delayMs, ...jobOptions } = optionShapes(optionsAt("step"));
 
 export const STEP_FIELDS = {
@@ -140,11 +146,11 @@ export const STEP_FIELDS = {
   workflowVersion: integer(1, 2 ** 31 - 1).describe("Default: the latest."),
   /** A template of its version, known when the step starts. */
   workflowVersionFrom: translated(text),
-  /** What is made of `pass`. */
+  /** The computation that is applied to the filled `pass` template to give the step's output. */
   compute: translated(oneOf(COMPUTATION_NAMES)),
-  /** Templates by name, of which those are filled in that `compute` turns out to need. They can refer to steps that have not run. */
+  /** Templates by name. Only those that `compute` asks for are filled in, so they can refer to steps that have not run. */
   onDemand: translated(anyObject),
-  /** Of `workflow`, which then need not be registered. */
+  /** An inline definition of the child `workflow`, which then need not be registered. */
   definition: NestedWorkflow,
   /** A template of Conductor's definition, translated when the step starts. */
   definitionFrom: translated(anything),
@@ -160,7 +166,7 @@ export const STEP_FIELDS = {
   wait: Wait.describe("Waits for a time or a signal."),
   approval: Approval.describe("Waits until a person decides."),
   set: anyObject.describe("Sets variables of the run."),
-  /** In place of what `set` has: a template of all variables. */
+  /** One template that gives all variables. It replaces the content of `set`. */
   setFrom: translated(text),
   end: End.describe("Ends the run."),
   /** `pass:` alone gives null. */
@@ -238,8 +244,8 @@ export const WORKFLOW_FIELDS = {
   /** Steps follow the rules of this system where they differ from Baton's. */
   dialect: translated(oneOf(["conductor"])),
   /**
-   * What is told of the failure to the workflow `onFailure`, which then also follows a run that one of its own steps cancelled.
-   * A job of `EVENT_TASK` starts it, because it gets the whole execution.
+   * Computes the input of the `onFailure` workflow. With this field, that workflow also follows a run that one of its own steps
+   * cancelled. A job of `EVENT_TASK` starts it, because it gets the whole execution.
    */
   onFailureCompute: translated(oneOf(COMPUTATION_NAMES)),
   /** The definition that this one was translated from, as it was sent. Runs show it, and failure workflows of Conductor are read from it. */
@@ -253,7 +259,7 @@ export const WORKFLOW_FIELDS = {
     .describe("App events that signal the runs with their key."),
 };
 
-/** Marks a field that people do not write. */
+/** Marks a field that only translations from another system write. */
 export function translated<Value>(field: z.ZodType<Value>): z.ZodType<Value> {
   return field.meta({ description: "Only for translated workflows.", deprecated: true });
 }

@@ -1,4 +1,9 @@
-/** The rules in which a workflow that was translated from another system differs from Baton's own. */
+/**
+ * Dialects: the rules in which a workflow that was translated from another system differs from Baton's own.
+ *
+ * Workflows must not import the compatibility APIs, so those implement these interfaces. The decider of graphs asks the dialect wherever
+ * the behaviour differs. Executions of Conductor that schema 0075 started depend on it; newer ones have an interpreter instead.
+ */
 import type { SpecProblem } from "../../../base/names.ts";
 import type { JobSpec } from "../../../engine/jobs/domain/job-spec.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
@@ -15,13 +20,15 @@ export interface ComputationFacts {
   readonly onDemand: (names: readonly string[]) => Readonly<Record<string, unknown>>;
 }
 
-/** The fields of definitions that only translations use. Every program has them, because definitions may. */
+/**
+ * Implements the fields of a definition that only translations write. Any definition may contain them, so native programs get these too.
+ */
 export interface Extensions {
   /** For `compute`. @throws StepProblem */
   compute(name: Computation, input: unknown, facts: ComputationFacts): unknown;
   /** For `optionsFrom`. */
   jobOptions(filled: unknown): Partial<JobTarget>;
-  /** For `attempts`: whether none follows this error. */
+  /** For `attempts`: whether this error ends the step without a further attempt. */
   isFinalError(error: JobError, isOfChild: boolean): boolean;
   /** For `onFailureCompute`: the job that starts the failure workflow of a run that has ended, if there is one. */
   failureJob(
@@ -76,7 +83,7 @@ export const NATIVE_RULES: Rules = {
 /** A definition of another system that came as data while a run goes on. */
 export type TranslatedChild =
   | { readonly kind: "problems"; readonly problems: readonly SpecProblem[] }
-  /** With `isBranch` it is part of the run that forks, as the steps of an `each` are. */
+  /** With `isBranch`, the child belongs to the run that forks, as an item of `each` does. */
   | {
       readonly kind: "workflow";
       readonly definition: WorkflowDefinition;

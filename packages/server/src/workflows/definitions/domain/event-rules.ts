@@ -1,4 +1,8 @@
-/** The entries of `cancelOn` and `signalOn`: which app events reach the runs of a workflow. */
+/**
+ * Event rules, the entries of `cancelOn` and `signalOn`. An app event reaches a run if the rule's `key`, filled in from the event, equals
+ * its `runKey`, filled in from the run's input. This file checks and compares rules, and computes the keys of a run. The feature
+ * `subscriptions` stores them.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { STRICT } from "../../../base/expression/evaluate-expression.ts";
 import {
@@ -39,6 +43,7 @@ export function rulesOf({
   return [...cancelOn, ...signalOn];
 }
 
+/** The definition with exactly these rules. An empty list is omitted, as in a definition that never had it. */
 export function withRules(
   { cancelOn: _cancels, signalOn: _signals, ...rest }: WorkflowDefinition,
   rules: readonly EventRule[],
@@ -54,7 +59,7 @@ export function withRules(
   };
 }
 
-/** The rules for whose event and signal `others` has none. */
+/** The `rules` that have no counterpart in `others`. Counterparts have the same event and signal, whatever their keys and filters. */
 export function rulesBeyond(
   rules: readonly EventRule[],
   others: readonly EventRule[],
@@ -64,7 +69,15 @@ export function rulesBeyond(
   );
 }
 
-/** The rules in force that other workers still declare, and that the new code has nothing in place of. */
+/**
+ * The rules that must stay in force during a rolling deployment although the new code has dropped them. Old workers still run the
+ * function, and a run on one of them could otherwise wait for a signal that no event sends any more.
+ *
+ * A rule stays if a worker still declares it, unless the new code has replaced it: it adds a rule with the same event or the same signal.
+ *
+ * @param declared the rules of the new code
+ * @param ofWorkers one list for each definition that workers have
+ */
 export function lingeringRules(
   inForce: readonly EventRule[],
   declared: readonly EventRule[],
@@ -81,6 +94,7 @@ export function lingeringRules(
   );
 }
 
+/** The rules that apply to a run: those that it has taken from newly deployed code, or else those of its program. */
 export function rulesOfRun(
   { taken }: Pick<RunState, "taken">,
   { eventRules = [] }: Program,
@@ -93,13 +107,15 @@ export interface KeyedRule {
   readonly key: string | undefined;
 }
 
-/** @param input JSON text */
+/** Each rule of a run, with the run's key for it. The key is undefined if the input has none. @param input JSON text */
 export function keysOfRun(
   state: Pick<RunState, "taken" | "mapping">,
   program: Program,
   input: string,
 ): readonly KeyedRule[] {
   const rules = rulesOfRun(state, program);
+  // An event or a schedule may have made the run's input with a template that newer code has changed. The `runKey` of that code fits only
+  // its own template, so the keys were computed when the run took the rules. They count as long as the run has that same input.
   const mapped = state.taken?.mapped;
   if (mapped !== undefined && mapped.from === currentMapping(state.mapping, input)?.from)
     return rules.map((rule, index) => ({ rule, key: mapped.keys[index] ?? undefined }));
@@ -107,7 +123,10 @@ export function keysOfRun(
   return rules.map((rule) => ({ rule, key: runKeyOf(rule, value) }));
 }
 
-/** A run whose input lacks the field of a new `runKey` keeps the rule that finds it. */
+/**
+ * Chooses the rule that a live run gets when new code brings `rule`. If the run's input lacks the field of the new `runKey`, the run
+ * keeps its earlier rule for that event and signal. Otherwise the deployment would cut it off from its cancel or signal.
+ */
 export function usableRule(rule: EventRule, had: readonly KeyedRule[], input: unknown): KeyedRule {
   const key = runKeyOf(rule, input);
   const earlier = had.find((one) => rulesBeyond([rule], [one.rule]).length === 0);
@@ -122,7 +141,7 @@ export function ruleId(
   return hashedId(namespaceId, workflow, event, key, runKey, filter, signal);
 }
 
-/** @returns undefined if it cannot be computed */
+/** The key of a run for a rule. @returns undefined if the input gives none, as when a field is missing */
 export function runKeyOf({ runKey }: EventRule, input: unknown): string | undefined {
   try {
     return fillKey("runKey", runKey, { input, [STRICT]: true });
@@ -144,11 +163,12 @@ export function checkSignalName(field: string, signal: string): SpecProblem | un
   return checkText(field, signal, KEY_CHARACTERS_MAX);
 }
 
-/** @param definition whose shape is valid */
+/** The problems with the event rules of a definition. @param definition whose shape is valid */
 export function ruleProblems(definition: WorkflowDefinition): readonly SpecProblem[] {
   const checkSignal = (field: string, signal: string): SpecProblem | undefined => {
     const awaited = [definition.steps, definition.finally].flatMap(signalsOf);
-    // What a function waits for shows only when it runs.
+    // A signal that no step waits for is probably a typing error. That cannot be checked for a function, whose waits show only when it
+    // runs, nor if a wait's signal contains a template.
     return definition.function !== undefined ||
       awaited.some((one) => one === signal || one.includes("${"))
       ? checkSignalName(field, signal)

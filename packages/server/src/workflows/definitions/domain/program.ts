@@ -1,6 +1,9 @@
 /**
- * What a run executes: a workflow definition, compiled once and never changed. All steps stand in one list, those of a block
- * right behind it, so that a step is a number and a block is a range.
+ * The program: what a run executes. It is compiled once from a definition, stored as JSON, and never changed.
+ *
+ * All steps are in one list, and the steps of a block directly follow the block. So a step is a number, and a block is a range. Runs,
+ * jobs and timers refer to steps by these numbers. Stored programs outlive releases, so a member must keep its meaning, also when it is
+ * absent.
  */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
@@ -18,8 +21,8 @@ export type StepCondition = (typeof STEP_CONDITIONS)[number];
 
 export interface Program {
   /**
-   * The release whose rules its runs follow, by its schema: 75, 200, or absent for 121. With 75, a member that refers to an absent
-   * field is null, and `inputSchema` only checks runs that a caller starts.
+   * The release whose behaviour runs of this program follow, named by its schema number: 75, 200, or absent for 121. With 75, a template
+   * member that refers to an absent field is null, and `inputSchema` only checks runs that a caller starts.
    */
   readonly rules?: typeof RULES_OF_0075 | typeof RULES | undefined;
   readonly steps: readonly Step[];
@@ -38,7 +41,7 @@ export interface Program {
   readonly timeoutMs?: number | undefined;
   /** The first failure stops all other steps. */
   readonly isFailFast?: boolean | undefined;
-  /** Of its runs. See `WorkflowDefinition`. */
+  /** How many of its runs may run at the same time. See `WorkflowDefinition`. */
   readonly limit?: WorkflowLimit | undefined;
   /** The workflow that is started when a run fails. */
   readonly onFailure?: string | undefined;
@@ -50,19 +53,19 @@ export interface Program {
   readonly dialect?: "conductor" | undefined;
   /** See `WorkflowDefinition`. */
   readonly origin?: unknown;
-  /** It runs for each item of another program's list: templates refer to the members of its input by their names. */
+  /** The program is a part: it runs for each item of another program's `each`. Its templates use the members of its input as names. */
   readonly isPart?: boolean | undefined;
   /** It is a durable function, and its only step describes the job that runs it. */
   readonly isFunction?: boolean | undefined;
   /** Of a function: a run stays on the code version that began it. */
   readonly isPinned?: boolean | undefined;
-  /** It is a part of a workflow that has compensations anywhere. */
+  /** The program is a part, and the workflow around it has compensations somewhere. */
   readonly isInSaga?: boolean | undefined;
-  /** Absent: none. */
+  /** The entries of `cancelOn` and `signalOn`. Absent: there are none. */
   readonly eventRules?: readonly EventRule[] | undefined;
 }
 
-/** An entry of `signalOn`, or without a signal of `cancelOn`. */
+/** An entry of `signalOn`, or of `cancelOn` if it has no signal. */
 export interface EventRule {
   readonly event: string;
   readonly key: string;
@@ -71,11 +74,11 @@ export interface EventRule {
   readonly signal?: string | undefined;
 }
 
-/** Of new programs. It also keeps their hashes apart from those of equal programs with other rules. */
+/** The `Program.rules` of newly compiled programs. It is hashed too, so a new program never shares the row of one with older behaviour. */
 export const RULES = 200;
 export const RULES_OF_0075 = 75;
 
-/** The schema for a run that a parent, a schedule or a restart starts. */
+/** The input schema that applies when a parent, a schedule or a restart starts a run. Programs of schema 0075 check no such start. */
 export function impliedSchemaOf(program: Program | undefined): unknown {
   return program?.rules === RULES_OF_0075 ? undefined : program?.inputSchema;
 }
@@ -93,7 +96,7 @@ export interface Step {
   readonly action: StepAction;
   /** The steps of its block that it names, reads, or reads a step of. Servers of 0.1.0 wait for these; see `step-order.ts`. */
   readonly needs?: readonly number[] | undefined;
-  /** The steps that its `needs` names. Absent: `needs` says the same. */
+  /** The steps that the definition lists in `needs`, in any block. Absent: the member `needs` gives the same order. */
   readonly named?: readonly number[] | undefined;
   /** The step that it undoes. */
   readonly compensates?: number | undefined;
@@ -122,7 +125,7 @@ export interface Step {
   readonly mayRead?: readonly number[] | undefined;
 }
 
-/** What the failure of a step does with the ordered keys that its dead job blocks. See limits/transactions/dead-tickets.ts. */
+/** What the failure of a step does with the ordered keys that its dead job blocks. See workflows/limits/transactions/dead-tickets.ts. */
 export const KEY_ON_FAILURE = ["release", "keep"] as const;
 export type KeyOnFailure = (typeof KEY_ON_FAILURE)[number];
 
@@ -183,7 +186,7 @@ export interface RunAction {
 /** Runs a job or a workflow for each item of a list. */
 export interface EachAction {
   readonly kind: "each";
-  /** A template of the list. In the templates of `action`, `item` and `index` are the item and its place. */
+  /** A template of the list. In the templates of `action`, `item` and `index` are the item and its index. */
   readonly items: unknown;
   readonly action: JobAction | RunAction;
   /** Branches that run at the same time. */
@@ -245,7 +248,7 @@ export function childOf({ action }: Step): RunAction["workflow"] | undefined {
   return work.kind === "run" ? work.workflow : undefined;
 }
 
-/** Ends in the decision that starts it. */
+/** An action that needs no job and no wait: the step ends in the same decision that starts it. */
 export type InstantAction =
   /** Sets variables of the run; `variables` is a template. */
   | { readonly kind: "set"; readonly variables: unknown }
@@ -293,19 +296,22 @@ export function isBlock(action: StepAction): action is BlockAction {
   return action.kind === "group" || action.kind === "switch" || action.kind === "loop";
 }
 
-/** Whether the output of a step stands nowhere else: no job and no child run has it. */
+/** Whether only the run itself can store the output of this step, because no job and no child run has it. */
 export function isOutputKept({ action }: Step): boolean {
   return action.kind === "wait" || (action.kind === "run" && action.isDetached === true);
 }
 
-/** Steps of a program, and so the number space that {@link StepRef} leaves to them. */
+/** The most steps that a program can have. It is below `STEP_NUMBERS`, the range that {@link packStep} has for step numbers. */
 export const PROGRAM_STEPS_MAX = 10_000;
-/** Executions of steps in one run: those of a loop count each time. */
+/**
+ * The highest execution number that {@link packStep} fits into an `integer` column. A step in a loop has one execution for each
+ * iteration.
+ */
 export const EXECUTIONS_MAX = 2 ** 31 / STEP_NUMBERS - 1;
 
 /**
- * One execution of a step, as jobs, timers and child runs name it. It is the fence between them and their run: what belongs to
- * an earlier execution of a step changes nothing.
+ * One execution of a step, as its jobs, timers and child runs name it. It is their fence: after a step was retried or repeated, the late
+ * end of a job from an earlier execution changes nothing. Otherwise that old result would complete the new execution.
  */
 export interface StepRef {
   /** The number of the step in its program. */
@@ -323,9 +329,14 @@ export function unpackStep(packed: number): StepRef {
   return { step: packed % STEP_NUMBERS, execution: Math.floor(packed / STEP_NUMBERS) };
 }
 
+/** The event rules that a live run of a function has taken from newly deployed code. They replace those of its program. */
 export interface TakenRules {
   readonly rules: readonly EventRule[];
-  /** One for each rule, from the input that its own code's template makes. They count while the run has the input `from` that event or tick. */
+  /**
+   * Set if a template made the run's input from an event or a tick, which `from` identifies. `keys` has the run's key for each rule,
+   * computed with the template of the code that brought the rule. They count only while the run still has the input from that event or
+   * tick.
+   */
   readonly mapped?:
     | { readonly from: string; readonly keys: readonly (string | null)[] }
     | undefined;
@@ -334,7 +345,10 @@ export interface TakenRules {
 /** The step that shows the job of the function itself. No step of a function can have this name. */
 export const FUNCTION_NAME = "(function)";
 
-/** The condition of every step of an outline. It is no boolean, so a server of 0.1.0 fails the run in place of running the steps. */
+/**
+ * The condition of every step of an outline: a program whose steps exist only for display, while an interpreter or a function decides. It
+ * is no boolean, so a server of 0.1.0 fails the run instead of running those steps.
+ */
 export const OUTLINE_CONDITION = '"This workflow needs a newer server."';
 
 export function isOutline({

@@ -1,4 +1,7 @@
-/** Reads a definition that comes from outside, and tells everything that is wrong with its shape. `compile-workflow.ts` checks its meaning. */
+/**
+ * Reads an untrusted definition, and returns all problems with its shape: types, nesting, and fields that do not go together. It also
+ * returns whatever was readable, so that `compile-workflow.ts` can report the problems with its meaning in the same answer.
+ */
 import { optionsAt } from "@baton/sdk/internal";
 import { z } from "zod";
 
@@ -17,12 +20,12 @@ import {
 import { PROGRAM_STEPS_MAX } from "./program.ts";
 
 export interface ReadDefinition {
-  /** With what could be read. */
+  /** Only the fields that could be read. */
   readonly definition: WorkflowDefinition;
   readonly problems: readonly SpecProblem[];
 }
 
-/** Blocks inside of each other. */
+/** How deeply blocks can be nested. */
 const BLOCK_DEPTH_MAX = 20;
 
 /** What a step can do: it has exactly one of these. `steps` may also stand beside `each` and `loop`. */
@@ -45,10 +48,10 @@ const ACTION_FIELDS = [
 
 const JOB_FIELDS = Object.keys(optionsAt("step"));
 
-/** What runs a job. */
+/** The actions that run a job. */
 const JOB_ACTIONS = ["task", "script", "jq", "http", "container"];
 
-/** Fields that mean nothing without one of others. */
+/** For each of these fields, the fields of which the step needs at least one. Otherwise the field would be ignored without notice. */
 const BELONGS_TO: Readonly<Record<string, readonly string[]>> = {
   ...Object.fromEntries(JOB_FIELDS.map((name) => [name, JOB_ACTIONS])),
   input: ["task", "script", "jq", "workflow"],
@@ -76,7 +79,7 @@ const GRAPH_FIELDS = ["finally", "output", "variables", "failFast", "dialect"] a
 const COMPENSATION_ACTIONS = [...JOB_ACTIONS, "workflow"];
 const COMPENSATION_FIELDS = [...COMPENSATION_ACTIONS, "workflowVersion", "input", ...JOB_FIELDS];
 
-/** The steps of a workflow that has none. */
+/** The default of `steps`. `checkBody` compares by identity, to tell a missing field from an empty one. */
 const NO_STEPS: StepDefinitions = Object.freeze({});
 
 const Compensation: z.ZodType<StepDefinition> = fields(
@@ -104,7 +107,7 @@ export function readDefinition(value: unknown): ReadDefinition {
   };
 }
 
-/** A step that a durable function asks for. */
+/** Reads a single step outside a definition, as a durable function requests it. */
 export function readLoneStep(value: unknown): {
   readonly step: StepDefinition;
   readonly problems: readonly SpecProblem[];
@@ -113,7 +116,12 @@ export function readLoneStep(value: unknown): {
   return { step: readable, problems };
 }
 
-/** @param depthMax of blocks. Each level has its own schema; with Infinity one refers to itself, as a JSON Schema needs it */
+/**
+ * The schema of a whole definition.
+ *
+ * @param depthMax how deeply blocks can be nested. Each level has its own schema. With Infinity, one schema refers to itself, as the JSON
+ *   Schema for editors needs it.
+ */
 export function workflowShape(depthMax: number): z.ZodType<WorkflowDefinition> {
   const workflow: z.ZodType<WorkflowDefinition> = z.lazy(() => {
     const steps = stepsShape(depthMax, workflow);
@@ -165,7 +173,7 @@ function checkBody(workflow: Partial<WorkflowDefinition>, context: z.RefinementC
   } else if (steps === NO_STEPS) {
     context.addIssue({ code: "custom", path: ["steps"], input: undefined, message: "is missing" });
   }
-  // The compiler needs both, also where they were refused.
+  // The compiler also runs on a definition with problems, and needs `name` and `steps` even if they were refused.
   Object.assign(workflow, { name, steps });
 }
 

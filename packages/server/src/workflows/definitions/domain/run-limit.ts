@@ -1,4 +1,7 @@
-/** The limit that a workflow brings for its own runs. */
+/**
+ * The `limit` of a definition: at most `count` runs with the same limit key run at once. This file computes the key of a run, and finds
+ * deadlocks between runs that have a key's permits and child runs that wait for them. The feature `limits` enforces the count.
+ */
 import { cutText } from "../../../base/cut-text.ts";
 import { hashText } from "../../../base/hash-text.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
@@ -13,7 +16,12 @@ export interface LimitOfRun {
   readonly whenFull: WhenFull;
 }
 
-/** @param input JSON text. @returns undefined when its runs have no limit, or when this one has no value for its key */
+/**
+ * The limit of one run. Its key is the workflow's name, followed by the value of the definition's `key` template.
+ *
+ * @param input JSON text
+ * @returns undefined if the workflow has no limit, or if this input gives no value for the template
+ */
 export function limitOfRun(
   { limit }: Pick<Program, "limit">,
   workflow: string,
@@ -23,13 +31,17 @@ export function limitOfRun(
   const { count, key = "", whenFull = "wait" } = limit;
   const value = key === "" ? "" : textOf(key, { input: readJson(input) });
   if (value === undefined) return undefined;
-  // A space ends the name, so names that may have spaces are quoted.
+  // A space separates name and value, so a name that may contain spaces is quoted. Otherwise the workflow `a b` without a value would
+  // share its limit with the workflow `a` and the value `b`.
   const name = checkName("name", workflow) === undefined ? workflow : JSON.stringify(workflow);
   const text = value === "" ? name : `${name} ${value}`;
   return { limit: { key: storableKey(text), count }, whenFull };
 }
 
-/** Different texts keep different keys: with `whenFull`, a run would otherwise drop or replace that of another key. */
+/**
+ * Makes a key of a text that is too long or has characters that cannot be stored. The hash keeps different texts apart. If two customers'
+ * keys became equal by being cut, `whenFull` would drop or replace the run of the other customer.
+ */
 function storableKey(text: string): string {
   if (checkText("key", text, KEY_CHARACTERS_MAX) === undefined) return text;
   const escaped = JSON.stringify(text);
@@ -37,21 +49,25 @@ function storableKey(text: string): string {
   return `${cutText(escaped, KEY_CHARACTERS_MAX - hash.length - 1)} ${hash}`;
 }
 
-/** A run that has a limit key, with the limits that runs of its steps wait for. */
+/** A run that has a permit of a limit key. `awaited` are the limits that the runs below it wait for; it cannot end before they do. */
 export interface Holder {
   readonly awaited: readonly LimitOfRun["limit"][];
 }
 
 /**
- * Finds out who waits for ever, as the runs with one key wait for those with another and these for them.
+ * Finds the limits that can never have a free permit again.
  *
- * @param holders of all keys that can be reached from those of the limits that are asked about
- * @returns whether a run that waits for a limit does
+ * Example: the keys A and B both have the count 1. The holder of A waits for a child that needs B, and the holder of B for a child that
+ * needs A. Neither can end, so without this search all four runs would wait for ever.
+ *
+ * @param holders by key, for all keys that can be reached from the limits that will be asked about
+ * @returns a function that says whether a run that waits for a limit is deadlocked
  */
 export function findDeadlocks(
   holders: ReadonlyMap<string, readonly Holder[]>,
 ): (limit: LimitOfRun["limit"]) => boolean {
-  // All hold each other up until one is found that can end.
+  // Assume first that every holder is stuck. A holder can end if none of the limits that it awaits is filled by stuck holders. Removing
+  // it may free others, so repeat until nothing changes. The holders that remain are deadlocked.
   const stuck = new Map([...holders].map(([key, ofKey]) => [key, new Set(ofKey)]));
   const isFull = ({ key, count }: LimitOfRun["limit"]): boolean =>
     (stuck.get(key)?.size ?? 0) >= count;

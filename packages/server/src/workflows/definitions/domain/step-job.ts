@@ -27,7 +27,7 @@ export function jobOf(definition: StepDefinition): JobTarget | undefined {
   return http === undefined ? undefined : systemJobFor("http", http);
 }
 
-/** A text that is no template: in JavaScript, `${` is something else. */
+/** Escapes `${`, so that code is not filled in as a template. In JavaScript, `${` belongs to the code's own template literals. */
 function literal(text: string): string {
   return text.replaceAll("${", () => "$${");
 }

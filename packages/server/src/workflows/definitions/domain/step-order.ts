@@ -1,12 +1,15 @@
 /**
- * What each step waits for: the section "Dependencies" of docs/workflow-reference.md. It is derived from what steps name and read,
- * so it also holds for programs that an earlier version compiled.
+ * Derives the dependencies of each step, and finds cycles among them. The section "Dependencies" of docs/workflow-reference.md is the
+ * specification.
+ *
+ * A step waits for the steps that it lists in `needs` and for those whose outputs it reads. Otherwise it could start with a missing
+ * value. The order is derived, not stored, so it also applies to programs that an earlier release compiled.
  */
 import type { Program, Step } from "./program.ts";
 
 export interface Dependencies {
   readonly all: readonly number[];
-  /** Of a step with `needsAny`: the first of them that succeeds replaces the others. */
+  /** The `needs` of a step with `needsAny`. Once one of them has succeeded, the step no longer waits for the others. */
   readonly any: readonly number[];
 }
 
@@ -20,9 +23,13 @@ export function dependenciesOf(program: Ordered): readonly Dependencies[] {
   for (const [reader, step] of steps.entries()) {
     const { needs = [], named = needs, reads = [], needsAny = false } = step;
     for (const read of new Set([...named, ...reads])) {
+      // `finally` starts after all other steps anyway, and the undo log starts the compensations.
       if (read < finallyFrom !== reader < finallyFrom || step.compensates !== undefined) continue;
+      // A block starts before its steps and ends after them. A dependency between the two would be a cycle.
       if (isInside(steps, read, reader) || isInside(steps, reader, read)) continue;
+      // A dependency that crosses the boundary of a unit belongs to the whole unit, on either side.
       const from = unitOf(steps, reader, read);
+      // `needsAny` chooses among the steps in `needs`, or among all reads if it lists none. The step still waits for its other reads.
       const isAny = needsAny && from === reader && (named.length === 0 || named.includes(read));
       found[from]?.[isAny ? "any" : "all"].add(unitOf(steps, read, reader));
     }
@@ -37,14 +44,14 @@ export function statedOrder({ steps }: Ordered): readonly Dependencies[] {
   );
 }
 
-/** A step is inside of itself. */
+/** Whether `step` is in `block` at any depth. A step counts as inside itself. */
 export function isInside(steps: readonly Step[], step: number, block: number): boolean {
   let at: number | undefined = step;
   while (at !== undefined && at > block) at = steps[at]?.block;
   return at === block;
 }
 
-/** The outermost block around a step that is a unit and does not contain the other step; else the step itself. */
+/** The outermost unit around `step` that does not contain `other`, or else `step` itself. A unit is any block but a plain group. */
 export function unitOf(steps: readonly Step[], step: number, other: number): number {
   let unit = step;
   for (let at = steps[step]?.block; at !== undefined; at = steps[at]?.block) {
@@ -54,17 +61,19 @@ export function unitOf(steps: readonly Step[], step: number, other: number): num
   return unit;
 }
 
+/** A plain group has no rules of its own, so the order of steps is the same as if it were not there. */
 function isPlainGroup(step: Step | undefined): boolean {
   const { action, isOptional = false, needsAny = false, when = "succeeded" } = step ?? {};
   return action?.kind === "group" && !isOptional && !needsAny && when === "succeeded";
 }
 
-/** The cycles in which no step can start, each as the steps that wait for each other in turn. */
+/** The cycles in which no step can start. In each list, a step waits for the next one, and the last for the first. */
 export function cyclesOf(
   steps: readonly Step[],
   dependencies: readonly Dependencies[],
 ): readonly (readonly number[])[] {
-  // Event 2n is the start of step n, and 2n + 1 its end.
+  // This is a topological sort of events: event 2n is the start of step n, and 2n + 1 its end. Two events are needed for each step
+  // because a block starts before its steps and ends after them.
   const before = dependencies.flatMap(({ all, any }, step) => [
     [...all, ...any].map((need) => 2 * need + 1),
     [2 * step],
@@ -85,7 +94,7 @@ export function cyclesOf(
       if (waiting[later] === 0) ready.push(later);
     }
   }
-  // What is left is in a cycle or behind one, so a walk along what it waits for comes back.
+  // An event that the sort has not reached is in a cycle or waits for one. So following its unreached predecessors leads into a cycle.
   const seen = new Set<number>();
   return waiting.flatMap((count, event) => {
     const path: number[] = [];

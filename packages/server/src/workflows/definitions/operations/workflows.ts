@@ -1,4 +1,7 @@
-/** Operations on the definitions of workflows. */
+/**
+ * Operations that save, check, show and delete the versions of workflows. The transactions that change versions are in the feature
+ * `deployments`.
+ */
 import { isJsonObject } from "../../../base/json/exact-json.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import { checkWorkName } from "../../../base/names.ts";
@@ -30,9 +33,12 @@ import type { Permission } from "../../../base/scope.ts";
 import { targetOf } from "../../../engine/deployments/domain/manifest.ts";
 
 export interface PutOptions extends Precondition {
-  /** A definition that any version had changes nothing, for programs that send it each time they start. */
+  /**
+   * For clients that send their definition at each start. If any version had this definition, nothing changes, so a restarted old client
+   * does not bring it back.
+   */
   readonly isNewOnly?: boolean | undefined;
-  /** Instead of the next one; it replaces another definition. */
+  /** Saves the definition under this version number instead of the next one, and replaces a definition that has that number. */
   readonly version?: number | undefined;
   /** Of a function: the steps that its code has dropped. */
   readonly removedSteps?: readonly string[] | undefined;
@@ -75,6 +81,7 @@ export const WORKFLOWS = {
           { kind: "workflow", name: definition.name },
           given,
         );
+      // A function's code can change while its definition stays the same, so this does not depend on `isNew`.
       if (definition.function !== undefined)
         context.announce(
           await withRetry(db, () =>
@@ -173,6 +180,7 @@ export const WORKFLOWS = {
       );
       if (!isGone) refuseWorkflow(name, version);
       const latest = await withRetry(db, () => workflowFind(db, namespaceId, name));
+      // Deleting the latest version puts the previous definition in force, which the manifests record like a saved change.
       if (latest !== undefined && latest.version < version)
         await context.manifests.noteChange(context, { kind: "workflow", name }, latest.definition);
     },
@@ -184,6 +192,7 @@ export interface DeclaredWorkflow extends Pick<PutOptions, "removedSteps"> {
   readonly definition: unknown;
 }
 
+/** Event rules let app events cancel and signal runs, so saving a definition that has them needs the permission for app events too. */
 export function ruleNeedsOf(given: unknown): readonly Permission[] {
   return isJsonObject(given) && (given["cancelOn"] ?? given["signalOn"])
     ? ["app_events:change"]
@@ -191,9 +200,12 @@ export function ruleNeedsOf(given: unknown): readonly Permission[] {
 }
 
 /**
- * Workers send their definitions whenever they connect, also those that only an earlier release accepted.
+ * Reads and checks a definition that a caller wants to save.
  *
- * @returns for such a one, the latest version as `stored`
+ * Workers send their definitions whenever they connect, including those that an earlier release accepted and this one refuses. Such a
+ * definition is no error if some version already has it. Otherwise a server upgrade would make deployed workers fail.
+ *
+ * @returns the definition; or, for an invalid one that was saved before, the workflow's latest version as `stored`
  * @throws AppError invalid_workflow
  */
 export async function readUsable(
@@ -214,7 +226,12 @@ export async function readUsable(
   }
 }
 
-/** For the call of a released SDK's worker, which alone sends `removedSteps`. @returns the latest version, if manifests decide about it */
+/**
+ * Workers of earlier SDK releases register a workflow with `workflowPut` instead of a manifest. Only they send `removedSteps`. This
+ * passes such a call on to the manifests, so that it does not overwrite the version that they have put in force.
+ *
+ * @returns the latest version if manifests decide about this workflow; undefined if the caller must save the definition itself
+ */
 async function followManifests(
   context: WorkflowContext,
   { name, function: code }: WorkflowDefinition,

@@ -1,6 +1,8 @@
 /**
- * Statements about programs, and about the names and versions that they are known by. A version that a caller names is compared
- * as `numeric`, so that one beyond `integer` is not found, and does not fail the transaction.
+ * Statements about programs (`baton.program`) and about the named versions of workflows that point to them (`baton.workflow`).
+ *
+ * A version number from a caller is compared as `numeric`. So a number beyond the range of `integer` is simply not found, and does not
+ * fail the transaction.
  */
 import { integerArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
@@ -29,6 +31,7 @@ export async function programInsert(
     insert into baton.program (hash, program)
     select * from unnest(${hashes}::text[], ${texts}::json[])
     on conflict do nothing`);
+  // A second statement, because the insert returns nothing for a program that exists or that another transaction has just committed.
   const rows = await db.query<{ readonly id: number; readonly hash: string }>(sql`
     select id, hash from baton.program where hash = any(${hashes}::text[])`);
   return new Map(rows.map(({ id, hash }) => [hash, id]));
@@ -120,7 +123,9 @@ export async function workflowHad(
   return row?.had === true;
 }
 
-/** Locks the name of a workflow, so that its versions are counted one by one. */
+/**
+ * Locks the name of a workflow until the commit. Otherwise two saves could choose the same next version, and one would replace the other.
+ */
 export async function workflowLock(tx: Db, namespaceId: number, name: string): Promise<void> {
   await tx.query(sql`
     select pg_advisory_xact_lock(hashtextextended(${name}, ${namespaceId}))`);
@@ -140,7 +145,7 @@ export async function workflowInsert(
        set program_id = excluded.program_id, definition = excluded.definition, created_at = baton.clock()`);
 }
 
-/** Runs of this version go on: they have its program. @returns whether it was there */
+/** Deletes a version. Its runs go on, because they refer to the program, which stays. @returns whether the version existed */
 export async function workflowDelete(
   db: Db,
   namespaceId: number,

@@ -1,4 +1,7 @@
-/** Programs of definitions: compiled once, and never changed. */
+/**
+ * Compiles a definition and stores its program. During a rolling upgrade, it refuses definitions that a server which is still running
+ * would execute wrongly.
+ */
 import { AppError, invalidWorkflow } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import {
@@ -13,7 +16,12 @@ import { rulesOf } from "../domain/event-rules.ts";
 import { type Program, isOutline } from "../domain/program.ts";
 import { programInsert } from "../store/workflow.ts";
 
-/** The same for a caller, who can wait for the end of a rolling upgrade. @throws AppError invalid_workflow, unavailable */
+/**
+ * Like {@link keepProgram}, for a definition from a caller, who can try again after a rolling upgrade. It refuses features that an older
+ * live server does not know: that server would fail the run, or ignore its pin or its event rules.
+ *
+ * @throws AppError invalid_workflow, unavailable
+ */
 export async function keepNewProgram(db: Db, definition: WorkflowDefinition): Promise<number> {
   if (await mustWait(db, definition)) {
     const what =
@@ -30,13 +38,16 @@ export async function keepNewProgram(db: Db, definition: WorkflowDefinition): Pr
   return keepProgram(db, definition);
 }
 
-/** Whether the definition needs an interpreter while a server without one is still running. */
+/** Whether the definition is a function or an outline while a server of 0.1.0, which can execute neither, is still running. */
 export async function mustWait(db: Db, definition: WorkflowDefinition): Promise<boolean> {
   const isNew = definition.function !== undefined || hasOutline(definition);
   return isNew && (await hasServerOf010(db));
 }
 
-/** Whether an outline says nothing new about a translation of schema 0075, whose steps the children of its executions need. */
+/**
+ * Whether `given` is the outline of the same Conductor definition that schema 0075 has stored as a translation into steps. Clients
+ * register their definitions at each start, and that must not replace the translation: children of its executions need its steps.
+ */
 export function isOutlineOf(stored: WorkflowDefinition, given: WorkflowDefinition): boolean {
   const source = ({ dialect, origin, inputSchema }: WorkflowDefinition): string =>
     JSON.stringify([dialect, origin, inputSchema]);
@@ -47,7 +58,7 @@ function hasOutline(definition: WorkflowDefinition): boolean {
   return isOutline({ ...definition, steps: Object.values(definition.steps) });
 }
 
-/** The id of a definition's program. @throws AppError invalid_workflow */
+/** Stores the program of a definition and its parts, unless they exist. @returns the program's id @throws AppError invalid_workflow */
 export async function keepProgram(db: Db, definition: WorkflowDefinition): Promise<number> {
   const compiled = compileWorkflow(definition);
   if (compiled.kind === "problems") throw invalidWorkflow(compiled.problems);

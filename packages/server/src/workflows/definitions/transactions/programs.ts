@@ -1,4 +1,4 @@
-/** Programs by id, remembered: a run needs its own at each decision, and they never change. */
+/** A cache of programs by id. A run needs its program at each decision, and programs never change, so no entry becomes stale. */
 import type { Db } from "../../../db/db.ts";
 import type { Program } from "../domain/program.ts";
 import { programRead } from "../store/workflow.ts";

@@ -1,4 +1,9 @@
-/** Statements about the unique keys of runs. A transaction that has locked a key waits for no run. */
+/**
+ * Statements about unique keys. A row of `baton.run_key` names the latest run of a key, and the key is taken while that run is live.
+ *
+ * A run that passes its key on, or claims it again, locks the key after its own row. So a transaction that has locked a key must not wait
+ * for a run's lock, or the two could deadlock.
+ */
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
 import {
@@ -7,13 +12,16 @@ import {
 } from "../../../engine/jobs/store/old-server.ts";
 import { keyHashOf, type Address } from "../../runs/domain/message.ts";
 
-/** @throws AppError unavailable */
+/** Refuses while a server that knows no messages and unique keys is still running. @throws AppError unavailable */
 export async function requireNewServers(db: Db): Promise<void> {
   if (!(await hasServerWithoutMessages(db))) return;
   throw upgradeUnfinished("use messages or unique keys of runs");
 }
 
-/** The id in an address, or that of the latest run of its key. An id can be of any namespace. */
+/**
+ * An SQL expression for the run at an address: the given id, or the latest run of the key. A given id can be of any namespace, so callers
+ * must check the namespace of the run.
+ */
 export function runIdAt(namespaceId: number, to: Address): Statement {
   const [id, keyHash] = typeof to === "string" ? [to, null] : [null, keyHashOf(namespaceId, to)];
   return sql`coalesce(${id}::uuid, (select run_id from baton.run_key where key_hash = ${keyHash}))`;
@@ -32,13 +40,19 @@ export async function runIdFind(
   return row?.id ?? undefined;
 }
 
-/** Locks keys, and gives those without an unfinished run to these runs. @param claims run ids by key hash @returns the holders by key hash */
+/**
+ * Locks keys, and gives each key without a live run to the run that claims it. The caller inserts those runs in the same transaction.
+ *
+ * @param claims run ids by key hash
+ * @returns by key hash, the run that has the key afterwards
+ */
 export async function keyClaim(
   tx: Db,
   claims: ReadonlyMap<string, string>,
 ): Promise<ReadonlyMap<string, string>> {
   const given = sql`unnest(${textArray([...claims.keys()])}::text[], ${uuidArray([...claims.values()])}::uuid[]) as claim(key_hash, run_id)`;
-  // Only a statement that begins after the lock sees the run that the previous claim has started.
+  // The first statement only creates or locks the rows. A concurrent claim may commit a new run while it waits, and only a statement that
+  // begins afterwards can see that run. In a single statement the key would look free, and two runs would start for it.
   const [, rows] = await Promise.all([
     tx.query(sql`
       insert into baton.run_key (key_hash, run_id)
@@ -54,7 +68,7 @@ export async function keyClaim(
   return new Map(rows.map((row) => [row.key_hash, row.run_id]));
 }
 
-/** Passes the key of a locked run to its successor. @returns false if the run does not hold it */
+/** Passes the key of a locked run to its successor. @returns false if the run no longer has the key */
 export async function keyPass(
   tx: Db,
   keyHash: string,

@@ -1,4 +1,8 @@
-/** Statements about the messages and the published state of runs. Only a transaction that holds the run's lock changes them. */
+/**
+ * Statements about the messages of runs (`baton.run_message`) and their published state (`baton.run_published`). Apart from retention,
+ * only a transaction that has locked the run changes them. A message keeps its row after it is read, so that a repeat with the same id
+ * finds it and its reply.
+ */
 import { bigintArray } from "../../../db/array-parameter.ts";
 import { sql, type Db } from "../../../db/sql.ts";
 import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
@@ -19,13 +23,17 @@ export interface MessageRow {
   readonly arrival: number;
   readonly name: string;
   readonly is_start: boolean;
+  /** The generation of the run that has read the message. Null: it is unread. */
   readonly read_in: number | null;
   readonly reply: string | null;
-  /** Of its run. Null: that has ended. */
+  /** The current generation of the message's run. Null: the run has ended. */
   readonly generation: number | null;
 }
 
-/** The message with this id that any run of the key has got, or the run at the address. */
+/**
+ * Finds an earlier message with this id. It looks at all messages to the key, because the key may have a new run since the first send,
+ * and at the run that the address means now, because the first send may have used the other kind of address.
+ */
 export async function messageFind(
   db: Db,
   namespaceId: number,
@@ -55,10 +63,11 @@ export async function messagePayload(db: Db, row: MessageRow): Promise<string | 
 }
 
 export interface OfEvent {
-  /** By which an app event has found the run. */
+  /** If an app event has sent the message: the rule and the key by which it found the run. */
   readonly rule?: Omit<RunSubscription, "runId"> | undefined;
 }
 
+/** Stores a message. Unless the message has started its run, its `start` options are kept, so that it can start a successor later. */
 export async function messageInsert(
   tx: Db,
   namespaceId: number,
@@ -79,7 +88,12 @@ export async function messageInsert(
   );
 }
 
-/** Leaves the revision, so that the next checkpoint of a running function still takes one statement. @returns the run as it is then */
+/**
+ * Writes the mailbox into the state of a locked run. The revision stays the same, which is an optimisation: the next checkpoint of a
+ * running function still takes one statement.
+ *
+ * @returns the run with its new state
+ */
 export async function mailboxSet(tx: Db, row: RunRow, mailbox: Mailbox): Promise<RunRow> {
   const state = { ...row.state, mailbox };
   await tx.query(
@@ -89,7 +103,10 @@ export async function mailboxSet(tx: Db, row: RunRow, mailbox: Mailbox): Promise
   return { ...row, state };
 }
 
-/** Marks the first unread message of a name as read. The signal for an earlier key stays unread: the payment of one order would ship another. */
+/**
+ * Marks the first unread message of a name as read, and returns it. It passes over a signal that an app event sent for a key that the run
+ * no longer has. Otherwise the payment of one order would ship another, after the run's input has changed.
+ */
 export async function messageTake(
   tx: Db,
   { id, generation }: RunRow,
@@ -108,7 +125,12 @@ export async function messageTake(
   return row;
 }
 
-/** @param readIn null: unread @returns the arrivals that are those of messages */
+/**
+ * Marks messages as read or unread.
+ *
+ * @param readIn the generation that has read them; null makes them unread
+ * @returns those of `arrivals` that belong to messages. The others belong to plain signals, which have no row.
+ */
 export async function messageMark(
   tx: Db,
   runId: string,
@@ -147,7 +169,10 @@ export async function messagesUnanswered(
   return rows.map(({ id }) => id);
 }
 
-/** The first reply to a message stays. The statement gives a row only for that one. */
+/**
+ * Stores a reply, unless the message has one: a repaired function may reply again, and every asker must get the same answer. The
+ * statement returns a row only for the first reply.
+ */
 export async function messageReply(
   tx: Db,
   runId: string,
@@ -160,7 +185,12 @@ export async function messageReply(
   );
 }
 
-/** Of the first unread message that can start a run. One that was forwarded can only if this run has read any, so that it ends. */
+/**
+ * The start options of the first unread message that can start a successor.
+ *
+ * A message that was forwarded to this run counts only if the run has read some message. Otherwise a workflow that never reads its
+ * messages would start successors without end.
+ */
 export async function messageNextStart(tx: Db, runId: string): Promise<KeyedStart | undefined> {
   const [row] = await tx.query<{ start: KeyedStart }>(sql`
     select start::json as start
@@ -172,7 +202,11 @@ export async function messageNextStart(tx: Db, runId: string): Promise<KeyedStar
   return row?.start;
 }
 
-/** Moves the unread messages that were addressed by key. @returns their arrivals */
+/**
+ * Moves the unread messages that were sent to the key to a successor. Those sent to the run's id stay, and so do those that have a reply.
+ *
+ * @returns the arrivals of the moved messages
+ */
 export async function messageForward(tx: Db, fromId: string, toId: string): Promise<Set<number>> {
   const rows = await tx.query<{ arrival: number; payload: string; start: KeyedStart | null }>(sql`
     update baton.run_message set run_id = ${toId}, is_forwarded = true

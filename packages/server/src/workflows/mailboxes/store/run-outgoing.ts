@@ -1,4 +1,7 @@
-/** Statements about the steps by which functions send to, ask and join other runs. */
+/**
+ * Statements about outgoing steps: the `ctx.send`, `ctx.ask` and `ctx.join` steps of functions that have not ended. A checkpoint inserts
+ * the row, and workflows/messages/transactions/relay-outgoing.ts carries it out when it is due.
+ */
 import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { sql, type Db } from "../../../db/sql.ts";
 import type { Outgoing } from "../../runs/domain/message.ts";
@@ -8,6 +11,7 @@ export interface OutgoingRow {
   readonly id: string;
   readonly run_id: string;
   readonly namespace_id: number;
+  /** The run whose reply or end the step waits for. Null: the step has not begun to wait. */
   readonly target_id: string | null;
   readonly request: Outgoing;
 }
@@ -55,6 +59,7 @@ export interface Postponed {
   readonly arrival?: number | undefined;
 }
 
+/** Makes a step due later. `targetId` and `arrival` record which run and reply it waits for; if absent, the stored values stay. */
 export async function outgoingPostpone(
   tx: Db,
   id: string,
@@ -67,7 +72,13 @@ export async function outgoingPostpone(
      where id = ${id}`);
 }
 
-/** Makes the steps due that wait for a locked run. @param arrival only those that wait for this reply @returns whether there are any */
+/**
+ * Makes the outgoing steps due that wait for a locked run. Without this, an ask or a join would see its answer only at the hourly
+ * recheck.
+ *
+ * @param arrival wakes only the steps that wait for the reply to this message; undefined wakes all
+ * @returns whether there were any
+ */
 export async function outgoingWake(
   tx: Db,
   targetId: string,

@@ -1,4 +1,7 @@
-/** Hands buffered messages to the waits of a locked run, as signals. A message leaves its table only for a step that waits for it. */
+/**
+ * Hands the unread messages of a locked run to its waits, as signals. A message is marked as read only for a step that waits for it, and
+ * becomes unread again if that step does not keep it. So no message is lost when a wait loses a race or is abandoned.
+ */
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Db } from "../../../db/sql.ts";
 import { incidentNote } from "../../../engine/risks/store/risk.ts";
@@ -18,7 +21,7 @@ import {
 } from "../store/run-message.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 
-/** @param state is changed */
+/** Marks the first unread message of a name as read, and returns it as a signal. @param state its mailbox counts are updated */
 export async function takeMessage(
   tx: Db,
   row: RunRow,
@@ -26,6 +29,7 @@ export async function takeMessage(
   name: string,
 ): Promise<ReceivedSignal | undefined> {
   const { mailbox } = state;
+  // An empty mailbox needs no statement. PostgreSQL refuses text with NUL, so no message has such a name, and the statement would fail.
   if (!mailbox?.count || name.includes("\0")) return undefined;
   const taken = await messageTake(tx, row, name);
   if (taken === undefined) return undefined;
@@ -34,7 +38,12 @@ export async function takeMessage(
   return { name, payload: readJson(taken.payload), arrival: taken.arrival };
 }
 
-/** At most one: it can end the other waits. @param state is changed */
+/**
+ * Takes a message for a running wait of a graph. It takes at most one, because that signal can end the other waits, and a second message
+ * would then count as read although no step got it.
+ *
+ * @param state its mailbox counts are updated
+ */
 export async function messageForGraph(
   tx: Db,
   row: RunRow,
@@ -53,7 +62,10 @@ export async function messageForGraph(
   return [];
 }
 
-/** Before a checkpoint: puts a message for each of its waits among the function's signals, so that the order of arrival decides. */
+/**
+ * Before a checkpoint is decided, adds one message to the function's buffered signals for each wait that it begins. The wait then gets
+ * whichever arrived first, a message or a plain signal. {@link restoreMessages} puts back what is left over.
+ */
 export async function offerMessages(
   tx: Db,
   row: RunRow,
@@ -67,16 +79,23 @@ export async function offerMessages(
   }
 }
 
-/** After a decision: the messages that are left among the function's signals are unread again. */
+/**
+ * After a decision, marks as unread the messages that no wait has kept: those among the function's buffered signals, and those of waits
+ * that the code never read. Otherwise they would be missing from the mailbox that a retry or a successor reads.
+ *
+ * If Baton cannot tell whether the code saw a message, as after a forced cancel, the message stays read, so that it is not processed
+ * twice. A warning of the run names it.
+ */
 export async function restoreMessages(tx: Db, row: RunRow, run: FunctionDraft): Promise<void> {
-  const { state, held, unread, doubted } = run;
+  const { state, held: keptByWaits, unread, doubted } = run;
   const arrivals = [
     ...unread,
     ...Object.keys(state.signals).flatMap((name) => arrivalsOf(run, name)),
   ];
-  if (state.mailbox === undefined || arrivals.length + held.length + doubted.length === 0) return;
+  if (state.mailbox === undefined || arrivals.length + keptByWaits.length + doubted.length === 0) return;
   const [, restored, { count, bytes }, ids] = await Promise.all([
-    held.length > 0 && messageMark(tx, row.id, held, row.generation),
+    // These messages stay with their waits through a repair, so they count as read.
+    keptByWaits.length > 0 && messageMark(tx, row.id, keptByWaits, row.generation),
     messageMark(tx, row.id, arrivals, null),
     messagesUnread(tx, row.id),
     doubted.length > 0 ? messagesUnanswered(tx, row.id, doubted) : [],
@@ -93,6 +112,7 @@ export async function restoreMessages(tx: Db, row: RunRow, run: FunctionDraft): 
       subjects: [row.id],
     });
   }
+  // The restored messages leave the buffered signals, or the function would receive each of them twice.
   dropSignals(run, restored);
   state.mailbox = { ...state.mailbox, count, bytes };
 }

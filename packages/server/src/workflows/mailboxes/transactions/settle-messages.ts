@@ -1,4 +1,7 @@
-/** What a decision about a run means for its messages: replies, published state, and the messages that its end leaves unread. */
+/**
+ * Writes what a decision means for a run's mailbox, in the decision's transaction: replies, published state, and at the run's end its
+ * unread messages. These go to a successor, or a warning reports them. No accepted message disappears without notice.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import type { Transaction } from "../../../db/transaction.ts";
@@ -25,7 +28,10 @@ const UNREAD = {
   releasedPrefix: "Unread messages at the end of the run:",
 };
 
-/** For a function with a mailbox. Replies commit with all that was published before them. */
+/**
+ * Writes the replies and published values of a function's decision, and wakes the askers. Both commit together, so a caller that has got
+ * a reply sees all that was published before it.
+ */
 export async function settleMessages(
   tx: Transaction,
   { awaitedReplies }: RunDependencies,
@@ -51,19 +57,28 @@ export async function settleMessages(
       arrival,
       reply,
     );
+    // An optimisation: an ask that waits on this server gets the reply from memory. Only the first reply is stored, so only that one may
+    // be handed over.
     tx.onCommit(
       () => void (isFirst && awaitedReplies.has(hint) && awaitedReplies.set(hint, reply)),
     );
     replied.push(arrival);
   }
+  // A restart, which brings no input here, deletes the published state. `continueAsNew` keeps it.
   if (anew !== undefined && anew.input === undefined) {
     await store.publishedDelete(unawaited, row.id);
     state.mailbox &&= { ...state.mailbox, published: [] };
   }
+  // A new generation cannot reply to the messages that the old one has read. All askers are woken, so that those get `no_reply`.
   return wakeAskers(tx, row.id, state, anew === undefined ? replied : [undefined]);
 }
 
-/** For a run with a mailbox that ends. One that has not succeeded keeps its messages for a retry. @param run is changed */
+/**
+ * Settles the mailbox of a run that ends, and wakes all that ask or join it. Only a run that has succeeded passes its unread messages to
+ * a successor. Any other keeps them for a retry.
+ *
+ * @param run its state and children are changed
+ */
 export async function closeMailbox(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -75,6 +90,7 @@ export async function closeMailbox(
     namespaceId: row.namespace_id,
     subjects: [row.id],
   } as const;
+  // A retried run may have read the messages that its earlier end has warned about.
   if (withdrawWarnings(state, UNREAD)) await incidentClear(tx.unawaited(), unread);
   if (state.mailbox?.count) {
     if (end?.state === "succeeded") await startSuccessor(tx, dependencies, run);
@@ -92,7 +108,10 @@ export async function closeMailbox(
   return wakeAskers(tx, row.id, state, [undefined]);
 }
 
-/** Passes the key and its messages on in the transaction of the end, so that no later message overtakes them. */
+/**
+ * Starts a new run for the key if an unread message came with `start`: its sender was promised a run that reads it. The key and the
+ * messages move in the transaction that ends the old run. Otherwise a later message could start the new run, and overtake them.
+ */
 async function startSuccessor(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -101,6 +120,7 @@ async function startSuccessor(
   const given = await store.messageNextStart(tx, row.id);
   if (given === undefined || state.uniqueKey === undefined) return;
   const to = { namespaceId: row.namespace_id, workflow: row.workflow, key: state.uniqueKey };
+  // If the successor cannot start, as when its workflow was deleted, the old run must still end. Only `unavailable` aborts the decision.
   const prepared = await prepareStart(tx, dependencies, to, given).catch((error: unknown) => {
     if (!(error instanceof AppError) || error.code === "unavailable") throw error;
     warn(state, `Cannot start a run for the unread messages: ${error.code}.`);
@@ -110,6 +130,8 @@ async function startSuccessor(
   const { id, correlationId, tags, limit } = start;
   if (!(await keyPass(tx, keyHashOf(to.namespaceId, to), row.id, id))) return;
   const moved = await store.messageForward(tx, row.id, id);
+  // The old run's history has copies of the moved messages that had reached its waits. They are noted as forwarded, so that a repair of
+  // the old run does not deliver them a second time.
   const forwarded = new Set(state.mailbox?.forwarded);
   for (const { arrival = 0 } of await recordListForDecider(tx, row.id))
     if (moved.has(arrival)) forwarded.add(arrival);
@@ -120,14 +142,18 @@ async function startSuccessor(
   children.started.push({
     ...{ ...start, correlationId, tags, parent: undefined, depth: 0 },
     state: writeState(initialState(program, { ...start, mailbox })),
-    // Until its timer wakes it and finds room.
+    // A successor with a limit has no permit yet. It waits until its `start` timer fires and the limit has room.
     isWaiting: limit !== undefined,
   });
   children.successorId = id;
   children.timers.push({ runId: id, step: 0, what: "start" });
 }
 
-/** @param arrivals of the messages; undefined stands for all */
+/**
+ * Wakes the clients (by hints) and the steps of other runs (by their outgoing rows) that wait for a reply or for the end of this run.
+ *
+ * @param arrivals the messages that have got a reply; an undefined item wakes every waiter
+ */
 async function wakeAskers(
   tx: Transaction,
   runId: string,

@@ -1,4 +1,7 @@
-/** Keeps each unique key with at most one unfinished run. */
+/**
+ * Gives each unique key to at most one live run, and prepares the runs that messages start. Two live runs of one key, such as an account,
+ * would each change their own copy of its state.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import { show } from "../../../base/names.ts";
@@ -13,7 +16,11 @@ import type { RunRow } from "../../runs/store/run.ts";
 import { workflowProgram } from "../../definitions/store/workflow.ts";
 import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
 
-/** Of runs with one key, the first claims it. @returns by the id of each run that must not start, the run that holds its key */
+/**
+ * Claims the unique keys of runs that are about to start. If several have the same key, the first one gets it.
+ *
+ * @returns for each run that must not start, by its id, the id of the run that has its key
+ */
 export async function claimUniqueKeys(
   tx: Db,
   starts: readonly Pick<RunStart, "id" | "namespaceId" | "workflow" | "uniqueKey">[],
@@ -23,14 +30,19 @@ export async function claimUniqueKeys(
   );
   if (claims.length === 0) return new Map();
   const [holders] = await Promise.all([
+    // A Map keeps the last entry of a key, so the list is reversed to let the first start win.
     keyClaim(tx, new Map(claims.toReversed())),
     requireNewServers(tx),
   ]);
-  const held = claims.map(([keyHash, id]) => [id, holders.get(keyHash) ?? id] as const);
-  return new Map(held.filter(([id, holderId]) => id !== holderId));
+  const results = claims.map(([keyHash, id]) => [id, holders.get(keyHash) ?? id] as const);
+  return new Map(results.filter(([id, holderId]) => id !== holderId));
 }
 
-/** For a locked run that goes on after its end. @throws AppError unique_conflict */
+/**
+ * Claims the key again for a locked run that goes on after its end. Another run may have taken the key meanwhile.
+ *
+ * @throws AppError unique_conflict
+ */
 export async function reclaimUniqueKey(tx: Db, row: RunRow): Promise<void> {
   const { id, namespace_id: namespaceId, workflow } = row;
   const { uniqueKey } = row.state;
@@ -41,7 +53,11 @@ export async function reclaimUniqueKey(tx: Db, row: RunRow): Promise<void> {
   throw new AppError("unique_conflict", message, { runId });
 }
 
-/** The run that a message starts. @throws AppError workflow_not_found, and those of `checkInputs` */
+/**
+ * Builds the run that a message's `start` describes, with its input checked and its limit chosen. It writes nothing.
+ *
+ * @throws AppError workflow_not_found, opaque_value, and those of `checkInputs`
+ */
 export async function prepareStart(
   tx: Db,
   dependencies: RunDependencies,

@@ -1,4 +1,7 @@
-/** Sends to one address in turn. At once they would wait for one lock, and hold all connections meanwhile. */
+/**
+ * Lets a server send one message at a time to each address. Concurrent sends to one run would all wait for its lock, each with a database
+ * connection, and leave no connection for other work.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { INTAKE_PENDING_BYTES_MAX } from "../../../base/limits.ts";
 
@@ -16,6 +19,7 @@ export class AddressQueues {
     send: () => Promise<Result>,
   ): Promise<Result> {
     const before = this.#last.get(address);
+    // The bound is shared by all addresses, but refuses only a send that would have to wait. So one busy address cannot block idle ones.
     if (before !== undefined && this.#bytes > INTAKE_PENDING_BYTES_MAX)
       throw new AppError(
         "resource_exhausted",

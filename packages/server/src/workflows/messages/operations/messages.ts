@@ -1,4 +1,7 @@
-/** Operations on the messages and the published state of runs. */
+/**
+ * The operations by which clients send a message, ask (send and wait for the reply), and read the published state of a run. A reply is
+ * stored with its message, so an ask can be repeated on any server with the same id.
+ */
 import { randomUUID } from "node:crypto";
 
 import { heldBytesOf } from "../../../base/json/json-outline.ts";
@@ -44,7 +47,12 @@ const SENDS = {
 } as const;
 
 export const MESSAGES = {
-  /** Answers after the commit. @param requestId of a receipt to commit with it @throws AppError as `sendMessage` and `runStart` */
+  /**
+   * Sends a message, and answers after the commit.
+   *
+   * @param requestId commits a receipt with the message, by which a client can look up a lost response
+   * @throws AppError as `sendMessage` and `runStart`
+   */
   messageSend: operation({
     ...SENDS,
     alsoNeeds: (_context, message) => startNeeds(message),
@@ -53,7 +61,11 @@ export const MESSAGES = {
       return { runId: sent.run_id, isStarted: sent.is_start };
     },
   }),
-  /** Also waits for the reply. A repeat with the same id waits on. @throws AppError no_reply, and as `messageSend` */
+  /**
+   * Sends a message and waits for its reply. A repeat with the same id sends nothing, and goes on waiting.
+   *
+   * @throws AppError no_reply, and as `messageSend`
+   */
   messageAsk: operation({
     ...SENDS,
     alsoNeeds: (_context, message) => ["payloads:read", ...startNeeds(message)],
@@ -92,7 +104,8 @@ async function ask(
   const untilMs = performance.now() + waitMs;
   const delivery = deliveryOf(context, given, true);
   const find = () => withRetry(db, () => messageFind(db, namespaceId, delivery.to, delivery.id));
-  // First: a server that has no room for the wait must not take the message.
+  // The wait is registered before the send, because a server with too many waits refuses it. The caller must not get that error for a
+  // message that was accepted.
   using hints = watchers.hints();
   const listen = ({ run_id: runId, arrival }: MessageRow): boolean =>
     hints.add([replyHint(runId), replyHint(runId, arrival)]);
@@ -104,8 +117,11 @@ async function ask(
     if (error !== undefined) throw error;
     const leftMs = untilMs - performance.now();
     if (leftMs <= 0 || signal?.aborted === true) return { runId, isReplied: false };
+    // The hints are new if the message was sent earlier, or has moved to a successor. A reply may have come before this server listened,
+    // so the message is read again before the wait.
     if (listen(message)) continue;
     const hint = replyHint(runId, message.arrival);
+    // An optimisation: if this server commits the reply, it puts the reply into this entry, which saves a read.
     awaitedReplies.set(hint, undefined);
     try {
       await hints.wait(leftMs, signal);
@@ -115,10 +131,15 @@ async function ask(
       awaitedReplies.delete(hint);
     }
   }
+  // The message does not exist: it was never sent, or was deleted with its run.
   throw addressNotFound(delivery.to);
 }
 
-/** @param beforeCommit is called while the run is locked, and so cannot reply */
+/**
+ * Sends a message in a transaction of its own, after this server's earlier sends to the same address.
+ *
+ * @param beforeCommit is called while the run is still locked and cannot reply, so an ask that starts to listen there misses no hint
+ */
 async function send(
   context: WorkflowContext,
   delivery: Delivery,
@@ -143,11 +164,11 @@ async function send(
     return message;
   };
   const bytes = payload.length + (startOf(to)?.input.length ?? 0);
-  const heldBytes = payloads.reduce((sum, text) => sum + heldBytesOf(text), 0);
+  const memoryBytes = payloads.reduce((sum, text) => sum + heldBytesOf(text), 0);
   return withRequestId(db, { namespaceId, requestId }, () =>
     withRetry(db, (isRepeat) =>
       addressQueues.inTurn(address, bytes, () =>
-        PROCESS_BUDGET.inTurn("messages", heldBytes, () => write(isRepeat)),
+        PROCESS_BUDGET.inTurn("messages", memoryBytes, () => write(isRepeat)),
       ),
     ),
   );

@@ -1,8 +1,9 @@
 /**
- * Carries out the steps by which functions send to, ask and join other runs.
+ * The relay: carries out the outgoing steps by which functions send to, ask and join other runs.
  *
- * A checkpoint only stores such a step, because it cannot lock a second run in order. Here both runs are locked, so a send commits with
- * the end of its step, and one that was cancelled first sends nothing. A step that must wait is due again when its target answers.
+ * A checkpoint only stores such a step. It has locked its own run already, and locking the target afterwards could deadlock. The relay
+ * locks both runs in the order of their ids. So a send commits together with the end of its step, and a step that was cancelled first
+ * sends nothing. An ask or a join that must wait is postponed, and becomes due when its target replies or ends.
  */
 import { AppError, ERRORS } from "../../../base/errors.ts";
 import type { Among } from "../../../db/among.ts";
@@ -27,16 +28,19 @@ import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { AddressChanged, atAddress, missingReply, sendMessage } from "./send-message.ts";
 
-/** After a retryable refusal, such as by a full buffer. */
+/** The delay before a step is tried again after a retryable refusal, such as a full mailbox. */
 const RETRY_MS = 1_000;
-/** Finds the rows of steps that were cancelled or have timed out. */
+/**
+ * How long a waiting step is postponed. Its target wakes it earlier; this recheck deletes the rows of steps that were cancelled or timed
+ * out.
+ */
 const RECHECK_MS = 3_600_000;
 
 type Progress = (Pick<Ended, "state" | "result" | "error"> | store.Postponed) & {
   readonly effects?: Effects;
 };
 
-/** In order, each in a transaction of its own. @returns how many were due */
+/** Carries out the due steps in order, each in a transaction of its own. @returns how many were due */
 export async function relayDue(
   {
     db,
@@ -60,24 +64,29 @@ async function relay(tx: Transaction, dependencies: RunDependencies, id: string)
   const row = await store.outgoingGetDue(tx, id);
   if (row === undefined) return NO_EFFECTS;
   const { run_id: runId, namespace_id: namespaceId, request } = row;
+  // A step that already waits keeps its target. Otherwise a join by key would move on to a later run of that key.
   const targetId = row.target_id ?? (await runIdFind(tx, namespaceId, request.to));
   const sender = (await runLock(tx, [runId, targetId ?? runId])).find((one) => one.id === runId);
   const [step, wait] =
     waitsOf(sender?.state.function).find(([, one]) => one.outgoingId === id) ?? [];
+  // The sender no longer waits for this step: it was cancelled or timed out, or another server has carried it out. Nothing is sent.
   if (step === undefined) {
     await store.outgoingDelete(tx.unawaited(), id);
     return NO_EFFECTS;
   }
+  // A refusal can come after the message was inserted, as from a full mailbox. The savepoint takes that back, and keeps both runs locked.
   const { effects = NO_EFFECTS, ...progress } = await tx
-    .savepoint((part) => carryOut(part, dependencies, row, targetId))
+    .savepoint((savepoint) => carryOut(savepoint, dependencies, row, targetId))
     .catch(refused);
   if ("forMs" in progress) {
     await store.outgoingPostpone(tx.unawaited(), id, progress);
     return effects;
   }
   await store.outgoingDelete(tx.unawaited(), id);
-  // Read again: it can have sent to itself.
+  // The sender is read again: a message to itself has changed its state, and the decision below must not overwrite that.
   const rows = await runLock(tx, [runId]);
+  // A repair can run a send again with another payload. The message id is the same, so the receiver has only the first payload, and the
+  // step succeeds all the same. The warning tells the operator.
   for (const { state } of progress.state === "succeeded" ? rows : [])
     if (state.function?.isRepaired === true && (await hasOtherPayload(tx, row)))
       warn(
@@ -100,6 +109,7 @@ async function hasOtherPayload(
   return sent !== undefined && isOtherPayload(sent, request.payload);
 }
 
+/** Turns a refusal into a later retry or a failed step. A full run limit fails the step, although clients may retry that error. */
 function refused(error: unknown): Progress {
   if (!(error instanceof AppError)) throw error;
   const { code, message } = error;
@@ -114,11 +124,13 @@ async function carryOut(
   targetId: string | undefined,
 ): Promise<Progress> {
   const { namespace_id: namespaceId, request } = row;
+  // The run would wait for its own reply or its own end.
   if (request.kind !== "send" && targetId === row.run_id)
     throw new AppError("invalid_argument", `A run cannot ${request.kind} itself.`);
   if (request.kind === "join") return join(tx, row, targetId);
   const isAsk = request.kind === "ask";
-  // Its run can have been removed, and it must not be sent again then.
+  // An ask that already waits has sent its message. If that is gone, its run was deleted. Sending it again could start a new run, which
+  // would process the message a second time.
   if (row.target_id !== null && !(await messageFind(tx, namespaceId, request.to, request.id)))
     throw addressNotFound(row.target_id);
   const { message, effects } = await sendMessage(tx, dependencies, {
@@ -133,7 +145,8 @@ async function carryOut(
   const error = await missingReply(tx, namespaceId, message);
   if (error !== undefined) throw error;
   const waiting = await awaitRun(tx, message.run_id);
-  // Another run than the locked one can have replied since the message was read.
+  // The message may be at another run than the one that `relay` has locked, such as a successor. That run can have replied since the
+  // message was read, and would not wake this step again. So the step stays due, and the next pass looks under the right lock.
   const forMs = message.run_id === targetId ? waiting.forMs : 0;
   return { ...waiting, forMs, arrival: message.arrival, effects };
 }
@@ -150,11 +163,13 @@ async function join(
   const [end] = await runEndRead(tx, [targetId]);
   if (end === undefined) return awaitRun(tx, targetId);
   if (end.outcome === "succeeded") return { state: "succeeded", result: end.output ?? "null" };
-  // Not its own code: compensation_failed would count as that of a child.
+  // The step does not take over the error code of the joined run. With `compensation_failed`, the joining run would treat the failure as
+  // that of its own child.
   const message = `Run ${targetId} has ended (${end.outcome}): ${end.error?.message ?? ""}`;
   return { state: "dead", error: { code: "run_failed", message } };
 }
 
+/** Marks a live run as awaited, so that its replies and its end wake outgoing steps. A run without the mark skips that statement. */
 async function awaitRun(tx: Transaction, targetId: string): Promise<store.Postponed> {
   const [target] = await runLock(tx, [targetId]);
   if (target === undefined) throw new AddressChanged();

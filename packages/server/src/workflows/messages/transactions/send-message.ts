@@ -1,8 +1,9 @@
 /**
  * Gives a message to the run at an address, and starts that run if need be, in one transaction.
  *
- * The run's lock orders its messages, and orders each of them against its end. A repeat is looked for after that lock, or after the
- * lock of the key if there is no run, so it finds the first message wherever that has gone.
+ * The run's lock orders its messages, and orders each of them against the run's end. The search for an earlier message with the same id
+ * comes after that lock, or after the lock of the key if there is no live run. So a repeat always finds the first message, even if that
+ * has moved to a successor, and a client that retries a deposit does not deposit twice.
  */
 import { AppError } from "../../../base/errors.ts";
 import { areOtherClasses } from "../../../base/json/type-notes.ts";
@@ -59,7 +60,10 @@ export class AddressChanged extends Error {}
 
 const TRIES_MAX = 20;
 
-/** A transaction that begins again after {@link AddressChanged}, and so keeps the order of its locks. */
+/**
+ * Runs `work` in a transaction, and begins a new one after {@link AddressChanged}. Going on in the same transaction could mean waiting
+ * for a run while its key is locked, which can deadlock.
+ */
 export async function atAddress<Result>(
   db: Database,
   work: (tx: Transaction) => Promise<Result>,
@@ -74,21 +78,29 @@ export async function atAddress<Result>(
   throw new AppError("unavailable", "Other calls keep changing the run of this key. Try again.");
 }
 
-/** Safe to repeat. @throws AddressChanged; AppError run_not_found, run_finished, resource_exhausted, change_refused, idempotency_conflict */
+/**
+ * Delivers a message, or returns the earlier one with its id. Call it inside {@link atAddress}.
+ *
+ * @throws AddressChanged; AppError run_not_found, run_finished, resource_exhausted, change_refused, idempotency_conflict
+ */
 export async function sendMessage(
   tx: Transaction,
   dependencies: RunDependencies,
   delivery: Delivery,
 ): Promise<Delivered> {
   const { namespaceId, to, id, name, payload, isIdDerived } = delivery;
+  // One connection executes these in order, so the search begins after the lock.
   const [row, first] = await Promise.all([
     runLockOne(tx, namespaceId, runIdAt(namespaceId, to)),
     messageFind(tx, namespaceId, to, id),
   ]);
+  // A run that has a mailbox has passed this check before, so the statement is saved.
   if (row?.state.mailbox === undefined) await requireNewServers(tx);
   if (first !== undefined) {
+    // A step or a delivery that is repeated may compute another payload under its derived id. That is no conflict: the first payload
+    // counts.
     const sent = isIdDerived === true ? payload : await messagePayload(tx, first);
-    // It has just gone to the next run.
+    // The first message has moved to a successor between the two reads.
     if (sent === undefined) throw new AddressChanged();
     if (first.name !== name || isOtherPayload(sent, payload)) {
       const message = `The message id ${show(id)} was used with another name or payload. That message was accepted, and this call has had no effect.`;
@@ -97,10 +109,12 @@ export async function sendMessage(
         ...(areOtherClasses(sent, payload) && { isOtherClass: true }),
       });
     }
+    // The first send may be committed but not yet on the synchronous standbys. Confirming it earlier could lose it in a failover.
     await requireReplicated(tx);
     return { message: first, effects: NO_EFFECTS };
   }
   if (row !== undefined) return deliver(tx, dependencies, row, { ...delivery, isStart: false });
+  // There is no live run, and none may be started. These reads choose the error, or find a run that has become live since the lock.
   if (typeof to === "string" || to.start === undefined) {
     const runId = await runIdFind(tx, namespaceId, to);
     const outcome = runId === undefined ? undefined : await runOutcome(tx, namespaceId, runId);
@@ -109,9 +123,12 @@ export async function sendMessage(
   }
   const run = await prepareStart(tx, dependencies, { ...to, namespaceId }, to.start);
   const holders = await claimUniqueKeys(tx, [run.start]);
+  // While this transaction waited for the key, another one may have started a run. That run may even have got this message and ended,
+  // which only the second search shows.
   if (holders.size > 0 || (await messageFind(tx, namespaceId, to, id))) throw new AddressChanged();
   const started = await startLimitedRuns(tx, dependencies, [run]);
   const [own] = await runLock(tx, [run.start.id]);
+  // The new run has ended in its first decision. The error rolls its start back, so that no message is accepted without a reader.
   if (own === undefined)
     throw new AppError(
       "change_refused",
@@ -121,6 +138,7 @@ export async function sendMessage(
   return { message, effects: mergeEffects([started, effects]) };
 }
 
+/** Stores a message for a locked run. A function that waits for its name gets it at once; otherwise it is unread in the mailbox. */
 async function deliver(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -172,6 +190,8 @@ async function deliver(
       { runId },
     );
   const buffered = await mailboxSet(tx.unawaited(), row, mailbox);
+  // A function takes the message at its next wait, and a run that has not started takes it later. A running graph may wait for it
+  // already, in a step or in an item of `each`. It is woken, or it would never look at its mailbox.
   if (canReply || state.isStarted !== true) return { message, effects: NO_EFFECTS };
   const woken = await advanceRuns(tx, dependencies, [buffered], () => [{ kind: "woken" }]);
   const handed =
@@ -179,7 +199,12 @@ async function deliver(
   return { message, effects: mergeEffects([woken, handed]) };
 }
 
-/** Why a message will get no reply, unless its run is repaired. @returns undefined if it has one, or still can get one */
+/**
+ * The error for a message that will get no reply unless its run is repaired: the run has ended, or an earlier generation has read the
+ * message. Without it, an ask would wait for ever.
+ *
+ * @returns undefined if the message has a reply, or can still get one
+ */
 export async function missingReply(
   db: Db,
   namespaceId: number,

@@ -1,8 +1,8 @@
 /**
- * Lets the readers of large histories take turns. The view of 50,000 steps has 22 MB of JSON, so several at once
- * would use up the heap, the connections and the event loop.
+ * Lets a server read one large history at a time. The view of 50,000 steps has 22 MB of JSON, so several at once would use up the heap,
+ * the connections and the event loop.
  */
-import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTick, setTimeout as sleep } from "node:timers/promises";
 
 import { AppError } from "../../../base/errors.ts";
 
@@ -12,7 +12,7 @@ const READERS_MAX = 100;
 const REST_MS_MAX = 500;
 
 export class LargeHistories {
-  #turn: Promise<unknown> = Promise.resolve();
+  #previous: Promise<unknown> = Promise.resolve();
   #readerCount = 0;
 
   /** Calls `read` after the earlier ones, and after a rest for other work. @throws AppError unavailable */
@@ -21,9 +21,9 @@ export class LargeHistories {
       const message = `${READERS_MAX} calls are already waiting to read large runs. Try again later.`;
       throw new AppError("unavailable", message);
     }
-    const before = this.#turn;
+    const before = this.#previous;
     const done = Promise.withResolvers<number>();
-    this.#turn = done.promise.then(rest);
+    this.#previous = done.promise.then(rest);
     this.#readerCount += 1;
     await before;
     const startMs = performance.now();
@@ -36,8 +36,8 @@ export class LargeHistories {
   }
 }
 
-/** As long as the read took, with what its caller does in the same turn of the event loop. */
+/** Waits as long as the read took, up to `REST_MS_MAX`. That includes what its caller does with the result in the same event-loop tick. */
 async function rest(startMs: number): Promise<void> {
-  await nextTurn();
+  await nextTick();
   await sleep(Math.min(performance.now() - startMs, REST_MS_MAX));
 }

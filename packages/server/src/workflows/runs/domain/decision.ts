@@ -1,4 +1,11 @@
-/** What the decider is told and what it answers. Steps are named by `packStep`. */
+/**
+ * The input and the output of a decision. A decider gets a run's state, run events (`RunEvent`) and `RunFacts`. It answers with the new
+ * state and the work to start or stop (`Decided`), or asks for values that it must read first (`Needs`). The transaction around it does
+ * all I/O.
+ *
+ * Jobs, timers and child runs name their step with `packStep`, which includes the execution. So the late end of a job from before a retry
+ * cannot complete the retried step.
+ */
 import type { SpecProblem } from "../../../base/names.ts";
 import type { Caller } from "../../../base/scope.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
@@ -13,7 +20,7 @@ export type RunEvent =
   | { readonly kind: "started" }
   /** Work that was left for later is due. */
   | { readonly kind: "woken" }
-  /** An earlier try to decide about the other happenings threw. */
+  /** An earlier attempt to decide about the other run events threw this error. */
   | { readonly kind: "broken"; readonly error: JobError }
   /** The job or the child run of a step ended. */
   | {
@@ -22,19 +29,21 @@ export type RunEvent =
       readonly branch?: number | undefined;
       readonly state: FinalState;
       readonly jobId?: string | undefined;
-      /** Of the job; 0: it never started. */
+      /** The job's last attempt; 0 if it never started. */
       readonly attempt?: number | undefined;
-      /** The job has started and not succeeded, and may have had its effect: unless all its attempts ended with `Fatal`. */
+      /**
+       * The job has started and not succeeded, so it may have had its effect. It is not in doubt if all its attempts ended with `Fatal`.
+       */
       readonly isInDoubt?: boolean | undefined;
       /** The handler of a job has stated in its last attempt that it had no effect, and no earlier attempt has timed out. */
       readonly isRefused?: boolean | undefined;
       /** The job or its task has `idempotent: false`. */
       readonly isAtMostOnce?: boolean | undefined;
-      /** Of such a job in doubt: the error of its attempt. */
+      /** For an at-most-once job that is in doubt: the error of its attempt. */
       readonly cause?: JobError | undefined;
       /** The child run has unresolved steps, but no unfinished compensations: it can be retried. */
       readonly hasOnlyDoubts?: boolean | undefined;
-      /** Absent: it was a job. */
+      /** The child run that ended. Absent: a job ended. */
       readonly childId?: string | undefined;
       /** JSON text. */
       readonly result?: string | undefined;
@@ -49,11 +58,14 @@ export type RunEvent =
       readonly error?: JobError | undefined;
       /** A second signal with the same id counts for nothing. */
       readonly id?: string | undefined;
-      /** Of the approval link by which it comes. */
+      /** If an approval link sends the signal: the run's count of executions when the link was made. See `isLinkVoid`. */
       readonly executions?: number | undefined;
-      /** Of the step that the sender saw waiting. Another one refuses the signal. */
+      /**
+       * The execution of the step that the sender saw waiting. Any other execution refuses the signal, so a decision cannot answer a
+       * later request.
+       */
       readonly execution?: number | undefined;
-      /** Of a message, which has got its place already. */
+      /** If the signal is a message: its position in the run's order of arrival, which was assigned when it was stored. */
       readonly arrival?: number | undefined;
       /** Who sends it. */
       readonly by?: Pick<Caller, "name" | "roles"> | undefined;
@@ -79,7 +91,10 @@ export type RunEvent =
   | { readonly kind: "restarted"; readonly isLatest?: boolean }
   /** The parent of a run that has ended retries it. */
   | { readonly kind: "continued" }
-  /** The same with another input: all its steps run again, and those that were not undone keep their keys. */
+  /**
+   * Like `continued`, but with another input: all steps of the run execute again, and those that were not undone keep their idempotency
+   * keys.
+   */
   | { readonly kind: "repeated" }
   /** An operator undoes or dismisses an unresolved step. A run that has ended is reopened for it, and ends again. */
   | { readonly kind: "resolved"; readonly name: string; readonly action: "undo" | "dismiss" }
@@ -115,9 +130,9 @@ export type TimerKind =
 
 /** What one decision may do before it leaves the rest to the next. It makes at least one change, unless `changes` is used up. */
 export interface Budget {
-  /** Of values that it reads and templates that it fills in. */
+  /** Characters of the values that the decision reads and the templates that it fills in. */
   readonly characters: number;
-  /** Of steps, and items of `each` that it starts. */
+  /** Changes of steps, and items of `each` that the decision starts. */
   readonly changes: number;
 }
 
@@ -130,7 +145,7 @@ export interface RunFacts {
   readonly startedMs: number;
   readonly nowMs: number;
   readonly isPaused: boolean;
-  /** For its limit: nothing starts. */
+  /** The run waits for a permit of its limit, so no step starts. */
   readonly isWaiting: boolean;
   readonly payloadBytesMax: number;
   readonly budget: Budget;
@@ -138,7 +153,7 @@ export interface RunFacts {
   readonly isOutOfTime?: (() => boolean) | undefined;
   /** Whether a task has `idempotent: false`, as far as this server knows. */
   readonly isAtMostOnce?: ((task: string) => boolean) | undefined;
-  /** Told of untidy input. @returns false when it must be refused */
+  /** Reports input that is readable but deprecated, such as an instant without an offset. @returns false if it must be refused */
   readonly accepts?: ((problem: SpecProblem) => boolean) | undefined;
   /** The placeholder of the link by which people decide about an approval step. */
   readonly approvalUrl: (step: string, executions: number) => string;
@@ -155,7 +170,7 @@ export interface ValueRef {
   /** `branches`: the outputs of all branches. */
   readonly what: ValueKind | "branches" | "input";
   readonly branch?: number | undefined;
-  /** Of `branches`: an earlier execution may have left more. */
+  /** For `branches`: how many to read. An earlier execution of the step may have left more rows. */
   readonly branchCount?: number | undefined;
   /** Tells values apart that never change, so that they can be cached. */
   readonly version?: string | undefined;
@@ -207,14 +222,14 @@ export interface StartedChild {
     | TranslatedLater;
   readonly queues?: Readonly<Record<string, string>> | undefined;
   readonly isDetached?: boolean | undefined;
-  /** In place of those of its parent. */
+  /** Settings that the child has instead of inheriting those of its parent. */
   readonly own?: Pick<RunState, "jobDefaults" | "given"> & {
     readonly correlationId?: string | undefined;
   };
   /** JSON text. */
   readonly input: string;
   readonly earlier?: EarlierChild | undefined;
-  /** Of a step of a graph. */
+  /** For the child of a graph's step: the step's idempotency key, and the id of its step address. */
   readonly keyed?: Pick<RunState, "key" | "placeId"> | undefined;
   /** A child with the same `keyed` may exist. Without `earlier`, it is repeated. */
   readonly mayExist?: boolean | undefined;
@@ -223,7 +238,7 @@ export interface StartedChild {
 /** A child run that a step continues or undoes in place of starting one: by its id, or by the step that it belongs to. */
 export type EarlierChild = ({ readonly childId: string } | { readonly step: number }) & {
   readonly order: "continued" | "repeated" | "undone";
-  /** Otherwise there may have been none, and a new one starts. */
+  /** The child must exist. If false, there may have been none, and then a new one starts. */
   readonly isRequired: boolean;
 };
 
@@ -243,11 +258,11 @@ export interface StepChange {
   readonly step: number;
   readonly state: StepState;
   readonly execution: number;
-  /** Of a loop. */
+  /** For a loop: its current iteration. */
   readonly iteration?: number | undefined;
-  /** Of a job in doubt, which no longer tells of this failure once a retry has continued it. */
+  /** The failure of a job in doubt. It is recorded here because a retry continues that job, whose row then no longer shows the failure. */
   readonly failure?: { readonly jobId: string | undefined; readonly reason: string | undefined };
-  /** Of an approval that ends by it. */
+  /** The approver's decision, if this change ends an approval. */
   readonly decision?: Decision | undefined;
 }
 
@@ -282,12 +297,12 @@ export interface Decided {
   readonly runs: readonly StartedChild[];
   readonly timers: readonly StartedTimer[];
   readonly values: readonly SavedValue[];
-  /** Steps whose jobs and child runs must stop. */
+  /** The executions of steps whose jobs and child runs must be cancelled. */
   readonly stopped: readonly number[];
-  /** In the order in which they came about. */
+  /** The changes of steps, in order, for the run's history. */
   readonly changes: readonly StepChange[];
   readonly end: RunEnd | undefined;
-  /** Of a retry. */
+  /** For a retry: what it does with each step. */
   readonly plan?: readonly PlannedStep[] | undefined;
   /** Signals that steps of a part have begun to wait for. */
   readonly awaited: readonly AwaitedSignal[];
@@ -295,7 +310,10 @@ export interface Decided {
   readonly spent: Budget;
 }
 
-/** The caller reads the first of these values, and of the others what is cheap to read, and asks again. */
+/**
+ * The decider needs values that are stored in rows. The caller reads the first one, and of the others those that are cheap, and decides
+ * again.
+ */
 export interface Needs {
   readonly kind: "needs";
   readonly values: readonly ValueRef[];

@@ -45,7 +45,10 @@ export const Dismissals = resource(
 );
 export type DismissalsView = View<typeof Dismissals>;
 
-/** A name alone does not tell: after a retry or an undo it can stand for another effect, or another problem. */
+/**
+ * Whether a step is still what the operator saw in the list. After a retry or an undo, the same name can stand for another effect or
+ * another problem, which the operator would dismiss unseen.
+ */
 export function isAsListed(step: UnresolvedStep, listed: ListedStep): boolean {
   return step.reason === listed.reason && step.idempotencyKey === listed.idempotencyKey;
 }

@@ -1,4 +1,7 @@
-/** Messages and their addresses. docs/messages.md is the specification. */
+/**
+ * The types and checks of messages and their addresses. The features `mailboxes` and `messages` store and deliver them. docs/messages.md
+ * is the specification.
+ */
 import { hash } from "node:crypto";
 
 import { opaqueValuesIn, type OptionValues, type RUN_OPTIONS } from "@baton/sdk/internal";
@@ -39,13 +42,17 @@ export interface Message {
   readonly payload: string;
   /** An address takes one message of each id. @default a new one */
   readonly id?: string | undefined;
-  /** Its id stands for a step or a delivery, whose repeat can compute another payload. */
+  /** The id is derived from a step or a delivery, whose repeat can compute another payload. Such a repeat is no `idempotency_conflict`. */
   readonly isIdDerived?: boolean | undefined;
 }
 
-/** Whether two payloads are known to differ. That of a generated id is encrypted without a fingerprint. */
+/**
+ * Whether the payload of a repeated message is known to differ from the first one. A wrong "yes" would fail an honest retry with
+ * `idempotency_conflict`, so the same content in another spelling, or with unset fields, counts as equal.
+ */
 export function isOtherPayload(first: string, repeat: string): boolean {
   if (first === repeat) return false;
+  // The payload of a message with a generated id is encrypted without a fingerprint of its content, so it cannot be compared.
   const isHidden = [first, repeat]
     .flatMap(opaqueValuesIn)
     .some(({ keyId, fingerprint, stored }) => keyId !== "" && fingerprint === (stored?.hash ?? ""));
@@ -63,7 +70,7 @@ export interface AskOptions {
   readonly waitMs?: number | undefined;
   /** Ends the wait. */
   readonly signal?: AbortSignal | undefined;
-  /** Of a receipt to commit with the message. */
+  /** The id of a receipt to commit with the message. */
   readonly requestId?: string | undefined;
   /** Only waits for the reply to an earlier message with this id. */
   readonly isSent?: boolean | undefined;
@@ -79,12 +86,12 @@ export interface Asked {
   readonly reply?: string | undefined;
 }
 
-/** What a step of a function wants from another run. */
+/** The request of an outgoing step: a function's `ctx.send`, `ctx.ask` or `ctx.join`. */
 export type Outgoing =
   | ({ readonly kind: "send" | "ask"; readonly id: string } & Message)
   | { readonly kind: "join"; readonly to: Address };
 
-/** The idempotency key of a step fits. */
+/** Large enough for the idempotency key of a step, which is the default id of `ctx.send`. */
 const ID_CHARACTERS_MAX = 300;
 
 export function keyHashOf(namespaceId: number, { workflow, key }: KeyAddress): string {
@@ -118,6 +125,7 @@ export function addressNotFound(to: Address): AppError {
 /** @throws AppError invalid_argument, payload_too_large, run_not_found */
 export function checkMessage({ to, name, id, payload }: Message, bytesMax: number): void {
   refuse(checkFilled("name", name) ?? checkFilled("id", id, ID_CHARACTERS_MAX));
+  // A message reaches a wait as a signal, and signals with this prefix decide approvals. Those have operations of their own.
   if (name.startsWith("approval:"))
     refuse({ field: "name", message: "A message cannot decide an approval. Use approve." });
   checkAddress(to);

@@ -25,15 +25,18 @@ export function opaqueRefusal(
   return new AppError("opaque_value", message, { field: "input" });
 }
 
-/** For an interpreter, whose paths would find nothing in an opaque value: the work that brings one has failed. */
-export function withoutOpaque(happening: RunEvent): RunEvent {
+/**
+ * Prepares a run event for an interpreter, whose paths would silently find nothing in an opaque value. A result with such a value becomes
+ * a failure, and a signal with one is refused.
+ */
+export function withoutOpaque(event: RunEvent): RunEvent {
   const error = {
     code: "opaque_value",
     message: `Conductor's interpreter cannot read a value that is ${OPAQUE_WORDS}.`,
   };
-  if (happening.kind === "ended" && hasOpaque(happening.result))
-    return { ...happening, state: "dead", result: undefined, error };
-  if (happening.kind === "signalled" && containsOpaque(happening.payload))
+  if (event.kind === "ended" && hasOpaque(event.result))
+    return { ...event, state: "dead", result: undefined, error };
+  if (event.kind === "signalled" && containsOpaque(event.payload))
     throw new AppError("opaque_value", error.message);
-  return happening;
+  return event;
 }

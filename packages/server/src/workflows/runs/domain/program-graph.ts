@@ -1,4 +1,7 @@
-/** What follows from a program's steps, computed once for each program. */
+/**
+ * The graph of a program: dependencies, readers and blocks of each step. Decisions need them all the time, so they are computed once for
+ * each program in memory.
+ */
 import type { Program } from "../../definitions/domain/program.ts";
 import { hasEnded, TOP, type StepState, type StepStates } from "./run-state.ts";
 import {
@@ -14,7 +17,7 @@ export const FINALLY = -2;
 
 export interface ProgramGraph {
   readonly dependencies: readonly Dependencies[];
-  /** Steps with a dependency that their `needs` lacks. */
+  /** The steps with a dependency that is missing from their stored `needs`, which is all that a server of 0.1.0 waits for. */
   readonly derived: readonly number[];
   /** The steps that depend on a step. */
   readonly next: readonly (readonly number[])[];
@@ -22,7 +25,7 @@ export interface ProgramGraph {
   readonly readers: readonly (readonly number[])[];
   /** The steps directly in each block, and in `TOP` and `FINALLY`. */
   readonly children: ReadonlyMap<number, readonly number[]>;
-  /** The number behind a block's last step. */
+  /** For each step, the first number after it and all steps in it. */
   readonly end: readonly number[];
   /** The step that undoes a step. */
   readonly compensations: ReadonlyMap<number, number>;
@@ -41,7 +44,7 @@ export function graphOf(program: Program): ProgramGraph {
 /** These steps, the steps in them, and all that depend on any of them, however indirectly. */
 export function stepsFrom(program: Program, firsts: Iterable<number>): ReadonlySet<number> {
   const { next, children } = graphOf(program);
-  // It grows while it is walked.
+  // The loop also visits the steps that it adds to the set.
   const found = new Set(firsts);
   for (const step of found) {
     for (const inner of children.get(step) ?? []) found.add(inner);
@@ -82,12 +85,15 @@ function build(program: Program): ProgramGraph {
   return { dependencies, derived, next, readers, children, end, compensations };
 }
 
-/** A program of 0.1.0 can have cycles that its compiler did not see. It gets the best order that has none. */
+/**
+ * The dependencies of a program. One that 0.1.0 compiled can have cycles under the current rules, and its runs would hang. Such a program
+ * gets a looser order without cycles, or as a last resort only the order of its stored `needs`.
+ */
 function orderOf(program: Program): readonly Dependencies[] {
   const { steps } = program;
   const strict = dependenciesOf(program);
   if (cyclesOf(steps, strict).length === 0) return strict;
-  // Its `needs` also has the blocks whose steps it reads.
+  // The stored `needs` also lists a whole block if the step reads a step inside it. Without those entries, the cycle may be gone.
   const loosened = steps.map(({ needs = [], ...step }) => ({
     ...step,
     needs: needs.filter(
@@ -98,7 +104,9 @@ function orderOf(program: Program): readonly Dependencies[] {
   return cyclesOf(steps, loose).length === 0 ? loose : statedOrder(program);
 }
 
-/** The state of a step, where those in a block that ended without starting share its fate. */
+/**
+ * The state of a step for display. A step stays `pending` if its block ends without starting it, and is then shown as blocked or skipped.
+ */
 export function shownState(program: Program, states: StepStates, step: number): StepState {
   const own = states.get(step);
   const block = own === "pending" ? program.steps[step]?.block : undefined;

@@ -1,4 +1,7 @@
-/** What a retry does with the steps of a run. */
+/**
+ * The types of a repair's plan, which says what it will do with each step, and of the operator's answers to the plan's questions. The
+ * feature `repair-rules` decides which steps need an answer.
+ */
 import type { Answer, Danger } from "@baton/sdk/internal";
 
 export const REPAIR_KINDS = ["retry", "rerun", "skip"] as const;
@@ -20,11 +23,11 @@ export const RETRY_ACTIONS = [
 export interface PlannedStep {
   readonly step: string;
   readonly action: (typeof RETRY_ACTIONS)[number];
-  /** Absent: the step has none, as a wait. */
+  /** Absent for a step without an idempotency key, such as a wait. */
   readonly idempotencyKey?: string | undefined;
   /** Its effect was undone, so it takes effect again. */
   readonly isNewKey: boolean;
-  /** These two are of a step that needs a decision. */
+  /** Only a step that needs a decision has `danger` and `hasSucceeded`. */
   readonly danger?: Danger | undefined;
   readonly hasSucceeded?: boolean | undefined;
 }
@@ -33,7 +36,7 @@ export interface RetryDecision {
   /** A name, or a prefix and `*`. */
   readonly step: string;
   readonly answer: Answer;
-  /** JSON text, of a step in doubt that has happened. */
+  /** For a step in doubt that has taken effect: its result, as JSON text. */
   readonly result?: string | undefined;
 }
 
@@ -42,13 +45,16 @@ export interface RepairOptions {
   /** A run above or below it has reacted to the failure, which may have reversed its effects. */
   readonly hasOuterReaction?: boolean | undefined;
   readonly decisions?: readonly RetryDecision[] | undefined;
-  /** It has no list of decisions, so its caller may be a released program that cannot answer. It then only warns of some dangers. */
+  /**
+   * The request has no list of decisions, so it may come from a client of an earlier release that cannot answer questions. For some
+   * dangers, the repair then warns instead of refusing.
+   */
   readonly isPlain?: boolean | undefined;
   /** Of a plain retry: the run has no parent, and its workers pause before new work that would pass a remaining effect. */
   readonly canPause?: boolean | undefined;
   /** The decisions are for many runs, so they count only where a plan asks. Otherwise they could mark a declined charge as paid. */
   readonly isBulk?: boolean | undefined;
-  /** It lists undecided steps in place of a refusal. The caller discards the changes. */
+  /** The repair lists the steps that need a decision instead of refusing. The caller discards the changes. */
   readonly isDryRun?: boolean | undefined;
 }
 

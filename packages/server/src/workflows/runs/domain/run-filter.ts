@@ -1,4 +1,4 @@
-/** Filters of runs, and what is counted and changed by them. */
+/** The filter by which callers list, count and change many runs, and the schemas of the counts and of the results of a change. */
 import { Type } from "typebox";
 
 import { cutText } from "../../../base/cut-text.ts";
@@ -65,7 +65,11 @@ export function checkRunFilter({
   );
 }
 
-/** For changes: an empty condition is probably a mistake. @param path before the name of its field */
+/**
+ * Refuses an empty text in the filter of a change. It is probably a mistake, such as an unset shell variable.
+ *
+ * @param path the prefix of the field's name in the message
+ */
 export function checkNoneEmpty(filter: object, path: string): SpecProblem | undefined {
   const [name] = Object.entries(filter).find(([, value]) => value === "") ?? [];
   if (name === undefined) return undefined;

@@ -1,4 +1,7 @@
-/** Tells whether two starts with one idempotency key ask for the same run. */
+/**
+ * Fingerprints of a start request. A second start with the same idempotency key returns the first run if its fingerprint matches, and is
+ * a conflict otherwise. Fingerprints are stored, so an honest repeat must still match after a deployment or a server upgrade.
+ */
 import { fingerprintsOf, type Fingerprints } from "../../../base/json/fingerprints.ts";
 import { RULES, type Program } from "../../definitions/domain/program.ts";
 import type { RunRequest } from "./run-request.ts";
@@ -9,7 +12,7 @@ interface Started {
   readonly workflowVersion?: number | undefined;
 }
 
-/** What the run that holds a key runs on. */
+/** The program and version of the run that has taken the idempotency key. */
 interface Used {
   readonly id: number;
   readonly program: Program;
@@ -17,7 +20,9 @@ interface Used {
 }
 
 export interface RunFingerprints extends Fingerprints {
-  /** Those that an earlier release has stored for the request, if it can have started that run. */
+  /**
+   * The fingerprints that an earlier release would have stored for this request. Undefined if no such release can have started that run.
+   */
   readonly earlierFingerprints: (used: Used) => Fingerprints | undefined;
 }
 
@@ -36,18 +41,20 @@ export function runFingerprints(
       correlationId,
       tags,
       limit,
-      // Stored fingerprints of runs without a delay stay valid.
+      // These options are appended only if present, so that the stored fingerprints of runs without them stay valid.
       ...(delay === undefined ? [] : [delay]),
       ...(debounce === undefined ? [] : [debounce.key, debounce.maxDelayMs]),
       ...(uniqueKey === undefined ? [] : [{ uniqueKey }]),
     ];
-  // A deployment between a call and its repeat changes the latest version. The ordered fingerprint keeps it, for servers before 0.4.
+  // A deployment between a call and its repeat changes the latest version. So a request without a version is identified by the workflow's
+  // name alone. The ordered fingerprint, which servers before 0.4 compare, still includes the version.
   const isLatest = "workflow" in request && request.version === undefined;
   const asked = isLatest ? { workflow: started.workflow } : started;
   return {
     ...fingerprintsOf(around(started), request.input, around(asked)),
     earlierFingerprints: ({ id: programId, program, workflow_version: version }) => {
-      // Under other rules, the same definition is another program.
+      // An earlier release compiled the same definition into a program with other `rules`, and so another id. If the run's program has
+      // the current rules and the request names its version, a mismatch is a real conflict.
       if (!isLatest && program.rules === RULES) return undefined;
       const workflowVersion = (isLatest ? version : undefined) ?? started.workflowVersion;
       return fingerprintsOf(around({ ...started, programId, workflowVersion }), request.input);

@@ -1,4 +1,4 @@
-/** The history of a run, and of each of its steps, as callers see them. */
+/** The schemas of a run's history and of a step's details, and the function that finds the executions of a step in the stored history. */
 import { Type } from "typebox";
 
 import { instant, jsonText, optional, refTo, resource, type View } from "../../../base/schema.ts";
@@ -89,7 +89,10 @@ export const StepExecutionPage = resource(
 
 type Entries = readonly { readonly at: Date; readonly changes: readonly StepChange[] }[];
 
-/** The executions of one step by their numbers, in order. */
+/**
+ * Folds a graph's history into the executions of one step, by execution number, in order. Each gets the iteration that the innermost loop
+ * around the step was in when the execution began.
+ */
 export function executionsOf(
   program: Program,
   step: number,
@@ -103,6 +106,7 @@ export function executionsOf(
   for (const { at, changes } of entries) {
     for (const { step: changed, state, execution, ...change } of changes) {
       if (changed === loop && state === "running") iteration = change.iteration ?? 1;
+      // Execution 0 means that the step never began, as when it was skipped. A change to `pending` is a reset, and no execution either.
       if (changed !== step || execution === 0 || state === "pending") continue;
       const before = executions.get(execution) ?? { iteration, startedAt: at };
       executions.set(execution, {

@@ -13,19 +13,19 @@ export type RunRequest = RunTarget & RunStart;
 interface RunStart extends OptionValues<typeof RUN_OPTIONS> {
   /** JSON text. */
   readonly input: string;
-  /** Reuses the idempotency key if the run that holds it has ended. */
+  /** Reuses the idempotency key if the run that has taken it has ended. */
   readonly isKeyFreedAtEnd?: boolean | undefined;
-  /** Of the outbox entry, for the run. The operation sets it. */
+  /** The id that the outbox entry gives to the run. The operation sets it. */
   readonly entryId?: string | undefined;
   /** Time spent in an outbox, which is taken off the delay. */
   readonly waitedMs?: number | undefined;
-  /** When its outbox entry was written, if later events may have passed that. */
+  /** When the start was written to its outbox. Set if app events that were written later may have overtaken it; the run then gets those. */
   readonly eventsAfterMs?: number | undefined;
   /** The caller's span, as the header `traceparent` names it. */
   readonly traceParent?: string | undefined;
   readonly jobDefaults?: JobDefaults | undefined;
   /** For the workflow's interpreter. */
   readonly given?: object | undefined;
-  /** For a run that follows others: how many, at most RUN_DEPTH_MAX. @default 0 */
+  /** How many runs have led to this one, one after another; at most RUN_DEPTH_MAX. @default 0 */
   readonly depth?: number | undefined;
 }

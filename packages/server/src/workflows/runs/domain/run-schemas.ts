@@ -1,4 +1,7 @@
-/** The schemas of workflows and runs. run-view.ts has their types. */
+/**
+ * The public schemas of workflows, runs and steps. The REST JSON follows from them, so a change here changes the API. run-view.ts has
+ * their types.
+ */
 import { DANGERS } from "@baton/sdk/internal";
 import { Type } from "typebox";
 

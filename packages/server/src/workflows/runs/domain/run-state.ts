@@ -1,4 +1,10 @@
-/** What a run knows between two decisions. It is kept as JSON text; only {@link decide} reads and changes it. */
+/**
+ * The state of a run: all that it remembers between two decisions, stored as JSON in `baton.run.state`. The deciders change it while the
+ * run is locked. Most members belong to graphs; `function` is for durable functions, and `journal` for interpreted runs.
+ *
+ * During a rolling upgrade, servers of earlier releases read and write the same states. So some members exist only for those servers, and
+ * others count only together with an execution number, because such a server leaves them stale.
+ */
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { unpackStep, type Program, type TakenRules } from "../../definitions/domain/program.ts";
@@ -74,12 +80,12 @@ export class StepStates {
 export const TOP = -1;
 
 /**
- * The output of a step that later steps read. One that is not here stands in a row of its own: it is large, or is not
+ * The output of a step that later steps read. An output that is not in the state has a row in `baton.run_value`: it is large, or is not
  * likely to be read again.
  */
 export type KeptValue =
   | { readonly value: unknown }
-  /** The outputs of so many branches, each in a row of its own. */
+  /** The outputs of `branchCount` branches, each in a row of its own. */
   | { readonly branchCount: number };
 
 /** A step that runs its action for each item of a list. */
@@ -92,18 +98,18 @@ export interface Fork {
   again?: number[];
   /** Those of `failed` and `again` that have no child run to continue. Absent: that is not known. */
   childless?: number[];
-  /** Of the latest branch that failed. */
+  /** The error of the latest branch that failed. */
   error?: JobError;
   /** No more branches start, and running ones are cancelled. */
   isStopping?: boolean;
 }
 
-/** The outputs of a loop's steps by name, or the number of the row in which they stand because they are large. */
+/** The outputs of a loop's steps by name, or the number of the row that has them because they are large. */
 export type KeptIteration = Readonly<Record<string, unknown>> | number;
 
 export interface Loop {
   iteration: number;
-  /** Of a loop over a list. */
+  /** For a loop over a list: the number of items. */
   readonly count?: number;
   /** The last iterations. */
   kept: KeptIteration[];
@@ -163,7 +169,7 @@ export interface UndoLog {
   running?: { readonly entry: number; readonly step: number };
   /** Steps that were undone. Absent: compensation has not begun. */
   undone?: number[];
-  /** Of steps in `undone`: whether keys were renewed. Absent for a step that an earlier release ran or undid. */
+  /** For each step in `undone`: whether its idempotency keys were renewed. Absent for a step that an earlier release ran or undid. */
   renewed?: Record<number, boolean>;
 }
 
@@ -174,7 +180,10 @@ export interface StepAddress {
   readonly path: readonly number[];
 }
 
-/** How often places were renewed: by step and path without its last index, ranges of that index. Ranges can overlap. */
+/**
+ * How often the idempotency keys of step addresses were renewed. The record's key is the step and its path without the last index. Each
+ * range of that index stands for one renewal, so ranges can overlap.
+ */
 export type Renewals = Record<string, [first: number, last: number][]>;
 
 /** What idempotency keys are derived from: see graphs/domain/keys.ts. */
@@ -190,7 +199,10 @@ export interface Doubt extends StepAddress {
   readonly message: string;
   /** The row of the undo log that runs it again, if an operator asks for that. Absent: it can only be dismissed. */
   readonly entry?: number | undefined;
-  /** Of work that was reset while it ran: the doubt ends when this many ends of that execution say that nothing was done. */
+  /**
+   * Set for work that was reset while it ran. The doubt ends when `count` jobs or children of that execution have ended without an
+   * effect.
+   */
   awaited?: { readonly step: number; count: number };
 }
 
@@ -211,13 +223,13 @@ export function requestOf(
   return { title: request.title, details: request.details };
 }
 
-/** Of the start of a run. */
+/** The delay before the first steps of a run start. */
 export type RunDelay = ({ readonly forMs: number } | { readonly untilMs: number }) & {
   /** Earlier runs with its debounce key. It starts when they have ended. */
   readonly afterIds?: readonly string[] | undefined;
 };
 
-/** What the jobs of a run have that name nothing else. The runs that it starts have it too. */
+/** Defaults for the jobs of a run whose steps do not set these options. Child runs inherit them. */
 export interface JobDefaults {
   readonly priority?: number | undefined;
   /** Queues by task; `*` stands for all other tasks. */
@@ -226,20 +238,20 @@ export interface JobDefaults {
 
 /** What a run keeps from its start on, and hands on to the runs that it starts. */
 export interface Inherited {
-  /** Of the span that started the run: its jobs belong to it. */
+  /** The trace context of the span that started the run. The run's jobs belong to that span. */
   readonly traceParent?: string | undefined;
   readonly jobDefaults?: JobDefaults | undefined;
   /** The run whose budget of descendants it counts for. Absent: it is a root run. */
   readonly rootId?: string | undefined;
-  /** Of an item of `each`: the nearest run above it that is no item. */
+  /** For an item of `each`: its owner, the nearest run above it that is no item. */
   readonly ownerId?: string | undefined;
 }
 
 export interface RunState extends Inherited, RunNotices {
   isStarted?: boolean;
-  /** Of a function whose input a template has made. */
+  /** For a function whose input was made from an event or a tick: which template made it, and from what. */
   readonly mapping?: RunMapping | undefined;
-  /** Of a function: the `cancelOn` and `signalOn` of other code, in place of its program's. */
+  /** For a function: the event rules that it has taken from newly deployed code. They replace those of its program. */
   taken?: TakenRules | undefined;
   /** Start options for the run's interpreter. */
   readonly given?: object | undefined;
@@ -251,7 +263,7 @@ export interface RunState extends Inherited, RunNotices {
     /** Overrides `RunState.isStarted`, which a live interpreted run stores as false for old servers. */
     readonly isStarted?: boolean | undefined;
   };
-  /** At most one unfinished run of its workflow has it. */
+  /** The key by which messages address the run. At most one live run of the workflow has it. */
   readonly uniqueKey?: string | undefined;
   mailbox?: Mailbox | undefined;
   /** Of a durable function. */
@@ -278,13 +290,13 @@ export interface RunState extends Inherited, RunNotices {
   listedAtMs?: Record<number, number>;
   /** Of `workflow` steps: the execution, see `packStep`, whose child run a retry continues. */
   children?: Record<number, { readonly step: number; readonly isRequired: boolean }>;
-  /** The place in `cases` of the case that each switch chose last. */
+  /** For each switch, the index in its `cases` of the case that it chose last. */
   cases?: Record<number, number>;
   /** Groups and switches whose steps can start or have started. */
   entered?: Record<number, true>;
-  /** Of approval steps: links are void that were made when there were fewer executions. */
+  /** By approval step: a link is void if it was made when the run had fewer executions than this. */
   linksFrom?: Record<number, number>;
-  /** What approvals ask. Servers of 0.1.0 do not update it, so it holds only for its execution. */
+  /** What each approval asks. Servers of 0.1.0 do not update an entry, so it is valid only for the execution that it names. */
   requests?: Record<number, ApprovalRequest & { readonly execution: number }>;
   /** Steps that an operator has skipped. */
   skips?: number[];
@@ -301,17 +313,20 @@ export interface RunState extends Inherited, RunNotices {
   undo?: UndoLog;
   /** Of a child of a graph: the key of its step, from which its own keys are derived. */
   readonly key?: string | undefined;
-  /** Of a child of a graph: see `stepAddressId`. */
+  /** For a child of a graph: the id of the step address that started it. See `stepAddressId`. */
   readonly placeId?: string | undefined;
   /** Absent: no step was reset or undone, so each runs for the first time. */
   keys?: Keys;
   /** See graphs/domain/spent-keys.ts. */
   spent?: Renewals;
-  /** By key, jobs that ended in doubt. They continue under their ids, which handlers may use as keys. */
+  /**
+   * By idempotency key, the jobs that ended in doubt. A retry continues them under the same job id, which their handlers may use as a
+   * key.
+   */
   jobIds?: Record<string, string>;
-  /** By key. */
+  /** By idempotency key, the work that may have had its effect and has no result. */
   doubts?: Record<string, Doubt>;
-  /** Rows of doubts so far. They have negative numbers in the undo log. */
+  /** How many undo rows were written for doubts. They have negative numbers in the undo log. */
   doubtRowCount?: number;
   /** What restarts have left unresolved. */
   abandoned?: UnresolvedStep[];
@@ -334,8 +349,8 @@ export interface RunState extends Inherited, RunNotices {
   signalIds: string[];
   ending?: Ending;
   /**
-   * Of a run that has ended with an error: the innermost step that the error comes from, also in a child run, or null for none.
-   * Servers of 0.4 do not update it when they repair the run, so it holds only for this number of executions.
+   * For a run that has ended with an error: the innermost step that the error comes from, also in a child run, or null for none. Servers
+   * of 0.4 do not update it when they repair the run, so it is valid only for this number of executions.
    */
   failure?: { readonly step: string | null; readonly executions: number };
   /** `finally` has begun. */
@@ -344,15 +359,15 @@ export interface RunState extends Inherited, RunNotices {
   isClosed?: boolean;
   /** A person cancelled it. */
   isCancelled?: boolean;
-  /** A person cancelled it while it was already stopping. Its child runs are told so too. */
+  /** A person cancelled it while it was already stopping. That cancel is sent to its child runs too. */
   isCancelledAgain?: boolean;
   /** Not even compensations and `finally` start any more. */
   isForced?: boolean;
-  /** Some values stand in rows of their own. */
+  /** The run has rows in `baton.run_value`. */
   hasRows?: boolean;
-  /** Its failures may block ordered keys. */
+  /** Dead jobs of the run may still have tickets that block ordered keys. */
   hasDeadTurns?: boolean;
-  /** There are timers. */
+  /** The run may have rows in `baton.timer`. */
   hasTimers?: boolean;
 }
 
@@ -389,7 +404,7 @@ export function initialState(
     variables: { ...variables },
     signals: {},
     signalIds: [],
-    // Last: V8 is slow to add members behind a spread.
+    // An optimisation: the spreads come last, because V8 is slow to add members after a spread.
     ...(traceParent !== undefined && { traceParent }),
     ...(jobDefaults !== undefined && { jobDefaults }),
     ...(rootId !== undefined && { rootId }),
@@ -413,7 +428,12 @@ export function runningStep(
   return open?.[step] === execution && steps.get(step) === "running" ? step : undefined;
 }
 
-/** @param executions of the run when the link was made */
+/**
+ * Whether an approval link is from before a restart, or before a reset of its step. It must not approve the new request, which its holder
+ * has not seen.
+ *
+ * @param executions the run's count of executions when the link was made
+ */
 export function isLinkVoid(
   { linksFrom, executionsBefore = 0 }: Partial<RunState>,
   step: number,
@@ -429,7 +449,10 @@ export function startsAtMs(state: Partial<RunState>, createdMs: number): number 
   return "forMs" in delay ? createdMs + delay.forMs : delay.untilMs;
 }
 
-/** The state of a run that ends without a decision: its work is cancelled, and a retry starts it again. */
+/**
+ * The state of a run that must fail without a decision, because deciding threw. Its running steps count as cancelled, and a running
+ * compensation is queued again, so that a retry starts that work again.
+ */
 export function breakOff(state: RunState, error: JobError): RunState {
   const steps = new StepStates(state.steps);
   const forks = { ...state.forks };
@@ -457,19 +480,21 @@ export function breakOff(state: RunState, error: JobError): RunState {
   };
 }
 
-/** Leaves out what is empty: most members are, most of the time. */
+/** The state as JSON text. Empty members, which most are most of the time, are left out; {@link readState} restores them. */
 export function writeState(given: RunState): string {
   const state = disguiseKept(given);
   const kept: Record<string, unknown> = {};
   let name: keyof RunState;
   for (name in state) if (name !== "steps" && !isEmpty(state[name])) kept[name] = state[name];
-  // Last: PostgreSQL does not log the unchanged end of a row, and the steps that are still pending stand there.
+  // An optimisation: `steps` comes last. PostgreSQL does not write the unchanged end of a row to its log, and the letters of the steps
+  // that are still pending are at the end.
   kept["steps"] = state.steps;
   return JSON.stringify(kept);
 }
 
 /** @param kept what {@link writeState} made, parsed */
 export function readState(kept: Partial<RunState>, program: Program): RunState {
+  // An absent `variables` means that it was empty, so the program's initial values must not come back.
   const state = Object.assign(initialState(program), { variables: {} }, kept);
   const disguised = disguisedSteps(kept);
   if (disguised.length === 0) return state;
@@ -507,14 +532,17 @@ function disguiseKept(state: RunState): RunState {
   return { ...state, errors, steps: steps.toString() };
 }
 
-/** A retry on a server of 0.4 runs such a step again. If it is really cancelled after that, it has an open execution. */
+/**
+ * The steps that {@link disguiseKept} has stored as cancelled. A retry on a server of 0.4 runs such a step again, and it can then really
+ * be cancelled. That step has an open execution, and must not be read as succeeded.
+ */
 function disguisedSteps({ keptWaiting, steps = "", open }: Partial<RunState>): readonly number[] {
   return (keptWaiting ?? []).filter(
     (step) => steps[step] === LETTERS.cancelled && open?.[step] === undefined,
   );
 }
 
-/** `structuredClone` refuses exact numbers. */
+/** A deep copy. It goes through JSON because `structuredClone` refuses the objects that stand for exact numbers. */
 export function copyState<State extends Partial<RunState>>(state: State): State {
   return Object.assign({}, state, readJson(JSON.stringify(state)));
 }

@@ -1,4 +1,7 @@
-/** Tokens that open named streams, messages and state of one run, or of the runs of one key. They are signed, and not stored. */
+/**
+ * Run tokens: credentials for clients such as browsers. A token opens only the named streams, messages and published state of one run, or
+ * of the runs of one unique key. It contains its grant and a signature, and is not stored.
+ */
 import { createHash, createHmac, timingSafeEqual } from "node:crypto";
 
 import { AppError } from "../../../base/errors.ts";
@@ -12,7 +15,7 @@ const KINDS = ["streams", "messages", "state"] as const;
 export type GrantKind = (typeof KINDS)[number];
 
 interface Names extends Readonly<Record<GrantKind, readonly string[]>> {
-  /** Empty if it has a key. */
+  /** Empty if the token is for a unique key. */
   readonly runId: string;
   readonly key?: KeyAddress | undefined;
   readonly subject?: string | undefined;
@@ -28,16 +31,16 @@ export interface RunGrant extends Names {
   readonly namespace: string;
   /** Real Unix time, as for other credentials. */
   readonly expiresAtMs: number;
-  /** Of the key or session that has made the token, which ends with it. */
+  /** The API key or session that has made the token. The token ends when that credential does. */
   readonly credentialId?: string | undefined;
 }
 
 export const TOKEN_MS_DEFAULT = 15 * 60_000;
-/** A token can be revoked only with the key that has made it. */
+/** Tokens are short-lived, because one can be revoked only together with the credential that has made it. */
 const TOKEN_MS_MAX = 24 * 3_600_000;
 /** Keeps a token within the 8 KiB that proxies allow for a header or a URL. */
 const NAMES_BYTES_MAX = 4_096;
-/** Servers of earlier releases refuse the second, as they do not know keys. */
+/** A token for a unique key has its own prefix and signature, so servers of earlier releases, which do not know such keys, refuse it. */
 const [RUN_PREFIX, KEY_PREFIX] = ["run_", "key_"];
 
 export function checkTokenRequest(request: TokenRequest): SpecProblem | undefined {
@@ -63,7 +66,7 @@ export function checkTokenRequest(request: TokenRequest): SpecProblem | undefine
   return bytes > NAMES_BYTES_MAX ? { field: "streams", message } : undefined;
 }
 
-/** What the holder acts with, and so what the creator needs. */
+/** The permissions with which the token's holder acts. Its creator needs them too, or a token would be a way to gain permissions. */
 export function permissionsFor({ messages, key }: Names): readonly Permission[] {
   const reads = ["runs:read", "payloads:read"] as const;
   if (messages.length === 0) return reads;
@@ -74,12 +77,12 @@ export function addressOf({ runId, key }: Names): Address {
   return key ?? runId;
 }
 
-/** Tells its runs from all others. */
+/** A text that identifies the token's run or unique key. */
 export function scopeOf({ runId, key }: Names): string {
   return key === undefined ? runId : `${key.workflow} ${key.key}`;
 }
 
-/** A final `*` in a stream matches any rest. */
+/** Whether a grant covers a name. A stream name that ends in `*` covers all names with that prefix. */
 export function grants(grant: Names, kind: GrantKind, name: string): boolean {
   return grant[kind].some((one) =>
     kind === "streams" && one.endsWith("*") ? name.startsWith(one.slice(0, -1)) : one === name,
@@ -88,29 +91,30 @@ export function grants(grant: Names, kind: GrantKind, name: string): boolean {
 
 /** @param key only the servers of one database know it */
 export function sealToken(key: string, grant: RunGrant): string {
+  // The namespace must be the first member, because a proxy routes by the token's beginning. See `tokenStartOf`.
   const { namespace, ...rest } = grant;
-  const said = Buffer.from(JSON.stringify({ namespace, ...rest })).toString("base64url");
-  return signed(key, said, grant.key !== undefined);
+  const encoded = Buffer.from(JSON.stringify({ namespace, ...rest })).toString("base64url");
+  return signed(key, encoded, grant.key !== undefined);
 }
 
 /** What follows the prefix in all tokens of a namespace, and in no others. A proxy routes by it. */
 export function tokenStartOf(namespace: string): string {
   const start = `{"namespace":"${namespace}","`;
-  // Base64 encodes three bytes at a time.
+  // Base64 encodes three bytes at a time. The characters of an incomplete group would depend on what follows, so it is cut off.
   return Buffer.from(start.slice(0, start.length - (start.length % 3))).toString("base64url");
 }
 
 /** @throws AppError unauthenticated */
 export function openToken(key: string, token: string, nowMs: number): RunGrant {
-  const [said = ""] = token.slice(RUN_PREFIX.length).split(".", 1);
+  const [encoded = ""] = token.slice(RUN_PREFIX.length).split(".", 1);
   const given = Buffer.from(token);
-  const right = Buffer.from(signed(key, said, token.startsWith(KEY_PREFIX)));
+  const right = Buffer.from(signed(key, encoded, token.startsWith(KEY_PREFIX)));
   if (given.length !== right.length || !timingSafeEqual(given, right)) {
     const message = "This route needs a run token of this server. Create one with tokens.create.";
     throw new AppError("unauthenticated", message, { reason: token ? "unknown" : "missing" });
   }
   // oxlint-disable-next-line typescript/no-unsafe-assignment -- The signature shows that a server has written it.
-  const grant: RunGrant = JSON.parse(Buffer.from(said, "base64url").toString());
+  const grant: RunGrant = JSON.parse(Buffer.from(encoded, "base64url").toString());
   if (grant.expiresAtMs <= nowMs) throw tokenExpired();
   return grant;
 }
@@ -120,8 +124,9 @@ export function tokenExpired(): AppError {
 }
 
 /**
- * The id under which a holder's message is stored. A message's id gives its reply, so it must never equal that of another sender.
- * It does not depend on the token, which may be renewed between two tries.
+ * The id under which the message of a token's holder is stored. Whoever repeats a message's id gets its reply, so the ids of different
+ * senders must never be equal: the id is combined with the token's subject, or must be a UUID. It does not depend on the token itself,
+ * which may be renewed between two tries.
  *
  * @throws AppError invalid_argument
  */
@@ -135,9 +140,9 @@ export function messageIdOf(grant: RunGrant, name: string, id: string): string {
   return `token:${createHash("sha256").update(parts).digest("base64url")}`;
 }
 
-/** With a key of its own, so that no approval link is a token, nor the reverse. */
-function signed(key: string, said: string, hasKey: boolean): string {
+/** Signs with a secret that is derived for this kind of token, so that no approval link passes as a token, nor the reverse. */
+function signed(key: string, encoded: string, hasKey: boolean): string {
   const secret = `${hasKey ? "key" : "run"} token ${key}`;
-  const signature = createHmac("sha256", secret).update(said).digest("base64url");
-  return `${hasKey ? KEY_PREFIX : RUN_PREFIX}${said}.${signature}`;
+  const signature = createHmac("sha256", secret).update(encoded).digest("base64url");
+  return `${hasKey ? KEY_PREFIX : RUN_PREFIX}${encoded}.${signature}`;
 }

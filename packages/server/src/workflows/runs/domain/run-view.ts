@@ -1,4 +1,4 @@
-/** Workflows and runs as callers see them. */
+/** The types of workflows and runs as callers see them. Most derive from the schemas in run-schemas.ts. */
 import type { View } from "../../../base/schema.ts";
 import type { WorkflowDefinition } from "../../definitions/domain/definition.ts";
 import type { Approvers } from "../../definitions/domain/program.ts";
@@ -61,7 +61,7 @@ export interface StepContext {
   readonly step: string;
   /** Of the loop that the step is in. */
   readonly iteration: number | undefined;
-  /** What the run's definition was translated from, if a compatibility door did that. */
+  /** What the run's definition was translated from, if a compatibility adapter did that. */
   readonly origin?: unknown;
 }
 
@@ -74,7 +74,10 @@ export interface RunView extends RunSummary, View<typeof Run> {
   readonly output: string | undefined;
   /** The definition that the run's was translated from, if a compatibility adapter did that. */
   readonly origin?: unknown;
-  /** The origin without its values, if the parent run gave it: then it can come from an input or an output. */
+  /**
+   * Set if a parent run supplied the definition: `origin` without its values. Such a definition can contain parts of inputs and outputs,
+   * so callers without `payloads:read` get this instead.
+   */
   readonly outline?: unknown;
 }
 
@@ -94,7 +97,7 @@ export interface ApprovalView extends ApprovalRequest {
   readonly runId: string;
   readonly workflow: string;
   readonly step: string;
-  /** Absent: the link is enough. */
+  /** Who may decide. Absent: anyone who has the link. */
   readonly approvers: Approvers | undefined;
   /** False when it was decided, or does not wait yet. */
   readonly isWaiting: boolean;

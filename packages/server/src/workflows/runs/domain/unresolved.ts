@@ -1,4 +1,8 @@
-/** What a run says about effects that it could not account for. docs/function-reference.md has the laws. */
+/**
+ * The unresolved steps and the warnings in a run's state. A step is unresolved if its effect may remain although the run has not
+ * succeeded, such as a charge whose refund failed. The lists are bounded, because the state is written at each decision.
+ * docs/function-reference.md has the laws.
+ */
 import { cutText, storableText } from "../../../base/cut-text.ts";
 
 export const UNRESOLVED_REASONS = [
@@ -23,13 +27,13 @@ export interface UnresolvedStep {
   readonly canUndo: boolean;
 }
 
-/** The part of a run's state that callers see as it is. */
+/** The members of a run's state that callers see unchanged. */
 export interface RunNotices {
   /** The first `UNRESOLVED_MAX`. Absent or empty: none. */
   unresolved?: UnresolvedStep[];
-  /** Of all, also those that are not listed. Absent: none. */
+  /** The number of all unresolved steps, including those beyond the list. Absent: none. */
   unresolvedCount?: number;
-  /** They have names of steps, but no payloads. */
+  /** Warnings may name steps, but must contain no payloads: callers without `payloads:read` see them. */
   warnings?: string[];
   /** How often a repair has gone ahead with a warning. It grows also when the text is one that the run has already. */
   repairWarningCount?: number;
@@ -38,7 +42,7 @@ export interface RunNotices {
 }
 
 const UNRESOLVED_MAX = 1_000;
-/** The state of a run is bounded, and the advice for so many steps repeats itself. */
+/** Only this many steps keep their advice. The state of a run is bounded, and further advice would mostly repeat itself. */
 const ADVISED_MAX = 100;
 const WARNINGS_MAX = 20;
 const TEXT_CHARACTERS_MAX = 500;
@@ -80,11 +84,12 @@ export function warn(state: RunNotices, text: string, topic?: WarningTopic): voi
   const warnings = [...new Set([...(state.warnings ?? []), kept])].slice(-WARNINGS_MAX);
   state.warnings = warnings;
   if (topic === undefined) return;
+  // Topics of warnings that have dropped out of the list are removed, so that this list is bounded too.
   const others = state.warningTopics?.filter(([, one]) => one !== kept && warnings.includes(one));
   state.warningTopics = [...(others ?? []), [topic.name, kept]];
 }
 
-/** @returns whether the run had a warning about this topic */
+/** Removes the warnings about a topic, which are no longer true. @returns whether the run had any */
 export function withdrawWarnings(state: RunNotices, topic: WarningTopic): boolean {
   const { warnings = [], warningTopics = [] } = state;
   const isAbout = (text: string): boolean =>

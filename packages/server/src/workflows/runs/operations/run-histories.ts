@@ -31,9 +31,11 @@ export const RUN_HISTORIES = {
         );
         const commanded = commands.toReversed().map(({ at, kind, by, step, reason, input }) => ({
           ...{ at, kind, by: by ?? undefined },
+          // These two commands store the name of the unresolved step in the column `reason`.
           ...(kind === "undone" || kind === "dismissed"
             ? { step: reason ?? undefined }
             : decider.commandedStep(program, step, reason ?? undefined)),
+          // An input that was too large to keep is stored as an empty text. The entry then counts as edited, but shows no input.
           isEdited: input !== null,
           input: input || undefined,
         }));

@@ -1,4 +1,7 @@
-/** Operations that list, count and change the runs of a filter. */
+/**
+ * Operations that list, count and change the runs that match a filter. A bulk change handles one page for each call, and each run in a
+ * transaction of its own, so a run that refuses does not stop the others.
+ */
 import { reasonOf } from "../../../base/error-reason.ts";
 import { AppError } from "../../../base/errors.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
@@ -40,7 +43,7 @@ import {
 } from "../../repairs/operations/run-changes.ts";
 import { SUMMARY_PAYLOADS } from "./run-reads.ts";
 
-/** Of live runs, and of finished ones. */
+/** Counting stops at this many live runs, and at this many finished ones. */
 const COUNTED_MAX = 100_000;
 /** Runs that one call changes, each in a transaction of its own. */
 export const CHANGED_MAX = 100;
@@ -53,9 +56,9 @@ export interface RunListOptions extends PageOptions {
 export interface RunChangeOptions extends PageOptions {
   readonly kind: RunChangeKind;
   readonly filter: RunFilter;
-  /** Of a cancel or a pause. */
+  /** The reason for a cancel or a pause. */
   readonly reason?: string | undefined;
-  /** Of a retry. Each counts for the runs whose plans ask about its step. */
+  /** The operator's decisions for a retry. Each applies only to the runs whose plans ask about its step. */
   readonly decisions?: readonly GivenDecision[] | undefined;
   /** Changes nothing, and counts. */
   readonly isDryRun?: boolean | undefined;
@@ -91,7 +94,8 @@ export const RUN_LISTS = {
       const mayWarn = kind === "retry";
       const items = [];
       for (const { id: runId, workflow, correlationId, parentId } of listed.items) {
-        // Alone, it could repeat work that its parent has done in another way since, and the parent would stay failed.
+        // A bulk retry refuses child runs. Retried alone, a child could repeat work that its parent has since done in another way, and
+        // the parent would stay failed.
         let refusal =
           kind === "retry" && parentId !== undefined
             ? `It is a step of run ${parentId}. Retry that run.`
@@ -109,6 +113,8 @@ export const RUN_LISTS = {
         items.push({ runId, workflow, correlationId, refusal, warning });
         if (performance.now() >= endsAtMs) break;
       }
+      // If the time limit has ended the loop early, the cursor must follow the last handled run. Otherwise the rest of the page would be
+      // skipped.
       const handled = page(listOf(filter), listed.items, items.length, ({ id }) => id);
       const nextCursor = handled.nextCursor ?? listed.nextCursor;
       if (!isDryRun) return { items, nextCursor };
@@ -139,7 +145,7 @@ export async function listRuns(
   return page(list, rows.map(toSummary), limit, ({ id }) => id);
 }
 
-/** What a cursor belongs to. */
+/** The identity of a list, to which its cursors are bound. */
 function listOf(filter: RunFilter): unknown {
   return ["runs", withoutInstants(filter)];
 }
@@ -175,7 +181,12 @@ function sumsOf(rows: readonly RunCountRow[]): Pick<RunCountsView, "counts" | "a
   return { counts, activities };
 }
 
-/** A change of a root reaches the runs below it, so these match only when the filter names them. @throws AppError invalid_argument */
+/**
+ * The runs that a bulk change selects. A change of a root run reaches the runs below it, so child runs match only if the filter names a
+ * workflow, a parent or run ids.
+ *
+ * @throws AppError invalid_argument
+ */
 function selectionOf(kind: RunChangeKind, filter: RunFilter): RunSelection {
   refuse(checkNoneEmpty(filter, "filter."));
   const isRoot = (filter.workflow ?? filter.parentId ?? filter.runIds) === undefined;
@@ -195,7 +206,10 @@ function statesOf(kind: RunChangeKind, { states = [] }: RunFilter): readonly Run
   return states.length > 0 ? states : possible.slice(0, 1);
 }
 
-/** Refuses only for undecided steps. Other refusals, such as a full limit, can be over by the time of the retry. */
+/**
+ * The dry run of one run's retry. It reports a refusal if steps need a decision. Other refusals, such as a full limit, can be over by the
+ * time of the retry, and are reported only if the caller has sent decisions.
+ */
 async function previewRetry(
   context: WorkflowContext,
   runId: string,
@@ -235,7 +249,7 @@ function change(
     case "resume":
       return RUN_CHANGES.runResume.run(context, runId);
     case "cancel":
-      // The call can be repeated, so it never ends a function that is still handling the first one.
+      // A bulk call can be repeated. With `isForced: false`, the repeat does not end a function that is still handling the first cancel.
       return apply(context, runId, changeRun, {
         kind: "cancelled",
         reason,
@@ -245,7 +259,7 @@ function change(
   }
 }
 
-/** @throws what is not the fault of one run */
+/** The text for the refusal of one run. It rethrows `unavailable`, which is not that run's fault and must fail the whole call. */
 export function refusalText(error: unknown): string {
   if (error instanceof AppError && error.code === "unavailable") throw error;
   return reasonOf(error);

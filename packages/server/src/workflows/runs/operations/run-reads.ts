@@ -1,4 +1,7 @@
-/** Operations that show runs. */
+/**
+ * Operations that show and watch one run, and the helpers by which other operations open a run. They take no lock on the run. Its decider
+ * supplies the steps, because each kind of run stores them differently.
+ */
 import { isUuid } from "../../../base/job-id.ts";
 import {
   LOG_LIST_LIMIT_DEFAULT,
@@ -52,6 +55,7 @@ const READS_RUN = {
     input: nullText,
     variables: () => ({}),
     unresolved: { message: omitted },
+    // A definition that a parent run has supplied can contain payloads, so a caller without `payloads:read` gets only its outline.
     origin: (origin, _caller, { outline }) => outline ?? origin,
     steps: {
       ...REQUEST_PAYLOADS,
@@ -139,7 +143,7 @@ export const RUN_READS = {
       return { ...found, items };
     },
   }),
-  /** Where jobs belong that run now, in order; undefined for a run that is over. @param jobs at most 10,000 */
+  /** For each running job, in order: its run, workflow and step; undefined if its run has ended. @param jobs at most 10,000 */
   stepPlaces: operation({
     // Asked only for jobs that the caller's worker has.
     ...OF_WORKER,
@@ -148,10 +152,10 @@ export const RUN_READS = {
       jobs: readonly { readonly runId: string; readonly step: number }[],
     ) => {
       const { stepPlaces, namespaceId } = context;
-      const places =
-        stepPlaces.get(namespaceId) ?? new PolledSteps((ids) => placedRuns(context, ids));
-      stepPlaces.set(namespaceId, places);
-      return places.find(jobs);
+      const lookup =
+        stepPlaces.get(namespaceId) ?? new PolledSteps((ids) => readPolledRuns(context, ids));
+      stepPlaces.set(namespaceId, lookup);
+      return lookup.find(jobs);
     },
   }),
 };
@@ -194,7 +198,12 @@ export async function openRun(context: WorkflowContext, runId: string): Promise<
   return { row, program, decider: deciderOf(row.state, program) };
 }
 
-/** For all that reads the whole history of a run. @throws AppError run_not_found, unavailable */
+/**
+ * Opens a run and calls `show`. Every read of a whole history must go through here: large histories are read one at a time, because
+ * several at once could exhaust the server's heap.
+ *
+ * @throws AppError run_not_found, unavailable
+ */
 export async function readRun<Result>(
   context: WorkflowContext,
   runId: string,
@@ -202,7 +211,7 @@ export async function readRun<Result>(
 ): Promise<Result> {
   const run = await openRun(context, runId);
   if ((run.row.record_count ?? 0) <= SMALL_HISTORY_RECORDS_MAX) return show(run);
-  // The run can change during the wait.
+  // The run can change during the wait, so it is opened again. Otherwise an old state would be shown with a newer history.
   return context.largeHistories.inTurn(async () => show(await openRun(context, runId)));
 }
 
@@ -222,6 +231,7 @@ async function viewOfRun(context: WorkflowContext, run: OpenedRun): Promise<RunV
   const state = readState(row.state, program);
   const startMs = startsAtMs(state, row.created_at.getTime());
   const summary = runs.toSummary(row);
+  // A child without a workflow version runs a definition that its parent has supplied.
   const isGiven = summary.parentId !== undefined && summary.workflowVersion === undefined;
   const { db } = context;
   const { stepsWithVersions } = run.decider;
@@ -253,7 +263,7 @@ async function viewOfRun(context: WorkflowContext, run: OpenedRun): Promise<RunV
   };
 }
 
-/** Also for a run that only sleeps, and has no job that could say why it waits. */
+/** Warns if no worker has the code version to which a run is pinned. A sleeping run has no job whose wait reason could show that. */
 async function pinWarnings(
   { db, namespaceId }: WorkflowContext,
   { workflow, pinnedVersion: version }: RunSummary,
@@ -264,7 +274,7 @@ async function pinWarnings(
   return [`${missingVersionText(version)}, to which the run is pinned. ${MISSING_VERSION_REMEDY}`];
 }
 
-async function placedRuns(
+async function readPolledRuns(
   context: WorkflowContext,
   ids: readonly string[],
 ): Promise<readonly PolledRun[]> {
@@ -278,6 +288,7 @@ async function placedRuns(
   });
 }
 
+/** Warns about each event rule for which the run has no key, because that app event can never reach the run. */
 async function keyWarnings({ db }: WorkflowContext, runId: string): Promise<readonly string[]> {
   const rules = await withRetry(db, () => runSubscriptionList(db, runId));
   return rules.flatMap(({ key, definition }) => (key === null ? keylessWarning(definition) : []));

@@ -1,4 +1,7 @@
-/** The sources of risks about runs. */
+/**
+ * The sources of risks about runs: entries in the list of work that needs a person (ADR 27), each with the commands that resolve it. They
+ * cover unresolved steps, missing code versions, paused, failed and deadlocked runs, and waiting approvals.
+ */
 import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
 import { incidentSource } from "../../../engine/risks/dispatch/incident-source.ts";
 import type { RiskSource } from "../../../engine/risks/dispatch/risk-reader.ts";
@@ -27,7 +30,7 @@ export function runRisks(runs: WorkflowContext["runs"]): readonly RiskSource[] {
   ];
 }
 
-/** Runs whose whole states are read, for the names of their steps. */
+/** The names of unresolved steps are only in a run's state, which can be large. So they are read for at most this many runs. */
 const STATES_MAX = 50;
 
 const REASONS: Readonly<Record<UnresolvedStep["reason"], string>> = {
@@ -74,6 +77,7 @@ const UNRESOLVED: RiskSource = {
             repairs: canUndo ? [undo, dismiss] : [dismiss],
           };
         });
+      // The steps that are not named above become one entry with their count, so that the total stays right.
       const rest = { ...run, name: `run ${row.runId}`, count: count - steps.length };
       return rest.count > 0 ? [...steps, rest] : steps;
     });
@@ -122,7 +126,8 @@ const FAILED: RiskSource = {
       kind: "runs_failed",
       ...row,
       name: `${row.workflow} ${row.runId}`,
-      // No command: whether a retry repeats an effect depends on its steps and its parent, which its page and `explain` show.
+      // No command is suggested. Whether a retry repeats an effect depends on the run's steps and its parent, which the run's page and
+      // `explain` show.
     })),
 };
 
@@ -154,7 +159,7 @@ function approvals(runs: WorkflowContext["runs"]): RiskSource {
       if (items.length === 0) return [];
       const [namespace = null] = (await namespaceNames(reads, [namespaceId])).values();
       const shared = { kind: "approval_awaited", namespace } as const;
-      // No command: a decision needs the request, which the list does not show.
+      // No command is suggested: an approver must see the request first, and this list does not show it.
       const named = items.map(({ runId, step, workflow, since }) => ({
         ...{ ...shared, runId, step, workflow, since },
         name: `${step} of ${workflow}`,

@@ -1,4 +1,7 @@
-/** The operations that create and verify run tokens. */
+/**
+ * The operations that create and verify run tokens. A token never has more rights than its creator: it ends when the creator's credential
+ * expires or is revoked, or when the creator's roles lose a permission that the token needs.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { IN_NAMESPACE, operation } from "../../../base/operation.ts";
 import { refuse } from "../../../base/pages.ts";
@@ -16,7 +19,9 @@ import { checkAddress } from "../domain/message.ts";
 import type { WorkflowContext } from "../../context.ts";
 import { requireRun } from "./run-reads.ts";
 
-/** With those of its creator's roles that it depends on. Absent: it depends on none. */
+/**
+ * A grant with those roles of its creator that give it a needed permission. `roles` is absent if the creator's rights come from no roles.
+ */
 type SealedGrant = RunGrant & { readonly roles?: readonly string[] | undefined };
 type OpenedToken = RunGrant & { readonly creatorEnded?: AbortSignal };
 
@@ -63,6 +68,7 @@ export const RUN_TOKENS = {
         const message = `The creator of the run token has lost the permission ${lost}.`;
         throw new AppError("unauthenticated", message, { reason: "revoked" });
       }
+      // A stream can stay open long after this check. The signal ends it when the permissions change or the credential ends.
       const ends = now ? [now.changed] : [];
       if (grant.credentialId !== undefined)
         ends.push(await context.credentialEnd(grant.credentialId));

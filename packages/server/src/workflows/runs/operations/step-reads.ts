@@ -43,7 +43,7 @@ async function detailsOf(
     jobId === undefined
       ? own.attempts.slice(-SHOWN_ATTEMPTS_MAX)
       : await attemptList(db, namespaceId, jobId, SHOWN_ATTEMPTS_MAX);
-  // The state of a graph keeps no stacks.
+  // The state of a graph stores errors without their stacks, so the stack comes from the last attempt.
   const stack = error?.stack || attempts.at(-1)?.error?.stack;
   return { ...own, name, state, attempts, error: error && { ...error, stack } };
 }

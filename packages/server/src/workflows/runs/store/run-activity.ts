@@ -1,4 +1,7 @@
-/** What the runs of a throw-away database do, and wait for. It reads whole tables. */
+/**
+ * Finds which runs have work and when the next timer is due, so that a test server can skip time. It reads whole tables, and is only for
+ * throw-away databases.
+ */
 import { ms } from "../../../db/clock.ts";
 import { sql, type Db } from "../../../db/sql.ts";
 

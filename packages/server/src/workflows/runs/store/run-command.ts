@@ -1,4 +1,9 @@
-/** Statements about the commands that runs were given. */
+/**
+ * Statements about `baton.run_command`: the log of pauses, cancels and repairs that a run's history shows.
+ *
+ * The log also marks child runs as superseded: a run above has repeated or skipped their work. Repairs check that mark, because
+ * continuing such a child would do the same work a second time.
+ */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import { sql, type Db } from "../../../db/sql.ts";
@@ -10,7 +15,7 @@ export type RunCommandKind = (typeof RUN_COMMAND_KINDS)[number];
 
 export interface NewRunCommand {
   readonly kind: RunCommandKind;
-  /** Absent: its parent run. */
+  /** The name of the caller. Undefined: the parent run gave the command. */
   readonly by: string | undefined;
   /** The number of the step. */
   readonly step?: number | undefined;
@@ -33,6 +38,7 @@ export async function runCommandInsert(
       tx,
       runIds.map((id) => ({ id, input })),
     );
+  // A large input is stored as an empty text, which still shows that the command gave an input.
   const kept = input !== undefined && input.length > INPUT_CHARACTERS_MAX ? "" : input;
   await tx.query(sql`
     insert into baton.run_command (run_id, kind, by, step, reason, input, ended_at)
@@ -40,7 +46,12 @@ export async function runCommandInsert(
       from unnest(${uuidArray(runIds)}::uuid[]) as run_id`);
 }
 
-/** Marks the runs below these steps of a run that have not succeeded, or have dead jobs. @param steps their numbers; absent: all */
+/**
+ * Marks as superseded the runs below these steps that an operator could still repair: those that ended without success, or have dead
+ * jobs.
+ *
+ * @param steps their numbers; absent: all
+ */
 export async function runCommandSupersede(
   tx: Db,
   runId: string,
@@ -60,8 +71,9 @@ export async function runCommandSupersede(
 }
 
 /**
- * Whether a finished run, or one above it, is superseded: it was marked since it ended, or a repair of its parent has started
- * another child for the same work. That also finds children which the repair itself has cancelled.
+ * Whether a finished child run, or a finished run above it, is superseded. Either it was marked after its end, or a repair of its parent
+ * has since started another child with the same step, branch, workflow and input. The second test is needed for children that the repair
+ * itself has cancelled: they end after the marks are written.
  */
 export async function runIsSuperseded(db: Db, runId: string): Promise<boolean> {
   const columns = sql`id, parent_id, parent_step, parent_branch, workflow, input, created_at`;

@@ -1,4 +1,7 @@
-/** Statements about what has happened to the steps of a run. */
+/**
+ * Statements that read the past of a graph's steps for display: failures and approvals from `baton.run_step`, and the jobs and child runs
+ * of a step.
+ */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray } from "../../../db/array-parameter.ts";
 import { sql, type Statement, type Db } from "../../../db/sql.ts";
@@ -33,6 +36,9 @@ export interface WorkRow {
 
 const ERROR_CHARACTERS_MAX = 1_000;
 
+/**
+ * A subquery of all jobs and child runs of a run, live or finished. Its `step` is packed, and `step % STEP_NUMBERS` is the step's number.
+ */
 function workOf(runId: string): Statement {
   const error = sql`nullif(left(${errorMember(sql`error`, "message")}, ${ERROR_CHARACTERS_MAX}), '')`;
   return sql`(

@@ -1,4 +1,7 @@
-/** Statements that list and count the runs of a filter. */
+/**
+ * Statements that list and count the runs of a filter. Each reads the live and the finished runs in one snapshot, so a run that ends
+ * meanwhile appears exactly once.
+ */
 import { readableJson, sql, type Statement, type Db } from "../../../db/sql.ts";
 import { isUnrepaired } from "../../../engine/jobs/store/error-fingerprint.ts";
 import { filterConditions } from "../../../engine/jobs/store/job-change.ts";
@@ -8,8 +11,8 @@ import { activityOfRun, finishedColumns, liveColumns, type RunListRow } from "./
 import { ALL_RUNS } from "./run-tree.ts";
 
 /**
- * For a transaction that looks up the jobs, children or records of each of many runs. When one run has most rows of a table,
- * PostgreSQL would scan that table for every run.
+ * Forbids sequential scans for the rest of a transaction that looks up the jobs, children or records of each of many runs. If one run has
+ * most rows of a table, PostgreSQL would otherwise scan that table once for every run.
  */
 export async function lookUpByIndex(tx: Db): Promise<void> {
   await tx.query(sql`set local enable_seqscan = off`);
@@ -95,6 +98,7 @@ const WITHOUT_UNRESOLVED = sql`not exists (select from baton.run_unresolved wher
 function conditions(namespaceId: number, filter: RunSelection): Statement {
   const { workflow, correlationId, tag, parentId, runIds, createdAfter, createdBefore, errorCode } =
     filter;
+  // The runs with an unrepaired dead job that has this error, and all runs above them.
   const withError = sql`id in (
     with recursive failing as (
       select job.run_id as id from baton.job_dead as job

@@ -1,4 +1,7 @@
-/** Runs as people look at them. */
+/**
+ * Statements that read a run, live or finished, for display: its row, history, jobs, children and logs. They take no locks. The
+ * statements for decisions are in run.ts.
+ */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
@@ -42,7 +45,7 @@ export interface RunFullRow extends RunListRow {
   readonly namespace_id: number;
   readonly parent_step: number | null;
   readonly revision: number;
-  /** Of the history of a function. */
+  /** The number of records in the history of a function. Null for other runs. */
   readonly record_count: number | null;
   readonly has_streams?: true | null;
   readonly state: Partial<RunState>;
@@ -54,7 +57,10 @@ const unresolvedCount = sql`(select step_count from baton.run_unresolved where r
 const recordCount = sql`(select number from baton.function_record as record
              where run_id = id order by record.revision desc, number desc limit 1) as record_count`;
 
-/** What the row `run` of `baton.run` does. It is derived when read, so a decision writes nothing for it. */
+/**
+ * The activity of the row `run` of `baton.run`. A run is `active` if it or a run below it has a job that is not scheduled for later. The
+ * activity is derived at each read, so a decision writes nothing for it.
+ */
 export const activityOfRun = sql`case
   when run.is_ending then 'stopping'
   when run.paused_at is not null
@@ -75,7 +81,7 @@ export const finishedColumns = sql`id, program_id, workflow, workflow_version, o
          tags, null::timestamptz as paused_at, null::text as paused_by, null::text as pause_reason, false as is_waiting, generation, limit_key,
          ${unresolvedCount}, null::text as pinned_version, null::text as activity`;
 
-/** @param hasActivity it costs index lookups, and only views need it */
+/** Reads a live or finished run. @param hasActivity also derives its activity, which costs index lookups and is only needed for views */
 export async function runFull(
   db: Db,
   namespaceId: number,
@@ -131,7 +137,7 @@ export interface StepBranchesRow {
   readonly are_runs: boolean;
 }
 
-/** Counts the branches of steps by their latest jobs or runs. */
+/** Counts the branches of `each` steps. Only the latest job or run of a branch counts, so a branch that was retried is counted once. */
 export function runBranches(
   db: Db,
   id: string,
@@ -204,7 +210,7 @@ export interface RunContextRow {
   readonly loops: Readonly<Record<number, { readonly iteration: number }>> | null;
 }
 
-/** What jobs of live runs are part of. */
+/** The workflow, correlation id and loop iterations of live runs, which polling workers get with their jobs. */
 export function runContexts(
   db: Db,
   namespaceId: number,
@@ -264,7 +270,12 @@ export function toSummary(row: RunListRow): RunSummary {
   };
 }
 
-/** Changes with a run. */
+/**
+ * A short text that changes whenever the run or the progress of its steps does. Watchers poll it, and read the whole run only after a
+ * change.
+ *
+ * @returns undefined if the run does not exist
+ */
 export async function runGlance(
   db: Db,
   namespaceId: number,

@@ -1,4 +1,8 @@
-/** Keeps what unfinished and unresolved runs still need from partitions that are about to be dropped, and deletes what dropped runs leave. */
+/**
+ * Retention of runs. Finished runs and histories are in daily partitions, which are dropped whole. Before that, the `…Renew` statements
+ * move rows that are still needed into today's partition, by setting their timestamp. Otherwise a run with a failed refund would vanish
+ * before an operator has seen it. The `…Prune` statements delete what dropped runs have left in other tables.
+ */
 import { jobIdBefore, LOWEST_ID } from "../../../base/job-id.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -21,8 +25,10 @@ export async function runUnresolvedRenew(db: Db, daysKept: number, limit: number
 }
 
 /**
- * Moves finished children to today's partition that are about to be dropped before their parents, which can still continue or undo
- * them. @returns how many of at most `limit`
+ * Moves finished children to today's partition if they would be dropped before their parent. A retry of the parent continues a child that
+ * has not succeeded, and a compensation undoes an item of a saga, so both must still exist.
+ *
+ * @returns how many of at most `limit`
  */
 export async function runChildrenRenew(db: Db, daysKept: number, limit: number): Promise<number> {
   const expiry = expiryOf(daysKept);
@@ -41,7 +47,8 @@ export async function runChildrenRenew(db: Db, daysKept: number, limit: number):
 }
 
 /**
- * Moves the old history of running and unresolved runs to today's partition, for `limit` runs after the one with the id `afterId`.
+ * Moves the old history of live runs, and of runs that await a repair, to today's partition. `happened_at` keeps the original time for
+ * display. One call handles `limit` runs after the one with the id `afterId`.
  *
  * @returns the last of these runs; undefined when there are no more
  */

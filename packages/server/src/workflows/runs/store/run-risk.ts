@@ -15,7 +15,12 @@ import {
 const WAITS_READ_MAX = 100_000;
 const CYCLE_RUNS_MAX = 10;
 
-/** Runs that reach themselves through asks and joins. The row of a cancelled step stays for a while, but its run no longer names it. */
+/**
+ * Finds runs that wait for each other in a cycle of asks and joins, each older than a minute.
+ *
+ * The outgoing row of a cancelled step stays until its next recheck. So a row counts only if the state of its run still contains the
+ * row's id. Otherwise a cycle that a timeout has already broken would be reported.
+ */
 export function runsDeadlocked(db: Db, query: RiskQuery): Promise<readonly RiskRow<"runId">[]> {
   return db.query(sql`
   with recursive old as materialized (
@@ -59,8 +64,9 @@ export function runsPausedByServer(
 }
 
 /**
- * Records those of these failed runs that no dead job or failed child stands for. Reading them from the history would need an index on all
- * finished runs. Send it after the statements that end the runs and their jobs.
+ * Records an incident for each of these failed runs that has no dead job and no failed child; those are in the risk list already. Finding
+ * such runs later would need an index on all finished runs. Send it after the statements that end the runs and their jobs, because it
+ * reads their results.
  */
 export async function runsFailedNote(tx: Db, ids: readonly string[]): Promise<void> {
   const rows = sql`
@@ -74,7 +80,7 @@ export async function runsFailedNote(tx: Db, ids: readonly string[]): Promise<vo
   await tx.query(incidentInsert("runs_failed", rows));
 }
 
-/** Of those runs, the ones that have not been retried or deleted. */
+/** The runs that {@link runsFailedNote} has recorded in the last day, unless they were retried or deleted since. */
 export function runsFailed(
   db: Db,
   query: RiskQuery,

@@ -1,4 +1,10 @@
-/** Statements about the parents and children of runs. */
+/**
+ * Statements about trees of runs: walks up to the parents and down to the children, the count of a root's descendants, and the signals
+ * that items of `each` wait for.
+ *
+ * `offset 0` and `limit 1` in lateral subqueries only steer the planner. They keep each step of a walk an index lookup, where PostgreSQL
+ * could otherwise join with the whole table.
+ */
 import { hashText } from "../../../base/hash-text.ts";
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
@@ -6,7 +12,7 @@ import type { Db } from "../../../db/db.ts";
 import { readableJson, sql, type Statement } from "../../../db/sql.ts";
 import { isRunPaused } from "./run.ts";
 
-/** The places of live and finished runs in their trees. */
+/** A subquery of all live and finished runs, with their parents and the steps that started them. */
 export const ALL_RUNS = sql`(
   select id, parent_id, parent_step from baton.run union all select id, parent_id, parent_step from baton.run_finished)`;
 
@@ -103,21 +109,21 @@ export interface AddressedChildRow {
   readonly place_id: string;
 }
 
-/** The children, live or finished, that were started at these places of a run, the oldest first. */
+/** The children, live or finished, that a run has started at these step addresses (`placeId` in their states), the oldest first. */
 export function runChildrenAt(
   db: Db,
   parentId: string,
-  places: readonly { readonly branch: number; readonly id: string }[],
+  addresses: readonly { readonly branch: number; readonly id: string }[],
 ): Promise<readonly AddressedChildRow[]> {
   const state = readableJson(sql`state`);
   const columns = sql`id, program_id, workflow, ${state} ->> 'key' as key, ${state} ->> 'placeId' as place_id`;
-  const where = sql`parent_id = ${parentId} and coalesce(parent_branch = any(${integerArray(places.map(({ branch }) => branch))}::integer[]), true)`;
+  const where = sql`parent_id = ${parentId} and coalesce(parent_branch = any(${integerArray(addresses.map(({ branch }) => branch))}::integer[]), true)`;
   return db.query(sql`
     select id, program_id, workflow, key, place_id
       from (select ${columns} from baton.run where ${where}
             union all
             select ${columns} from baton.run_finished where ${where}) as child
-     where place_id = any(${textArray(places.map(({ id }) => id))}::text[])
+     where place_id = any(${textArray(addresses.map(({ id }) => id))}::text[])
      order by id`);
 }
 
@@ -145,7 +151,10 @@ export async function runProgramsBelow(
   return rows.map((row) => row.program_id);
 }
 
-/** One finished run below a run that has this error code, where the runs in between have the other one. */
+/**
+ * Finds up to `limit` finished runs below a run that ended with the error `code`. It descends only through runs with `code` or
+ * `codeAbove`.
+ */
 export function runsEndedWith(
   db: Db,
   id: string,
@@ -153,7 +162,8 @@ export function runsEndedWith(
   codeAbove: string,
   limit = 1,
 ): Promise<readonly { readonly id: string }[]> {
-  // The operators of json refuse a message with NUL.
+  // The error is compared as text, because PostgreSQL's JSON operators fail on a message that contains NUL. `code` must be its first
+  // member.
   const has = (wanted: string): Statement =>
     sql`starts_with(error::text, ${`{"code":"${wanted}"`})`;
   return db.query(sql`
@@ -170,14 +180,14 @@ export function runsEndedWith(
 
 interface FunctionBelow {
   readonly id: string;
-  /** The nearest function above it, or else the run that was asked for; and that run's child on the way here. */
+  /** The nearest function above this one, or else the run where the search began. `call_id` is that run's child on the path to this one. */
   readonly caller_id: string;
   readonly call_id: string;
-  /** Of the run that was asked for, see `packStep`. */
+  /** The step of the run where the search began under which this one lies. See `packStep`. */
   readonly top_step: number;
 }
 
-/** The functions below a run that have not succeeded, nor have the runs between. Parents come first. */
+/** The finished functions below a run that have not succeeded, and have no succeeded run between them and that run. Parents come first. */
 export function runFunctionsBelow(
   db: Db,
   id: string,
@@ -212,7 +222,7 @@ export function runStartRead(
     select program_id, workflow, input from baton.run_finished where id = ${id}`);
 }
 
-/** Lets a step wait for a live run, which is locked afterwards. @returns whether the run is live */
+/** Makes a live child run report its next end to this step of its parent, and locks the child. @returns whether the child is live */
 export async function runAdopt(
   tx: Db,
   id: string,
@@ -226,7 +236,7 @@ export async function runAdopt(
   return rows.length > 0;
 }
 
-/** Lets a locked run that was finished wait for a permit of its limit, if it has one. */
+/** Makes a reopened, locked run wait for a permit of its limit, if it has a limit. It gave its permit up when it ended. */
 export async function runRequeue(tx: Db, id: string): Promise<void> {
   await tx.query(
     sql`update baton.run set is_waiting = true where id = ${id} and limit_key is not null`,
@@ -241,7 +251,10 @@ export async function runDescendantCount(db: Db, rootId: string): Promise<number
   return row?.descendant_count ?? 0;
 }
 
-/** Counts runs that start. @param counts by root run */
+/**
+ * Adds new runs to the descendants of their roots. The rows are locked in the order of their ids, against deadlocks. @param counts by
+ * root
+ */
 export async function runDescendantsAdd(
   tx: Db,
   counts: ReadonlyMap<string, number>,
@@ -282,7 +295,10 @@ interface WaitRow {
   readonly step: number;
 }
 
-/** The item that has waited longest for a signal, as far as the rows say. */
+/**
+ * The live item of `each` that has waited longest for a signal to its owner. A row can outlive its wait, so the caller must check the
+ * item.
+ */
 export async function signalWaitFirst(
   db: Db,
   ownerId: string,
@@ -331,7 +347,10 @@ export interface FailedBelow extends Pick<FunctionBelow, "id" | "call_id" | "top
   readonly program_id: number;
 }
 
-/** The runs below a run that have not succeeded, nor have the runs between. The budget of descendants bounds them. */
+/**
+ * The finished runs below a run that have not succeeded, and have no succeeded run between them and that run. The statement needs no
+ * limit, because the number of a run's descendants is bounded.
+ */
 export function runsFailedBelow(db: Db, id: string): Promise<readonly FailedBelow[]> {
   return db.query(sql`
     with recursive below as (

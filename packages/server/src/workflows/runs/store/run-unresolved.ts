@@ -1,4 +1,8 @@
-/** The index of the runs that have unresolved steps. It changes together with their states. */
+/**
+ * Statements about `baton.run_unresolved`, which lists the runs with unresolved steps. It changes in the same transaction as their
+ * states. Retention and the risk list read only this table, so a run that is missing here would be dropped with its effects unaccounted
+ * for.
+ */
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import { sql, type Db } from "../../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../../../engine/risks/domain/risk-list.ts";
@@ -41,7 +45,7 @@ export async function unresolvedPrune(db: Db): Promise<void> {
        and not exists (select from baton.run_finished where id = run_id)`);
 }
 
-/** Of the whole cluster. @param most runs counted */
+/** Counts the unresolved steps of all namespaces. @param most the maximum number of runs to read */
 export async function unresolvedStepCount(db: Db, most: number): Promise<number> {
   const [row] = await db.query<{ readonly count: number }>(sql`
     select coalesce(sum(step_count), 0) as count from (select step_count from baton.run_unresolved limit ${most}) as run`);
@@ -59,7 +63,10 @@ export function unresolvedRead(
     select id, state from baton.run_finished where id = any(${uuidArray(ids)}::uuid[])`);
 }
 
-/** The latest first, with the numbers of their steps. */
+/**
+ * The runs with unresolved steps, the latest first, each with its count of such steps. An entry can lack its namespace, so the filter is
+ * applied to the run's own row as well.
+ */
 export function unresolvedRuns(
   db: Db,
   query: RiskQuery,

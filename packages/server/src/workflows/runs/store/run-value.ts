@@ -1,4 +1,7 @@
-/** Statements about the values of runs that are too large for their states. */
+/**
+ * Statements about `baton.run_value`: the outputs, lists and undo entries that a run keeps outside its state. The whole state is written
+ * at each decision, so large values have rows of their own, which are read only when a step needs them.
+ */
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -27,7 +30,10 @@ export async function runValueSave(
     on conflict (run_id, step, what, branch) do update set value = excluded.value`);
 }
 
-/** Gives a new run the signals that the waits of another run of its program have received. */
+/**
+ * Copies the signals that the waits of a run have received to a new run of the same program. The new run replaces a child that was
+ * undone, and would otherwise wait for signals that are never sent again.
+ */
 export async function runReceivedCopy(tx: Db, fromId: string, toId: string): Promise<void> {
   await tx.query(sql`
     insert into baton.run_value (run_id, step, what, branch, value)
@@ -35,14 +41,14 @@ export async function runReceivedCopy(tx: Db, fromId: string, toId: string): Pro
 }
 
 export interface ValueRow {
-  /** The place of its reference, from 1 on. */
+  /** The index of the row's reference in the request, counted from 1. */
   readonly n: number;
   readonly branch: number;
   /** JSON text. */
   readonly value: string;
 }
 
-/** The rows of each reference. Their size is known without reading them. */
+/** A `from` clause with the rows of each reference. A reference to `branches` means the outputs of the first `branchCount` branches. */
 function rowsOf(runId: string, refs: readonly ValueRef[]): Statement {
   const isAll = ({ what }: ValueRef): boolean => what === "branches";
   return sql`
@@ -60,7 +66,7 @@ function rowsOf(runId: string, refs: readonly ValueRef[]): Statement {
            ) as found`;
 }
 
-/** Bytes of the references that have rows. */
+/** The size in bytes of each reference that has rows. PostgreSQL knows it without reading the values. */
 export function runValueSizes(
   db: Db,
   runId: string,

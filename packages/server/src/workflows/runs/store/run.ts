@@ -1,4 +1,10 @@
-/** Statements about runs. A transaction that changes a run or its steps locks its row first. */
+/**
+ * Statements that lock, insert, advance, finish and reopen runs. A live run is a row of `baton.run`, which moves to `baton.run_finished`
+ * when the run ends.
+ *
+ * A transaction that changes a run or its steps locks the run's row first. Otherwise two servers that end the last two branches of a fork
+ * would each see the other branch as running, and the run would never go on. Several runs are locked in the order of their ids.
+ */
 import assert from "node:assert/strict";
 
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
@@ -22,7 +28,7 @@ export interface RunRow {
   readonly state: Partial<RunState>;
   readonly has_streams?: true | null;
   readonly pinned_version?: string | null;
-  /** Null: it is large, see {@link runInput}. */
+  /** Null if the input is large. {@link runInput} reads it then. */
   readonly input: string | null;
   readonly workflow: string;
   readonly workflow_version: number | null;
@@ -31,9 +37,9 @@ export interface RunRow {
   readonly parent_branch: number | null;
   readonly depth: number;
   readonly is_paused: boolean;
-  /** For its limit. */
+  /** The run waits for a permit of its limit. */
   readonly is_waiting: boolean;
-  /** Its parent has heard of an earlier end. */
+  /** The run was reopened after its parent had processed an earlier end, so the parent does not wait for it. */
   readonly is_parent_told: boolean;
   readonly limit_key: string | null;
   readonly limit_count: number | null;
@@ -44,8 +50,10 @@ export interface RunRow {
 }
 
 /**
- * Whether a run or its workflow is paused. The lock makes the end of the pause wait for this transaction, so that it finds
- * each run which it has to wake.
+ * Whether a run or its workflow is paused.
+ *
+ * It locks the row of a workflow's pause, so that a resume waits for this transaction. Otherwise the resume could miss a run that this
+ * transaction is just stopping for the pause, and nothing would ever wake that run.
  */
 export const isRunPaused = sql`(paused_at is not null or exists (
            select from baton.pause
@@ -55,7 +63,7 @@ export const isRunPaused = sql`(paused_at is not null or exists (
 /** True if a step of the run has written chunks or progress, otherwise null. */
 export const hasStreams = sql`(select true from baton.stream_writer where owner_id = id order by generation limit 1) as has_streams`;
 
-/** A run decides at each end of a job, and mostly needs little of a large input. */
+/** A larger input is not read with the run's row. That is an optimisation: a run decides at each end of a job, mostly without its input. */
 const INPUT_BYTES_MAX = sql`4096`;
 
 const columns = sql`id, namespace_id, program_id, revision, generation, state, ${hasStreams}, pinned_version,
@@ -87,7 +95,7 @@ export function runLock(tx: Db, ids: readonly string[]): Promise<readonly RunRow
   );
 }
 
-/** Like {@link runLock}. @param id an expression whose text never varies */
+/** Like {@link runLock}, for one run. @param id an SQL expression. Its text must never vary, because the statement is prepared by name. */
 export async function runLockOne(
   tx: Db,
   namespaceId: number,
@@ -196,7 +204,7 @@ export async function runInsert(tx: Db, runs: readonly NewRun[]): Promise<void> 
   await (owned ? Promise.all([owned, inserted]) : inserted);
 }
 
-/** Gives a locked run that has not started the input of a later call. */
+/** Gives a locked run that has not started the input of a later call, as debouncing does. */
 export async function runReplace(
   tx: Db,
   run: Pick<NewRun, "id" | "state" | "input"> & Partial<Pick<NewRun, "correlationId" | "tags">>,
@@ -213,7 +221,7 @@ export interface AdvancedRun {
   readonly id: string;
   /** JSON text. */
   readonly state: string;
-  /** It was stopped. */
+  /** The run is stopping: `state.ending` is set, and the run has not ended yet. */
   readonly isEnding?: boolean;
 }
 
@@ -367,10 +375,13 @@ export async function runResume(tx: Db, id: string): Promise<void> {
 }
 
 /**
- * Moves a finished run back to the live ones; leaves others alone. What its parent has not heard yet of its end, it will not
- * hear: it hears of the next one.
+ * Moves a finished run back to the live ones, for a repair. It does nothing if the run is not finished.
  *
- * @returns whether it was moved
+ * A child reports its end to its parent through a timer. If that timer has not fired yet, it is deleted, and the parent goes on waiting
+ * for the child's next end. Otherwise the parent would fail for a child that is running again. The run's own timers are deleted too, so
+ * that a cancel from before the repair does not stop it.
+ *
+ * @returns whether the run was moved
  */
 export async function runReopen(tx: Db, namespaceId: number, id: string): Promise<boolean> {
   const rows = await tx.query(sql`
@@ -431,7 +442,7 @@ export interface StartFacts {
   /** The database's clock. */
   readonly now_ms: number;
   readonly is_paused: boolean;
-  /** These two are of the workflow's latest version. */
+  /** `version` and `program_id` belong to the workflow's latest version. They are null if it has none. */
   readonly version: number | null;
   readonly program_id: number | null;
 }
@@ -464,7 +475,7 @@ export async function runStartFacts(tx: Db, starts: readonly WorkflowRef[]): Pro
   return (start) => found.get(keyOf(start)) ?? assert.fail("the workflow was not asked for");
 }
 
-/** Begins a new generation of a live run, which keeps what is absent. @param given `input` is JSON text */
+/** Begins a new generation of a live run. An undefined input or correlation id keeps the stored one. @param given `input` is JSON text */
 export async function runRestart(
   tx: Db,
   id: string,

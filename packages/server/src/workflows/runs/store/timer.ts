@@ -1,4 +1,9 @@
-/** Statements about timers: what runs wait for. */
+/**
+ * Statements about timers. A timer is a row of `baton.timer` that brings a run event to a run when it is due: the end of a wait, a
+ * timeout, or a notice from another run, such as a cancel or the end of a child.
+ *
+ * A timer is deleted in the transaction that locks its run and decides about it. So a crash neither loses it nor fires it twice.
+ */
 import { ALL, dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
@@ -8,14 +13,16 @@ import type { TimerKind } from "../domain/decision.ts";
 /** Timers of the decider, and those that notify a run of another run or of the end of a pause. */
 export type TimerWhat = Exclude<TimerKind, "wake"> | "start" | "resume" | "cancel" | "child_ended";
 
-/** The step of a `cancel` that stops compensations and `finally`, too. */
+/** A `cancel` timer uses its column `step` as a flag. This value stops compensations and `finally` too. */
 export const FORCED = 1;
 /** The step of a `cancel` that passes on a person's repeated cancel. */
 export const CANCELLED_AGAIN = 2;
 
 /**
- * By the step of a `resume`, what it means. A server of 0.1.0 fails a run whose timer has a kind that it does not know, but a
- * `resume` only makes it look at the run again.
+ * The meanings of a `resume` timer, which stores the index into this list in its column `step`. Never reorder it.
+ *
+ * They are not timer kinds of their own because a server of 0.1.0 fails a run whose timer has an unknown kind. A `resume` only makes that
+ * server look at the run again.
  */
 export const RESUME_KINDS = ["resumed", "woken", "continued", "undone", "repeated"] as const;
 
@@ -43,7 +50,7 @@ export interface TimerRow {
   readonly branch: number | null;
   readonly what: TimerWhat;
   readonly child_id: string | null;
-  /** Of a `cancel`. */
+  /** True for a `cancel` timer whose run has a parent. */
   readonly has_parent: boolean;
 }
 
@@ -65,7 +72,10 @@ export async function timerInsert(tx: Db, timers: readonly NewTimer[]): Promise<
   );
 }
 
-/** Runs that have timers that are due: the first ones of each namespace, in turn. */
+/**
+ * The runs with due timers. It takes the first timer of each namespace, then the second of each, and so on, so that a backlog in one
+ * namespace does not delay the others.
+ */
 export function timerDueRuns(
   db: Db,
   limit: number,
@@ -94,11 +104,18 @@ export function timerDueRuns(
   );
 }
 
-/** Of the timers of one transaction: how many there are for each run, and the bytes of the outputs of child runs. */
+/** Bounds of one transaction: the timers of each run, and the bytes of all outputs of ended children. The other timers stay due. */
 const TAKEN_MAX = 2_000;
 const TAKEN_BYTES_MAX = 8 * 1024 * 1024;
 
-/** Takes what is due for locked runs. Commands come first, then a cancel: what a cancelled run has not started shall not start. */
+/**
+ * Deletes and returns the due timers of locked runs, in the order in which they must be applied.
+ *
+ * A parent's commands (continue, undo, repeat) come first, so that a cancel applies to the continued run. A cancel comes before all other
+ * timers. Otherwise a wait that is due at the same time would start further steps of a cancelled run.
+ *
+ * The byte bound counts only the timers before each one, so the first timer is always taken, however large its output is.
+ */
 export function timerTake(tx: Db, runIds: readonly string[]): Promise<readonly TimerRow[]> {
   const rank = sql`case when what = 'resume' and step >= ${RESUME_KINDS.indexOf("continued")} then 0 when what = 'cancel' then 1 else 2 end`;
   return tx.query<TimerRow>(

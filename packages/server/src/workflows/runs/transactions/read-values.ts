@@ -1,4 +1,7 @@
-/** Reads the values that decisions ask for, within bounds. */
+/**
+ * Reads the values that a decider asks for from the rows of a run. The reads are bounded: a step that refers to the outputs of very many
+ * branches fails, instead of exhausting the server's memory.
+ */
 import { readJson } from "../../../base/json/exact-json.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
@@ -6,7 +9,9 @@ import { valueKey, type KnownValue, type ValueRef } from "../domain/decision.ts"
 import { runValueRead, runValueSizes } from "../store/run-value.ts";
 import { runInput, type RunRow } from "../store/run.ts";
 
-/** Of all values that one decision reads. Its budget ends long before; only one step that reads very many gets here. */
+/**
+ * Bounds all values that one decision reads. Its budget normally ends it long before; only a single step that reads very many gets here.
+ */
 const DECISION_BYTES_MAX = 4 * RUN_GATHERED_BYTES_MAX;
 /** Maximum number of values that are read without a size query: each is bounded as a payload. */
 const UNSIZED_MAX = 8;
@@ -36,7 +41,7 @@ export class ValueCache {
   }
 }
 
-/** The values of one locked run that are known so far. */
+/** Reads the values of one locked run for one decision, and remembers them. */
 export class ValueReader {
   readonly #row: RunRow;
   readonly #cache: ValueCache;
@@ -48,6 +53,7 @@ export class ValueReader {
     this.#cache = cache;
   }
 
+  /** A value that is already in memory. One from the cache has 0 characters, so it costs nothing of the decision's budget. */
   readonly known = (ref: ValueRef): KnownValue | undefined => {
     const cached = ref.version === undefined ? undefined : this.#cache.get(this.#cacheKey(ref));
     return cached === undefined ? this.#known.get(valueKey(ref)) : { ...cached, characters: 0 };
@@ -60,6 +66,7 @@ export class ValueReader {
       const text = await runInput(tx, this.#row);
       return this.#add(first, { value: readJson(text), characters: text.length });
     }
+    // An optimisation: a few single values are read without asking for their sizes first.
     const isSmall =
       refs.length <= UNSIZED_MAX &&
       first?.what !== "branches" &&
@@ -80,6 +87,7 @@ export class ValueReader {
     }
   }
 
+  /** The longest prefix of `refs` that fits the bounds. */
   async #fitting(tx: Db, refs: readonly ValueRef[]): Promise<readonly ValueRef[]> {
     const sizes = new Map(
       (await runValueSizes(tx, this.#row.id, refs)).map(({ n, bytes }) => [n - 1, bytes]),
@@ -87,6 +95,8 @@ export class ValueReader {
     let room = Math.min(RUN_GATHERED_BYTES_MAX, DECISION_BYTES_MAX - this.#bytes);
     const fitting = refs.filter((_ref, index) => (room -= sizes.get(index) ?? 0) >= 0);
     const [first] = refs;
+    // The first value alone is too large. It is recorded without content, so that the decider fails the step instead of asking for it for
+    // ever.
     if (first !== undefined && fitting.length === 0) {
       this.#known.set(valueKey(first), { characters: this.#bytes + (sizes.get(0) ?? 0) });
     }

@@ -1,4 +1,7 @@
-/** What the transactions about runs share. */
+/**
+ * The types that all transactions about runs share: their dependencies, which workflows/module.ts supplies, a run that is to start, and a
+ * run with the result of its decision, ready to be written.
+ */
 import type { AppError } from "../../../base/errors.ts";
 import type { Untidy } from "../../../engine/jobs/domain/untidy.ts";
 import type { Db } from "../../../db/db.ts";
@@ -31,7 +34,7 @@ export type ReadEnvironment = (
 
 /** What runs need from the rest of the engine. */
 export interface RunDependencies extends Translations {
-  /** That of `choose-decider.ts`, for code that the deciders themselves import. */
+  /** The `deciderOf` of `choose-decider.ts`. Code that the deciders import gets it here, because importing it would be a cycle. */
   readonly deciderOf: (
     state: Partial<RunState>,
     program: Program,
@@ -43,7 +46,7 @@ export interface RunDependencies extends Translations {
   readonly feed: HistoryFeed;
   /** By `replyHint`, the replies that asks on this server wait for. A commit here fills them in, which saves a read. */
   readonly awaitedReplies: Map<string, string | undefined>;
-  /** Says that app events have pending deliveries. */
+  /** Wakes the loop that delivers pending app events. */
   readonly wakeDeliveries: () => void;
   /** A task's definition, as far as this server knows it. */
   readonly knownTask: (namespaceId: number, name: string) => TaskDefinition | undefined;
@@ -53,7 +56,7 @@ export interface RunDependencies extends Translations {
     queue: string,
     task: string,
     isLimited: boolean,
-    wants: string,
+    workerSelector: string,
   ) => Promise<{ readonly id: number }>;
   /** Makes the input of a run with another template. @returns undefined if its event is gone @throws AppError */
   readonly mapInput: (db: Db, mapping: Mapping, template: string) => Promise<string | undefined>;
@@ -86,7 +89,7 @@ export interface RunStart extends Inherited, Pick<RunState, "given" | "uniqueKey
   readonly workflowVersion: number | undefined;
   /** JSON text. */
   readonly input: string;
-  /** When its outbox entry was written, if later events may have passed that. */
+  /** When the start was written to its outbox. Set if app events that were written later may have overtaken it; the run then gets those. */
   readonly eventsAfterMs?: number | undefined;
   readonly correlationId?: string | undefined;
   readonly limit?: RunLimit | undefined;
@@ -99,7 +102,7 @@ export interface RunStart extends Inherited, Pick<RunState, "given" | "uniqueKey
   readonly depth?: number | undefined;
 }
 
-/** `ms` counts the time in the decider. */
+/** What the decisions of one transaction may still spend together. See `Budget`; `ms` counts the time in the decider. */
 export interface BatchBudget {
   characters: number;
   changes: number;
@@ -109,7 +112,7 @@ export interface BatchBudget {
 /** What one run's decisions do to the runs below it. */
 export interface Children {
   readonly started: NewRun[];
-  /** The one of those that takes over the key and the unread messages. */
+  /** The run among `started` that takes over the unique key and the unread messages. */
   successorId?: string;
   /** Live runs that a step waits for again. */
   readonly adopted: {
@@ -127,10 +130,10 @@ export type Writes = Pick<
 
 /** A run with what was decided about it. */
 export interface DecidedRun {
-  /** Of a retry, for its dry run. Absent: its decider cannot tell. */
+  /** The plan of a retry, for its dry run. Absent: the run's decider cannot list the steps. */
   readonly plan?: readonly PlannedStep[] | undefined;
   readonly row: RunRow;
-  /** Of what the decision has written about messages. */
+  /** The effects of what the decision has written about messages, such as hints for waiting asks. */
   readonly effects?: Effects | undefined;
   readonly program: Program;
   readonly decided: readonly Writes[];
@@ -144,7 +147,7 @@ export interface DecidedRun {
   readonly records?: readonly NewRecord[];
   readonly isContinuedAsNew?: boolean;
   readonly state: RunState;
-  /** The same as text. */
+  /** `state` as `writeState` stores it. */
   readonly stateText: string;
   readonly end: RunEnd | undefined;
 }

@@ -1,8 +1,15 @@
-/** Statements about the app events that had a run's key and have not reached it. */
+/**
+ * Statements that find missed events, and queue deliveries for them. An event is missed if it had a run's key but did not reach the run,
+ * because the run had ended, had not started, or did not have the rule yet. Callers take {@link nameLock} first, so that no emit is in
+ * flight during the search.
+ */
 import { textArray } from "../../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
 
-/** Takes advisory locks until the end of the transaction. */
+/**
+ * Locks the names of app events until the end of the transaction. An emit locks its name in shared mode, and a search for missed events
+ * in exclusive mode. The names are sorted, so that two calls cannot deadlock with each other.
+ */
 export async function nameLock(
   tx: Db,
   namespaceId: number,
@@ -17,7 +24,13 @@ export async function nameLock(
   );
 }
 
-/** An event has at least one delivery with its key for each rule in use, even if it has matched no run. */
+/**
+ * Selects the events that a run has missed. An emit stores at least one delivery with the event's key for each rule in use, even if it
+ * matches no run. So an event is missed if it has a delivery with the run's rule and key, and none that has reached this run.
+ *
+ * An event that started the run, or reached it under a rule that the run no longer has, is left out. Otherwise a deployment that changes
+ * a rule would send the same signal twice.
+ */
 function missedBy(runId: string, isWanted: Statement): Statement {
   return sql`
     select event_number, subscription_id, workflow, signal, own.key, action
@@ -34,6 +47,7 @@ function missedBy(runId: string, isWanted: Statement): Statement {
                           and other.action in ('start', sent.action))`;
 }
 
+/** The first event that would have cancelled a run since it got its key, unless an operator has dismissed that event. */
 export async function missedCancelFind(
   tx: Db,
   runId: string,
@@ -47,12 +61,12 @@ export async function missedCancelFind(
   return event;
 }
 
-/** Gives each a pending delivery, in order. @returns whether there were any */
+/** Queues a delivery for each signal event that a run has missed, in the order of the events. @returns whether there were any */
 export function missedSignalsQueue(tx: Db, runId: string): Promise<boolean> {
   return missedQueue(tx, runId, sql`action = 'signal' and event_number > after_number`);
 }
 
-/** The same for the signals and cancels of rules that a run has just taken. */
+/** Queues the signals and cancels that a run has missed under rules that it has just taken. @returns whether there were any */
 export function missedEventsQueue(
   tx: Db,
   runId: string,
@@ -65,7 +79,13 @@ export function missedEventsQueue(
   );
 }
 
-/** The same for the events that have passed a run's start in an outbox. @param afterMs when that was written */
+/**
+ * Queues the events that have overtaken a run's start in an outbox. If an application writes "start order 7" and then "cancel order 7",
+ * the cancel must reach the run even if it is relayed first.
+ *
+ * @param afterMs when the start was written to the outbox
+ * @returns whether there were any
+ */
 export function passedEventsQueue(tx: Db, runId: string, afterMs: number): Promise<boolean> {
   return missedQueue(
     tx,
@@ -74,6 +94,7 @@ export function passedEventsQueue(tx: Db, runId: string, afterMs: number): Promi
   );
 }
 
+/** Inserts the pending deliveries, deletes the events' `unmatched` deliveries for those rules, and adds to their counts of subscribers. */
 async function missedQueue(tx: Db, runId: string, isWanted: Statement): Promise<boolean> {
   const rows = await tx.query(sql`
     with missed as (${missedBy(runId, isWanted)}

@@ -1,4 +1,8 @@
-/** Statements about the rules of a function's code, and about the runs that have yet to take them. */
+/**
+ * Statements that bring the event rules of newly deployed code to the live runs of a function. `baton.function_rules` has the rules of
+ * the current code. `baton.rule_change` is the queue of runs that must still take them: a row names one run, or is the cursor of a sweep
+ * over all runs of the function. transactions/take-rules.ts works the queue off.
+ */
 import { isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { bigintArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
@@ -7,7 +11,7 @@ import type { EventRule } from "../../definitions/domain/program.ts";
 import { RESTART_MS_MAX } from "../../../engine/deployments/domain/manifest.ts";
 import type { Templates } from "../../../engine/deployments/domain/templates.ts";
 
-/** Runs of any workflow that one statement looks at. */
+/** A sweep reads the runs of all workflows of a namespace in the order of their ids. This bounds how many one statement reads. */
 const SCANNED_MAX = 10_000;
 const BEFORE_ALL = "00000000-0000-0000-0000-000000000000";
 
@@ -18,7 +22,7 @@ export interface FunctionName {
 
 export interface DatedRule {
   readonly rule: EventRule;
-  /** The last event before the code had it. */
+  /** The number of the last event before the code had this rule. Only later events reach a run under it. */
   readonly afterNumber: number;
 }
 
@@ -39,7 +43,7 @@ export async function lastEventNumber(db: Db): Promise<number> {
   return row?.number ?? 0;
 }
 
-/** Those that any of its versions has had a rule for. */
+/** The names of the events for which any version of a function has had a rule. */
 export async function ruleEvents(db: Db, name: FunctionName): Promise<readonly string[]> {
   const rows = await db.query<{ event: string }>(
     sql`select distinct event from baton.run_rule where ${isOf(name)}`,
@@ -47,7 +51,7 @@ export async function ruleEvents(db: Db, name: FunctionName): Promise<readonly s
   return rows.map(({ event }) => event);
 }
 
-/** For code whose manifest may never have been in force. */
+/** Stores a rule unless it exists. A run can be pinned to code whose definition was never saved, and an emit finds only stored rules. */
 export async function ruleEnsure(
   tx: Db,
   { namespaceId, workflow }: FunctionName,
@@ -59,10 +63,13 @@ export async function ruleEnsure(
         on conflict do nothing`);
 }
 
-/** Of a row of `run_rule`: its worker may only be restarting, so events keep leaving their keys for it. */
+/**
+ * The condition that a row of `baton.run_rule` is displaced: older code without the rule has recently come into force. The newer worker
+ * may only be restarting, so events keep storing their keys for the rule. Otherwise a cancel during that restart would be lost.
+ */
 export const isDisplaced: Statement = sql`(displaced_at > baton.clock() - ${RESTART_MS_MAX}::integer * interval '1 ms') is true`;
 
-/** Records that older code lacks these rules. @param afterNumber the last event that they have surely seen */
+/** Marks rules as displaced, because older code that lacks them comes into force. @param afterNumber the last event before that */
 export async function rulesDisplace(
   db: Db,
   ids: readonly string[],
@@ -84,7 +91,7 @@ export async function displacedRules(
   return new Map(rows.map(({ id, number }) => [id, number]));
 }
 
-/** For rules that are in force again. */
+/** Removes the mark of {@link rulesDisplace} from rules that are in force again. */
 export async function rulesRestore(db: Db, ids: readonly string[]): Promise<void> {
   if (ids.length === 0) return;
   await db.query(
@@ -99,7 +106,14 @@ export async function codeRulesFind(db: Db, name: FunctionName): Promise<CodeRul
   return row;
 }
 
-/** The trigger `note_rules` explains the lock. @param isChange whether live runs can have other rules */
+/**
+ * Stores the rules of a function's current code, and for a change queues a sweep over its live runs.
+ *
+ * The trigger `note_rules` takes the same advisory lock in shared mode whenever a run is inserted or revived. So either the sweep finds
+ * such a run, or the trigger sees the new rules and queues the run itself. Without the lock, a run could keep its old rules.
+ *
+ * @param isChange whether live runs can have other rules than these
+ */
 export async function codeRulesPut(
   db: Db,
   { namespaceId, workflow }: FunctionName,
@@ -140,7 +154,13 @@ export interface RuleChange {
   readonly afterNumber: number;
 }
 
-/** Takes up to `most` single runs, and as many of a change of all. The rest of that goes to the end of the line. @returns undefined if there was none */
+/**
+ * Removes up to `most` rows of a function from the queue, and returns the runs that must take its rules: those that the rows name, and up
+ * to `most` more if a row is a sweep. An unfinished sweep is queued again at the end, with its cursor. Sweeps leave out pinned runs,
+ * which follow the code version of their pin.
+ *
+ * @returns undefined if the queue had no row of the function
+ */
 export async function ruleChangeTake(
   tx: Db,
   name: FunctionName,
@@ -158,6 +178,7 @@ export async function ruleChangeTake(
   const single = rows.flatMap(({ runId, afterNumber }) =>
     runId === null ? [] : { runId, afterNumber },
   );
+  // Several sweeps merge into one that goes on from the lowest cursor, so that it misses no run.
   const [afterId] = rows.flatMap((row) => row.afterId ?? []).sort();
   if (afterId === undefined) return single;
   const swept = await tx.query<RuleChange>(sql`
@@ -178,7 +199,7 @@ export async function ruleChangeTake(
   return [...swept, ...single];
 }
 
-/** Of locked runs. Their histories have nothing new, so they keep their revisions. */
+/** Writes the states of locked runs. Their histories have nothing new, so they keep their revisions. */
 export async function runStatesSet(
   tx: Db,
   runs: readonly { readonly id: string; readonly state: object }[],
@@ -190,7 +211,12 @@ export async function runStatesSet(
      where run.id = any(${ids}::uuid[]) and run.id = given.id`);
 }
 
-/** Lets new keys count from these events on, but not from before their runs. @returns the runs that may have missed events */
+/**
+ * Lets new subscriptions count from the moment when the code got their rule, not from the batch that stored them. Otherwise an event
+ * between a deployment and a run's batch would be lost. Events from before the run's start never count.
+ *
+ * @returns the runs that may have missed events
+ */
 export async function runSubscriptionBackdate(
   tx: Db,
   keys: readonly (RuleChange & { readonly ruleId: string })[],

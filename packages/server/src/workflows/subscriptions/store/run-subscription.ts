@@ -1,4 +1,7 @@
-/** Statements about the rules of `cancelOn` and `signalOn`, and the keys that runs have for them. */
+/**
+ * Statements about event rules (`baton.run_rule`) and subscriptions (`baton.run_subscription`). A subscription is the key that one run
+ * has for one rule. An emit finds the runs to cancel or signal by rule and key.
+ */
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
 import { ruleId, rulesOf } from "../../definitions/domain/event-rules.ts";
@@ -6,7 +9,11 @@ import type { EventRule } from "../../definitions/domain/program.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { WorkflowRow } from "../../definitions/store/workflow.ts";
 
-/** Stores the rules of a workflow's version. @param declared those that its caller has sent */
+/**
+ * Stores the rules of a workflow's version.
+ *
+ * @param declared the rules that the caller has sent. The others were kept from an earlier version, and are marked as undeclared.
+ */
 export async function rulePut(
   tx: Db,
   namespaceId: number,
@@ -43,8 +50,11 @@ export interface RunSubscription {
 }
 
 /**
- * The condition that a run's key for a rule is no longer this one. A deployment may have replaced the rule with one of the same `runKey`.
- * Another rule for which no key could be computed says nothing, as long as this rule still has the key.
+ * The condition that `key`, by which an event found a run under `rule`, is no longer the run's key. That happens when the run's input
+ * changes. A buffered signal for order 7 must then not be read by a run that has moved on to order 8.
+ *
+ * A deployment may have replaced the rule, so all rules of the run with the same `runKey` template are compared. One of them without a
+ * key is ignored as long as `rule` itself still has this key.
  */
 export function hasOtherKey(runId: Statement, rule: Statement, key: Statement): Statement {
   return sql`exists (select from baton.run_subscription as own
@@ -56,7 +66,10 @@ export function hasOtherKey(runId: Statement, rule: Statement, key: Statement): 
                      offset 0)`;
 }
 
-/** Replaces the keys of runs. One that has not changed keeps its place among the events. */
+/**
+ * Replaces all subscriptions of these runs. A new or changed key counts from the latest event on. An unchanged key keeps its
+ * `after_number`, so the events that the run has missed under it can still be found.
+ */
 export async function runSubscriptionReplace(
   tx: Db,
   runIds: readonly string[],

@@ -1,6 +1,9 @@
 /**
- * What app events have said to a run while it was over. An emit holds a shared lock on its name, so it either commits before the
- * search here, or finds the run itself.
+ * Applies the app events that a run has missed while it had ended, when a repair continues it. Suppose that a run fails, the customer
+ * cancels the order, and an operator retries the run: without this check, the cancelled order would ship.
+ *
+ * An emit has a shared lock on its event's name, and the search here an exclusive one. So an emit either commits before the search, or
+ * finds the continued run itself.
  */
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
@@ -14,23 +17,28 @@ import type { RunDependencies } from "../../runs/transactions/run-dependencies.t
 import { takeRules } from "./take-rules.ts";
 import type { EventRule } from "../../definitions/domain/program.ts";
 
-/** Lets events reach a run that goes on, beginning with the signals that it has missed. @returns why it must not go on */
+/**
+ * Subscribes a locked run again that goes on after its end, and queues the signals that it has missed.
+ *
+ * @returns the reason why the run must not go on, if it has missed a cancel
+ */
 export async function resumeEvents(
   tx: Transaction,
   dependencies: RunDependencies,
   { row, program }: LockedRun,
 ): Promise<string | undefined> {
-  // First under the rules that it had: the events before a deployment have left their keys only for those.
+  // The rules that the run had come first: events from before a deployment have stored their keys only for those rules.
   const reason = await resumeUnder(tx, dependencies, row, [
     ...(program.eventRules ?? []),
     ...(row.state.taken?.rules ?? []),
   ]);
   if (reason !== undefined || program.isFunction !== true) return reason;
+  // Sweeps reach only live runs, so a function may have been deployed with other rules since this run ended.
   const name = { namespaceId: row.namespace_id, workflow: row.workflow };
   const { changed } = await takeRules(tx, dependencies, name, [{ runId: row.id, afterNumber: 0 }]);
   const taken = changed[0]?.state.taken;
   if (taken === undefined) return undefined;
-  // The caller's decision writes the state that it has read.
+  // The caller goes on to write the state that it has read before. Without this line, that would overwrite the rules just taken.
   row.state.taken = taken;
   return resumeUnder(tx, dependencies, row, taken.rules);
 }
@@ -61,7 +69,7 @@ async function resumeUnder(
   return undefined;
 }
 
-/** The same for a caller. @throws AppError change_refused */
+/** Like {@link resumeEvents}, but refuses the caller's command if the run has missed a cancel. @throws AppError change_refused */
 export async function resumeEventsOrRefuse(
   tx: Transaction,
   dependencies: RunDependencies,

@@ -1,4 +1,7 @@
-/** Keeps the keys by which app events find runs. Whatever creates or revives a run, or changes its input, calls one of these. */
+/**
+ * Maintains the subscriptions by which app events find runs. Code that creates or revives a run, or changes its input, must call one of
+ * these functions in the same transaction. Otherwise a cancel would miss the run, or reach it under the key of its earlier input.
+ */
 import type { Transaction } from "../../../db/transaction.ts";
 import { ruleId, keysOfRun, rulesOfRun } from "../../definitions/domain/event-rules.ts";
 import { nameLock, passedEventsQueue } from "../store/missed-event.ts";
@@ -11,7 +14,7 @@ import type {
 } from "../../runs/transactions/run-dependencies.ts";
 import type { RunState } from "../../runs/domain/run-state.ts";
 
-/** Sends no statement for runs without rules. @param runs that this transaction has written */
+/** Subscribes runs to the events of their rules. Runs without rules cost no statement. @param runs that this transaction has written */
 export async function subscribeRuns(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -30,19 +33,21 @@ export async function subscribeRuns(
       dependencies,
       own.map(({ id }) => id),
     );
+  // These starts came through an outbox, where an event that was written later may have been relayed first. That event found no run, so
+  // it is delivered here.
   const overtaken = own.flatMap((run) =>
     "input" in run && run.eventsAfterMs !== undefined ? run : [],
   );
   for (const [namespaceId, some] of Map.groupBy(overtaken, (run) => run.namespaceId)) {
     const rules = some.flatMap(({ programId }) => programOf(programs, programId).eventRules ?? []);
-    // An emit shares this lock, so it either commits before the search, or finds the run itself.
+    // An emit takes this lock in shared mode. So it either commits before the search below, or finds the new run itself.
     await nameLock(tx, namespaceId, [...new Set(rules.map(({ event }) => event))]);
     for (const { id, eventsAfterMs = Infinity } of some)
       if (await passedEventsQueue(tx, id, eventsAfterMs)) tx.onCommit(dependencies.wakeDeliveries);
   }
 }
 
-/** Replaces the keys of locked runs, whatever their programs are and were. */
+/** Computes the subscriptions of locked runs again from their stored program and input. A run that has lost its rules loses them all. */
 export async function resubscribeRuns(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -63,7 +68,10 @@ export async function resubscribeRuns(
   await store.runSubscriptionReplace(tx.unawaited(), ids, rows);
 }
 
-/** Runs that have not succeeded keep their keys for a retry. */
+/**
+ * Ends the subscriptions of runs that have ended. A run that has not succeeded keeps its rows, marked as ended: a retry needs the keys to
+ * find the events that the run has missed.
+ */
 export async function unsubscribeRuns(
   tx: Transaction,
   ended: readonly DecidedRun[],

@@ -1,6 +1,9 @@
 /**
- * Gives the live runs of a function the `cancelOn` and `signalOn` of the code that continues them, in batches and without waking them.
- * An event leaves a delivery with its key for each rule in use, so a run finds those that came before its batch.
+ * Gives the live runs of a function the event rules of newly deployed code. That code continues the runs, so it may wait for a signal
+ * that only its own `signalOn` sends. With their old rules, the runs would wait for ever.
+ *
+ * `publishRules` records the rules and queues a sweep. `spreadRules` then changes the runs in batches, without waking them. An event
+ * between the two is not lost: it stores a delivery with its key for each rule in use, and the run's batch finds that.
  */
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Database, Db } from "../../../db/db.ts";
@@ -33,19 +36,27 @@ import {
 } from "../../../engine/deployments/domain/templates.ts";
 import { ignoring } from "../../../base/errors.ts";
 
-/** The emits of their events wait for a batch. */
+/** Keeps a batch short, because emits of the function's events wait until it commits. */
 const BATCH_RUNS_MAX = 200;
 
-/** Safe to repeat. @param afterNumber the last event before this version was saved @returns whether runs have to take them */
+/**
+ * Records the rules and input templates of a function's current code, and queues a sweep if the rules have changed. Safe to repeat.
+ *
+ * @param afterNumber the last event before this version was saved
+ * @returns whether live runs have to take the rules
+ */
 export async function publishRules(
   db: Db,
   name: store.FunctionName,
   { version, definition }: WorkflowRow,
   { afterNumber, templates }: { readonly afterNumber: number; readonly templates: Templates },
 ): Promise<boolean> {
+  // No version of the function has ever had a rule, so no run has any to gain or lose.
   if ((await store.ruleEvents(db, name)).length === 0) return false;
   const before = await store.codeRulesFind(db, name);
   const displaced = await store.displacedRules(db, name);
+  // An unchanged rule keeps the event from which it counts. A displaced rule that comes back counts from its displacement, so that runs
+  // still get the events of that gap.
   const rules = rulesOf(definition).map(
     (rule) =>
       before?.rules.find((one) => idOf(name, one.rule) === idOf(name, rule)) ?? {
@@ -53,7 +64,7 @@ export async function publishRules(
         afterNumber: displaced.get(idOf(name, rule)) ?? afterNumber,
       },
   );
-  // A version between the two can have had any rules.
+  // If versions were saved between the last published one and this one, runs may have started with any rules. So that is a change too.
   const isChange =
     before === undefined ||
     version > before.version + 1 ||
@@ -66,7 +77,7 @@ export async function publishRules(
   return isChange;
 }
 
-/** One list for each definition that workers with these labels have. */
+/** The rules that workers with these labels declare for a function: one list for each definition that they have. */
 export async function rulesOfWorkers(
   db: Db,
   { namespaceId, workflow }: store.FunctionName,
@@ -83,14 +94,15 @@ export async function rulesOfWorkers(
   });
 }
 
-/** One batch. @returns false if nothing was left */
+/** Gives one batch of queued runs the current rules, and queues the events that they have missed. @returns false if no run was queued */
 export function spreadRules(
   db: Database,
   dependencies: RunDependencies,
   name: store.FunctionName,
 ): Promise<boolean> {
   return db.transaction(async (tx) => {
-    // An emit shares this lock, so it either commits before the search, or finds the new keys. It too locks runs afterwards.
+    // An emit takes this lock in shared mode, so it either commits before the search for missed events, or finds the new keys. The names
+    // are locked before the runs, as in an emit, so that the two cannot deadlock.
     await nameLock(tx, name.namespaceId, await store.ruleEvents(tx, name));
     const changes = await store.ruleChangeTake(tx, name, BATCH_RUNS_MAX);
     if (changes === undefined) return false;
@@ -107,6 +119,7 @@ interface Taken {
   readonly missed: ReadonlyMap<string, readonly string[]>;
 }
 
+/** Locks runs, and gives each the rules of the code that continues it: the code version of its pin, or else the current code. */
 export async function takeRules(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -130,6 +143,7 @@ export async function takeRules(
         keys.push({
           ...one,
           runId,
+          // For a run that was moved to another pin, the new rules count only from the move.
           afterNumber: Math.max(one.afterNumber, movedAfter.get(runId) ?? 0),
         });
     }
@@ -148,11 +162,11 @@ export async function takeRules(
   return { changed, missed: new Map(missed) };
 }
 
-/** @returns undefined if the run keeps what it has */
+/** The rules and keys that one run gets from this code. @returns undefined if the run keeps what it has */
 async function rulesFor(tx: Db, dependencies: RunDependencies, row: RunRow, code: store.CodeRules) {
   const name = { namespaceId: row.namespace_id, workflow: row.workflow };
   const program = await dependencies.programs.get(tx, row.program_id);
-  // A later version is an operator's.
+  // A run on a later version than the code's has a definition that an operator has saved. The code's rules must not replace that one's.
   if (program.isFunction !== true || (row.workflow_version ?? Infinity) > code.version)
     return undefined;
   const hadIds = rulesOfRun(row.state, program).map((rule) => idOf(name, rule));
@@ -163,6 +177,8 @@ async function rulesFor(tx: Db, dependencies: RunDependencies, row: RunRow, code
     return undefined;
   const stored = await runInput(tx, row);
   const had = keysOfRun(row.state, program, stored);
+  // If a template made the run's input from an event or a tick, the new code may have another template, and its `runKey` refers to the
+  // fields of that one. So the input is made again with the new template, only to compute the keys.
   const mapping = currentMapping(row.state.mapping, stored);
   const fit = mapping && fitOf(mapping, code.templates[mapping.kind] ?? []);
   const text =
@@ -172,7 +188,8 @@ async function rulesFor(tx: Db, dependencies: RunDependencies, row: RunRow, code
           .catch(ignoring("invalid_argument"))
           .catch(ignoring("payload_too_large"))
       : stored;
-  // In the input of another template, the same field can name another order.
+  // If the new code has no matching template, or it cannot be filled in, no key is computed from the stored input. There the same field
+  // could name another order, and an event would cancel the wrong run. `usableRule` then keeps the run's earlier rule.
   const input = fit === "lacking" ? null : readJson(text ?? "null");
   const keys = code.rules.map(({ rule: wanted, afterNumber }) => {
     const { rule, key } = had[hadIds.indexOf(idOf(name, wanted))] ?? usableRule(wanted, had, input);
@@ -183,7 +200,10 @@ async function rulesFor(tx: Db, dependencies: RunDependencies, row: RunRow, code
   return { keys, taken: { rules: keys.map(({ rule }) => rule), mapped } };
 }
 
-/** @returns undefined unless the workers of that code version agree */
+/**
+ * The rules of the code version to which runs are pinned, as its workers declare them. @returns undefined if there are no such workers,
+ * or they disagree
+ */
 async function pinnedRules(
   tx: Db,
   name: store.FunctionName,
