@@ -1,6 +1,9 @@
 /**
- * Works off items when they are due, in batches. An item that fails alone is set aside: it stays as it is, batches leave it out,
- * and it is retried alone with exponential backoff. Each server finds such items by itself.
+ * Processes the due items of a loop in batches, such as delayed jobs, ticks or timers.
+ *
+ * One item that always fails would roll back every batch, and so stop the loop for all users. So a failed batch is halved until the bad
+ * item is found. The loop's `fail` ends that item if it can. Otherwise the item is quarantined: its row stays as it is, batches leave it
+ * out, and it is retried alone with exponential backoff. The list of such items is in memory, so each server finds them by itself.
  */
 import { ELSEWHERE_MS } from "../../../base/due-service.ts";
 import { AppError } from "../../../base/errors.ts";
@@ -15,12 +18,12 @@ import type { Effects } from "../../jobs/transactions/effects.ts";
 
 /** A pass ends after this time even if more is due, so that it is counted and the server can stop. */
 const PASS_MS = 1_000;
-/** The share of a pass for retries of items that were set aside. */
+/** The time that a pass spends on retries of quarantined items, so that they cannot starve the others. */
 const RETRIES_MS = 200;
-/** An item whose try took long waits this many times as long. */
+/** A quarantined item waits at least this many times as long as its failed try took, so that a slow item cannot occupy the loop. */
 const REST_TIMES = 20;
-/** Items that a loop leaves out. Beyond this number the cause is not in the items, and the pass fails. */
-const SET_ASIDE_MAX = 10_000;
+/** The most items that a loop quarantines. With more, the cause is probably not in the items, and the pass fails. */
+const QUARANTINED_MAX = 10_000;
 /** After this many batches in a row that met an outage while the database answered, an item may be the cause. */
 const OUTAGES_MAX = 3;
 
@@ -32,7 +35,7 @@ export interface LoopDependencies {
 }
 
 export interface Batch {
-  /** Of the items. */
+  /** How many items were processed. */
   readonly count: number;
   readonly effects: Effects;
   /** Milliseconds until more is due, if the batch found out. */
@@ -40,7 +43,7 @@ export interface Batch {
 }
 
 export interface DueWork {
-  /** As in the metrics. */
+  /** The name of the loop, as in its metrics. */
   readonly loop: string;
   /** What an item is, such as `run`. */
   readonly noun: string;
@@ -56,7 +59,7 @@ export interface DueWork {
 export class DueBatches {
   readonly #dependencies: LoopDependencies;
   readonly #work: DueWork;
-  readonly #aside = new Map<string, { readonly item: DueItem; readonly retryAtMs: number }>();
+  readonly #quarantined = new Map<string, { readonly item: DueItem; readonly retryAtMs: number }>();
   #outageCount = 0;
 
   constructor(dependencies: LoopDependencies, work: DueWork) {
@@ -64,9 +67,9 @@ export class DueBatches {
     this.#work = work;
   }
 
-  /** All items but those that are set aside. */
+  /** Selects all items except the quarantined ones. */
   get others(): Among {
-    return { ids: [...this.#aside.keys()], isOnly: false };
+    return { ids: [...this.#quarantined.keys()], isOnly: false };
   }
 
   /** One pass. @returns milliseconds until the next one */
@@ -76,12 +79,13 @@ export class DueBatches {
     do {
       const dueInMs = await this.dueInMs();
       if (dueInMs > 0) return dueInMs;
+      // Items are due, but another server has locked them. Without a wait, this loop would spin until that server commits.
       if ((await this.takeBatch()).count === 0) return ELSEWHERE_MS;
     } while (performance.now() < endMs);
     return 0;
   };
 
-  /** @returns at most SLOW_POLL_MS: another server may write something earlier */
+  /** The time until the next item is due. It is at most SLOW_POLL_MS, because another server may insert an item that is due earlier. */
   async dueInMs(): Promise<number> {
     const [first] = await this.#work.next(1, this.others);
     const dueInMs = Math.min(SLOW_POLL_MS, Math.ceil(first?.due_in_ms ?? Infinity));
@@ -92,6 +96,8 @@ export class DueBatches {
   /** Processes one batch. @throws only for an outage */
   async takeBatch(): Promise<Omit<Batch, "effects">> {
     const { batchMax, next } = this.#work;
+    // An outage says nothing about the items, so it only fails the pass. But an item can cause errors that look like an outage. If they
+    // repeat while the search for due items works, the batch is halved all the same.
     const isTransient = this.#outageCount < OUTAGES_MAX ? isOutage : () => false;
     try {
       const batch = await this.#take(batchMax, this.others);
@@ -103,6 +109,7 @@ export class DueBatches {
         throw error;
       }
     }
+    // The batch has failed, and does not say on which item. So the due items are listed, and tried in halves.
     this.#outageCount = 0;
     const due = (await next(batchMax, this.others)).filter((item) => item.due_in_ms <= 0);
     const items = [...new Map(due.map((item) => [item.id, item])).values()];
@@ -113,7 +120,7 @@ export class DueBatches {
         startMs = performance.now();
         return this.#take(some.length, only(some.map(({ id }) => id)));
       },
-      (item, error) => this.#failOrSetAside(item, error, startMs),
+      (item, error) => this.#failOrQuarantine(item, error, startMs),
       isTransient,
     );
     return { count: items.length };
@@ -122,18 +129,19 @@ export class DueBatches {
   /** Tries the items again whose wait is over. One that is gone or no longer due counts as done. */
   async retry(): Promise<void> {
     const endMs = performance.now() + RETRIES_MS;
-    for (const { item, retryAtMs } of this.#aside.values()) {
+    for (const { item, retryAtMs } of this.#quarantined.values()) {
       const startMs = performance.now();
       if (startMs > endMs) return;
       if (retryAtMs > startMs) continue;
       try {
         await this.#take(1, only([item.id]));
       } catch (error) {
-        await this.#failOrSetAside(item, error, startMs);
+        // The item stays quarantined, with a longer wait.
+        await this.#failOrQuarantine(item, error, startMs);
         continue;
       }
       await quarantineClear(this.#dependencies.db, this.#work.loop, this.#nameOf(item));
-      this.#aside.delete(item.id);
+      this.#quarantined.delete(item.id);
     }
   }
 
@@ -143,26 +151,28 @@ export class DueBatches {
     return batch;
   }
 
-  async #failOrSetAside(item: DueItem, error: unknown, startMs: number): Promise<void> {
+  /** Handles an item that has failed alone: ends it with the loop's `fail` if possible, and quarantines it otherwise. */
+  async #failOrQuarantine(item: DueItem, error: unknown, startMs: number): Promise<void> {
     const { db, announce, onError } = this.#dependencies;
     const { loop, fail } = this.#work;
     const tookMs = performance.now() - startMs;
-    // One that is set aside stays so: `fail` would succeed only when the cause has just been removed.
-    const mustRetry = isDatabaseTrouble(error) || this.#aside.has(item.id);
+    // No item is ended because of a timeout or an internal error of the database: a later try may succeed. Nor is an item that is
+    // quarantined already. For such an item, `fail` would succeed only if the cause had just been removed, when a retry would succeed too.
+    const mustRetry = isDatabaseTrouble(error) || this.#quarantined.has(item.id);
     const effects = mustRetry ? undefined : await fail?.(item.id, error).catch(() => undefined);
     const isRetried = effects === undefined;
     if (!isRetried) {
       announce(effects);
-      // An ordinary refusal, such as by a limit.
+      // An ordinary refusal, such as by a limit, shows on the ended item, and needs no record for operators.
       if (error instanceof AppError) return;
-    } else if (!this.#aside.has(item.id) && this.#aside.size >= SET_ASIDE_MAX) throw error;
+    } else if (!this.#quarantined.has(item.id) && this.#quarantined.size >= QUARANTINED_MAX) throw error;
     const name = this.#nameOf(item);
     const namespaceId = item.namespace_id ?? undefined;
     const waitMs = await quarantineNote(db, { loop, item: name, namespaceId, error, isRetried });
-    if (!this.#aside.has(item.id))
+    if (!this.#quarantined.has(item.id))
       onError(new Error(`${loop} set ${name} aside`, { cause: error }));
     const retryAtMs = performance.now() + Math.max(waitMs, tookMs * REST_TIMES);
-    if (isRetried) this.#aside.set(item.id, { item, retryAtMs });
+    if (isRetried) this.#quarantined.set(item.id, { item, retryAtMs });
   }
 
   #nameOf({ id, name }: DueItem): string {

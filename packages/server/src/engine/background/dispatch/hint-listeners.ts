@@ -1,6 +1,8 @@
-/** Hints that something may have changed, and who waits for them. */
+/** Lets a call wait for a hint that something may have changed. A hint carries no data: the woken call reads the state again. */
 
-/** Something to wait for that may have happened already. */
+/**
+ * A wake-up that is remembered. If it comes between a caller's read and its `wait`, the wait returns at once, so the change is not missed.
+ */
 export class Hint {
   #isWoken = false;
   #resolve: (() => void) | undefined;

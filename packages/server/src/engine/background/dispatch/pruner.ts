@@ -32,7 +32,7 @@ export function dropPartitions(
   );
 }
 
-/** For rows without a partition of their own: they are few, and deleted in small steps. */
+/** Repeats a bounded deletion until nothing is left. It is for small tables without partitions. */
 export async function untilDone(prune: (limit: number) => Promise<number>): Promise<void> {
   while ((await prune(SWEEP_BATCH_MAX)) === SWEEP_BATCH_MAX);
 }

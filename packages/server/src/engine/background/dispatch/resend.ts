@@ -1,4 +1,7 @@
-/** Sends undelivered items again. One server at a time has an item, which stays stored until it was sent. */
+/**
+ * Resends the undelivered items that an operator has asked for. A lease gives each item to one server at a time. The item is deleted only
+ * after it was sent, so a crash can repeat it, but cannot lose it.
+ */
 import { HEAP_BYTES } from "@baton/sdk/internal";
 
 import type { Database } from "../../../db/db.ts";
@@ -11,10 +14,13 @@ import {
   type Resend,
 } from "../store/undelivered.ts";
 
-/** No item starts later in a pass, so that the loop's new items do not wait for long. */
+/** A pass starts no resend after this time, so that the loop's new items do not wait for long. */
 const PASS_MS = 1_000;
 const LEASE_MARGIN_MS = 60_000;
-/** A server with a larger heap may have kept an item. Reading it would end this one after each lease. */
+/**
+ * The largest item that this server reads. A server with a larger heap may have stored a larger one, and reading that would crash this
+ * server each time that the item's lease expires.
+ */
 const BYTES_MAX = Math.floor(HEAP_BYTES / 5);
 const TOO_LARGE = "It is too large for this server. Raise --max-old-space-size, and resend it.";
 
@@ -43,6 +49,7 @@ export async function resendOnce<Content>(
       () => withPatientRetry(db, () => undeliveredDelete(db, item.id)),
       (error: unknown) =>
         withPatientRetry(db, () =>
+          // A send that a shutdown has interrupted has not failed. Another server continues it, without a new request.
           stopping?.aborted === true
             ? undeliveredRelease(db, item.id)
             : undeliveredFail(db, item.id, error),

@@ -2,11 +2,11 @@ import type { Database } from "../../../db/db.ts";
 import { isOutage, isUnavailable } from "../../../db/errors.ts";
 import { quarantineClear, quarantineNote } from "../store/quarantine.ts";
 
-/** Steps of a pass that do not depend on each other, by the names under which they are set aside. */
+/** The independent steps of a pass, by the names under which their failures are recorded. */
 export type Steps = Readonly<Record<string, () => Promise<unknown>>>;
 
 /**
- * Runs steps in turn. One that fails is recorded, and the others run all the same.
+ * Runs steps one at a time. A step that fails gets a quarantine record, and the others still run.
  *
  * @throws the first failure, after the last step; at once when the database is unavailable
  */

@@ -1,14 +1,14 @@
 /**
- * Answers that several callers share when they accept one that is a little old: however many people look at the same list,
- * the database reads it once.
+ * A short-lived cache for callers that accept a slightly old answer. However many dashboards show the same list, the database reads it
+ * once.
  */
 
 /** Answers kept at a time: 200 first pages of lists take about 10 MiB. */
 const KEPT_MAX = 200;
 
-/** What a caller says who accepts an answer that was read for someone else. */
+/** A caller's consent to get an answer that was read for another caller. */
 export interface SharedRead {
-  /** The question in the caller's words, where ages such as `24h` are still ages. */
+  /** The query as the caller wrote it. A relative time such as `24h` is not resolved, or no two queries would be equal. */
   readonly asked: string;
   readonly ageMsMax: number;
 }
@@ -23,7 +23,7 @@ export class SharedReads<Answer> {
   readonly #kept = new Map<string, Kept<Answer>>();
 
   /**
-   * @param effective all that decides the answer but is not in the caller's words: its namespace, and the filter after its restrictions
+   * @param effective the namespace, and the filter after the caller's restrictions. Without it, a caller could get rows that it may not see
    * @param shared absent: the answer is read for this caller alone
    */
   read(
@@ -38,6 +38,7 @@ export class SharedReads<Answer> {
       return kept.answer;
     }
     const next = { answer: read(), askedAtMs: performance.now() };
+    // Deleting first moves the key to the end of the map, whose first key is evicted.
     this.#kept.delete(key);
     this.#kept.set(key, next);
     const [oldest = key] = this.#kept.keys();

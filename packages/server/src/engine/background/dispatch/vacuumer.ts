@@ -1,31 +1,33 @@
 /**
- * Vacuums the table of live jobs, whose rows live for seconds. Autovacuum looks once a minute by default, and reads the whole
- * table again and again while a snapshot keeps it from removing anything. Here a pass that removed little is the last one until
- * that snapshot is gone. Why, and with which figures: ADR 10.
+ * Vacuums the table of live jobs, whose rows live for seconds. Its dead rows slow every lease, and autovacuum looks only once a minute by
+ * default.
+ *
+ * While a long snapshot is open, a vacuum can remove little, but still reads all indexes. So after a pass that removed little, no other
+ * follows until that snapshot has ended. ADR 10 has the measurements.
  */
 import type { Database } from "../../../db/db.ts";
 import { isLockTimeout } from "../../../db/errors.ts";
 import { jobVacuum, jobWaste, type JobWaste } from "../store/vacuum.ts";
 
-/** A pass that takes longer waits for something that does not come. */
+/** A pass that takes longer than this is assumed to hang, and is aborted. */
 const PASS_MS_MAX = 30 * 60_000;
 
 /** With fewer dead rows a pass is not worth while. */
 const DEAD_ROWS_MIN = 20_000;
 /**
- * After a pass so many times its duration pass until the next one: each reads the indexes as a whole, which are large behind a
- * long snapshot. After more, so much would be dead that the next pass takes longer again.
+ * After a pass, the vacuumer rests for this many times its duration, because each pass reads the whole indexes. With a longer rest, so many
+ * rows would be dead that the next pass takes longer.
  */
 const REST_TIMES = 5;
-/** The same after a pass that removed little, */
+/** The same factor after a pass that removed less than half of the dead rows. */
 const REST_TIMES_USELESS = 20;
-/** but no more than this. */
+/** The longest rest. */
 const REST_MS_MAX = 60_000;
-/** A table that is no larger is not worth a look at whether it could be smaller, */
+/** The table's file is truncated only if it has at least this size. */
 const SHRINK_BYTES_MIN = 64 * 2 ** 20;
-/** nor is any so soon after the last one. */
+/** The least time between two tries to truncate the file. */
 const SHRINK_REST_MS = 10 * 60_000;
-/** Younger snapshots are those of statements under way, which end soon. */
+/** In transactions. A younger snapshot belongs to a running statement and ends soon, so it is not remembered as an obstacle. */
 const SNAPSHOT_AGE_MIN = 100;
 
 export interface VacuumerOptions {
@@ -50,7 +52,7 @@ export class Vacuumer {
     this.#options = options;
   }
 
-  /** One look, and a pass where it is worth while. @returns whether there was one */
+  /** Checks the table, and vacuums it if that is worthwhile. @returns whether it did */
   async passOnce(): Promise<boolean> {
     const { db, signal, now } = this.#options;
     const [waste] = await jobWaste(db);
@@ -62,7 +64,7 @@ export class Vacuumer {
     try {
       await this.#vacuum(shrinks);
     } catch (error) {
-      // The server stops, or another one is at it.
+      // This server is stopping, or another vacuum is running. Neither is a failure.
       if (signal.aborted || isLockTimeout(error)) return false;
       this.#rest(REST_MS_MAX);
       throw error;
@@ -80,7 +82,7 @@ export class Vacuumer {
   async #vacuum(shrinks: boolean): Promise<void> {
     const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(PASS_MS_MAX)]);
     const client = await this.#options.db.connect("baton-vacuum");
-    client.on("notice", ({ message = "" }) => this.#tell(message));
+    client.on("notice", ({ message = "" }) => this.#report(message));
     const end = (): void => void client.end().catch(() => undefined);
     signal.addEventListener("abort", end, { once: true });
     try {
@@ -92,8 +94,8 @@ export class Vacuumer {
     }
   }
 
-  /** Once, though each pass may hear it again. */
-  #tell(message: string): void {
+  /** Reports a notice of PostgreSQL, unless it repeats the last one. */
+  #report(message: string): void {
     if (message === this.#notice) return;
     this.#notice = message;
     this.#options.onNotice(message);
@@ -104,7 +106,7 @@ export class Vacuumer {
     this.#restsUntilMs = this.#options.now() + restMs;
   }
 
-  /** Whether it is large, while few jobs change. */
+  /** Whether to truncate the file. That locks the table repeatedly, so it is tried only while few jobs change. */
   #isTooLarge({ dead_count, table_bytes }: JobWaste): boolean {
     const isQuiet = dead_count < DEAD_ROWS_MIN;
     return isQuiet && table_bytes >= SHRINK_BYTES_MIN && this.#options.now() >= this.#mayShrinkAtMs;
@@ -112,7 +114,7 @@ export class Vacuumer {
 
   #isWorthWhile({ dead_count, vacuumed_ago_ms, snapshot }: JobWaste): boolean {
     if (dead_count < DEAD_ROWS_MIN) return false;
-    // While it is held nothing more can be removed than by the last pass, however long that is.
+    // The snapshot that hindered the last pass is still open, so another pass could remove nothing more.
     if (this.#obstacle !== null && snapshot === this.#obstacle) return false;
     // Another server, or autovacuum, may have made a pass that removed little meanwhile.
     const isRested = vacuumed_ago_ms === null || vacuumed_ago_ms >= this.#restMs;

@@ -1,4 +1,7 @@
-/** Statements about items that background loops could not process. */
+/**
+ * Statements about quarantine records (`baton.set_aside`), which show operators the items that background loops could not process. A record
+ * does not keep an item out of batches: each server's loop does that in memory.
+ */
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import type { QuarantinedView } from "../../risks/domain/health-view.ts";
 import { cutText, storableText } from "../../../base/cut-text.ts";
@@ -7,12 +10,12 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { isAsked, namespaceName, type RiskRow } from "../../risks/store/risk.ts";
 
-/** For each loop. The record that changed longest ago makes room. */
+/** The most records of one loop. Beyond that, the record that changed longest ago is deleted. */
 const RECORDS_MAX = 1_000;
 const ITEM_CHARACTERS_MAX = 500;
 const REASON_CHARACTERS_MAX = 1_000;
 const CONTENT_CHARACTERS_MAX = 65_536;
-/** Of each loop and each content, so that a list fits into one message. */
+/** A list has at most this many records of each loop, and cuts their contents, so that it fits into one message. */
 const LISTED_MAX = 100;
 const LISTED_CHARACTERS_MAX = 1_000;
 /** The wait before the next try doubles, from one second up to this. */
@@ -72,7 +75,10 @@ export async function quarantinePrune(db: Db, daysKept: number): Promise<void> {
     delete from baton.set_aside where last_at < baton.clock() - ${daysKept}::integer * interval '1 day'`);
 }
 
-/** An item whose retry is overdue for this long has gone through on another server, or is gone. Retention tries every 10 minutes. */
+/**
+ * Whether a loop still retries an item. If a retry is overdue by 15 minutes, the item has succeeded on another server, or is gone. The
+ * margin exceeds the 10 minutes between the passes of retention.
+ */
 const isOpen = sql`retry_at > baton.clock() - interval '15 minutes'`;
 
 /** Whether a loop is failing on an item. @param item such as `job 0194…` */

@@ -1,4 +1,10 @@
-/** Statements about the notifications, events and broker messages that loops gave up. */
+/**
+ * Statements about undelivered items: the notifications, events and broker messages that a loop gave up. The loop moves on, and the row
+ * keeps what an operator's resend needs.
+ *
+ * `resend_at` is the item's state. Null: no resend is requested. In the past: any server may resend it. In the future: a server has leased
+ * it.
+ */
 import { hash } from "node:crypto";
 
 import { cutText, storableText } from "../../../base/cut-text.ts";
@@ -16,10 +22,10 @@ import {
   type RiskRow,
 } from "../../risks/store/risk.ts";
 
-/** For each loop in each namespace. The oldest items make room. */
+/** The bounds for each loop in each namespace. Beyond them, the oldest items are deleted, and an incident reports that. */
 const ITEMS_MAX = 10_000;
 const BYTES_MAX = 64 * 1024 * 1024;
-/** Of each listed text, so that a page fits into one message. */
+/** The longest text in a list, so that a page fits into one message. */
 const TEXT_CHARACTERS_MAX = 500;
 
 export interface Undelivered<Content = unknown> {
@@ -40,7 +46,7 @@ export interface Undelivered<Content = unknown> {
   readonly isResending?: true;
 }
 
-/** Keeps an item. Safe to repeat. */
+/** Stores an item. Safe to repeat, because the hash of its content is its key. */
 export async function undeliveredKeep<Content>(db: Db, kept: Undelivered<Content>): Promise<void> {
   const { loop, item, of, error, preview } = kept;
   const content = JSON.stringify(kept.content);
@@ -77,7 +83,10 @@ export interface UnreadEvent {
   readonly row: Omit<AnyEventRow, "at"> & { readonly at: string };
 }
 
-/** Shows neither the row nor its error, because both can have data of several namespaces. */
+/**
+ * Describes an unreadable row of events as an item. It shows neither the row nor its error, because both can have data of several
+ * namespaces.
+ */
 export function unreadEvent(
   row: AnyEventRow,
 ): Pick<Undelivered<UnreadEvent>, "of" | "error" | "content"> {
@@ -108,7 +117,7 @@ export function undeliveredList(
   return queryViews(db, statement);
 }
 
-/** Hands items to their loops. @returns the ids of those that were not handed over before */
+/** Requests the resend of items. @returns the ids of those that exist and were not requested already */
 export async function undeliveredRequest(
   db: Db,
   namespaceId: number,
@@ -168,7 +177,10 @@ export async function undeliveredDelete(db: Db, id: string): Promise<boolean> {
   return rows.length > 0;
 }
 
-/** Keeps an item whose resend has failed, under a new id. One without a preview keeps its reason, see {@link unreadEvent}. */
+/**
+ * Keeps an item whose resend has failed. It gets a new id, so that a repeat of the old request does not send it again. An item without a
+ * preview keeps its reason, because the new error could show data of other namespaces: see {@link unreadEvent}.
+ */
 export async function undeliveredFail(db: Db, id: string, error: unknown): Promise<void> {
   await db.query(sql`
     update baton.undelivered
@@ -187,7 +199,7 @@ function shown(text: string): string {
   return storableText(cutText(text, TEXT_CHARACTERS_MAX));
 }
 
-/** Those of the last day, and those that are being resent. */
+/** Lists the items of the last day, and those that are being resent. */
 export function undeliveredRecent(
   db: Db,
   query: RiskQuery,

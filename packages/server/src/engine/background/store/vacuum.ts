@@ -10,8 +10,8 @@ export interface JobWaste {
   /** Since anybody's latest vacuum ended, in milliseconds; null when there was none. */
   readonly vacuumed_ago_ms: number | null;
   /**
-   * The oldest snapshot that is held in this database, as far as one may see: the first transaction that it does not see
-   * the end of. What ended later vacuum can not remove. Null when none is held.
+   * The `xmin` of the oldest open snapshot in this database, among the sessions that this role may see. Vacuum cannot remove rows that died
+   * after it. Null when no snapshot is open.
    */
   readonly snapshot: string | null;
   /** Transactions that began since it was taken; 0 without one. */
@@ -46,8 +46,8 @@ export function jobWaste(db: Db): Promise<readonly JobWaste[]> {
 }
 
 /**
- * Makes room where dead rows were. The table's file keeps its size unless it is asked to end where its last row stands: for
- * that PostgreSQL locks everybody out again and again, for some milliseconds each, and no other vacuum can run meanwhile.
+ * Frees the space of dead rows. The table's file keeps its size unless `shrinks` is set. To truncate the file,
+ * PostgreSQL locks the table repeatedly, for some milliseconds each, and no other vacuum can run meanwhile.
  * Waits for another vacuum for five seconds; an autovacuum gives way after one.
  *
  * @param client a connection of its own: its settings change, and a large table takes longer than any other statement may
@@ -56,8 +56,9 @@ export function jobWaste(db: Db): Promise<readonly JobWaste[]> {
  */
 export async function jobVacuum(client: Pick<pg.Client, "query">, shrinks: boolean): Promise<void> {
   await client.query("set lock_timeout = '5s'; set statement_timeout = 0");
-  // Autovacuum is never parallel either: two more processes, which need a /dev/shm.
-  // With few dead rows PostgreSQL skips the indexes by default. Their pointers then stay, and the file cannot end before them.
+  // `parallel 0`: a parallel vacuum starts two more processes, which need a /dev/shm. Autovacuum is never parallel either.
+  // `index_cleanup on`: with few dead rows PostgreSQL skips the indexes by default. Their pointers then stay, and the file cannot be
+  // truncated before them.
   await client.query(
     shrinks
       ? "vacuum (parallel 0, index_cleanup on) baton.job, baton.lease_batch"

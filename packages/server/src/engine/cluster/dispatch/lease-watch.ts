@@ -1,13 +1,13 @@
 /**
- * Measures how long leases have not been renewed.
+ * Measures for the reaper how long the leases of servers and workers have gone without renewal.
  *
- * The database's clock can be set forward by hours from one statement to the next: by it, every lease would be over at once.
- * So the duration is measured by this process's own clock (workers/domain/steady-clock.ts), between two looks that found the same version of a row.
- * A server that acts on it names that version in the statement, which changes nothing when the lease was renewed meanwhile, even
- * if this process was halted in between.
+ * The database's clock can jump forward by hours between two statements. By that clock every lease would expire at once, and healthy jobs
+ * would run twice. So the duration is measured by this process's own clock (workers/domain/steady-clock.ts), between two reads that found
+ * the same version of a row. The statement that ends a lease names that version. It changes nothing if the lease was renewed meanwhile,
+ * even if this process was frozen in between.
  *
- * What happened before the first look, such as the crash of the only server, is known from the database's clock alone. That
- * counts for half of a lease at most: the other half is always measured here, time enough to renew for everything that lives.
+ * The time before the first read, such as after the crash of the only server, is known only from the database's clock. It counts for at
+ * most half of a lease. The other half is always measured here, which gives every live server and worker time to renew. See ADR 9.
  */
 import type { RunningLease } from "../../outcomes/store/overdue.ts";
 
@@ -18,7 +18,7 @@ export interface WatchedLease extends RunningLease {
 
 export class LeaseWatch {
   readonly #now: () => number;
-  /** When each lease was last renewed, by the monotonic clock. The key names the version of its row, too. */
+  /** When each lease was last renewed, by the monotonic clock. The key includes the row's version, so a renewal starts a new entry. */
   #renewedAtMs: ReadonlyMap<string, number> = new Map();
 
   constructor(now: () => number) {
@@ -37,7 +37,7 @@ export class LeaseWatch {
       const key = `${lease.kind} ${lease.id} ${lease.version}`;
       const atMs = before.get(key) ?? answeredAtMs - unseenMs(lease);
       renewedAtMs.set(key, atMs);
-      // From an answer to a later question: a slow database makes a lease longer, never shorter.
+      // The silence counts from the end of the first read to the start of this one. So a slow database makes a lease longer, never shorter.
       return { ...lease, silentMs: Math.max(0, askedAtMs - atMs) };
     });
   }

@@ -11,7 +11,7 @@ import type { ServerLease } from "./server-lease.ts";
 export const LOOP_REPORT_MS = 10_000;
 
 export interface LoopReportsOptions {
-  /** Not the engine's pool: a loop that hangs may have used that up. */
+  /** The pool for reads. A loop that hangs may have used up the engine's pool, and must still be reported. */
   readonly reads: Database;
   readonly name: string;
   readonly lease: ServerLease;
@@ -29,9 +29,9 @@ export class LoopReports {
 
   async reportOnce(): Promise<void> {
     const { reads, lease, loops, logger } = this.#options;
-    const figures = loops.figures();
-    await loopReportPut(reads, lease.id, figures);
-    const stalled = figures.filter(({ lagMs }) => lagMs > STALLED_MS);
+    const metrics = loops.figures();
+    await loopReportPut(reads, lease.id, metrics);
+    const stalled = metrics.filter(({ lagMs }) => lagMs > STALLED_MS);
     for (const { name: loop, lagMs } of stalled) {
       if (!this.#stalled.has(loop)) logger.error({ loop, lagMs }, "a background loop is stalled");
     }
@@ -46,7 +46,8 @@ export class LoopReports {
     const own = { server, age_ms: 0, loops: loops.figures() };
     return [own, ...(await loopReportList(reads, lease.id))].flatMap((report) =>
       report.loops.map(({ seconds, error, ...loop }) => {
-        // Nothing is known of a server that has stopped reporting.
+        // If a server has missed two reports, its loops may hang too. The further age of its report counts as lag, so that they show as
+        // stalled.
         const lagMs = loop.lagMs + Math.max(0, Math.round(report.age_ms) - 2 * LOOP_REPORT_MS);
         const durationMs = Math.round((seconds * 1e6) / Math.max(1, loop.passCount)) / 1e3;
         return {

@@ -1,6 +1,7 @@
 /**
- * Wake-ups between servers. Each server gathers what others should know and sends it in one debounced NOTIFY: one for each
- * row or transaction would serialise commits. A lost wake-up costs latency, never a job: slow polls stand behind it.
+ * Wake-ups between servers, such as "this lane has ready jobs". Each server collects its wake-ups, and sends them with a debounced NOTIFY.
+ * A NOTIFY for each row or transaction would serialise PostgreSQL's commits. A lost wake-up costs latency, never a job, because slow polls
+ * find the same changes.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "pg";
@@ -10,7 +11,7 @@ import { NOTIFY_DEBOUNCE_MS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { listen, notify } from "../../jobs/store/event.ts";
 
-/** What one server tells the others. */
+/** The payload of one NOTIFY. */
 const WakeUp = z.object({
   server: z.number(),
   /** Lanes that have ready jobs. */
@@ -19,7 +20,7 @@ const WakeUp = z.object({
   stops: z.array(z.tuple([z.string(), z.number(), z.number(), z.string()])).optional(),
   /** See `Effects`. */
   hints: z.array(z.string()).optional(),
-  /** From the outbox itself: namespaces that have new entries. */
+  /** The namespaces that have new outbox entries. The outbox sends this itself. */
   outbox: z.array(z.string()).optional(),
   /** A limit of jobs was defined or deleted. */
   isLimitChanged: z.boolean().optional(),
@@ -39,7 +40,7 @@ const CHECK_MS = 5_000;
 export interface NotifierOptions {
   readonly db: Database;
   readonly serverId: () => number;
-  /** Whether another server lives: alone, nothing is sent. */
+  /** Whether another server is running. A lone server sends nothing. */
   readonly hasOthers: () => boolean;
   readonly onError: (error: unknown) => void;
 }
@@ -51,7 +52,7 @@ export class Notifier {
   #tasks = new Map<string, [number, string]>();
   #hints = new Set<string>();
   #isLimitChanged = false;
-  #isHoldChanged = false;
+  #isPauseChanged = false;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(options: NotifierOptions) {
@@ -78,7 +79,7 @@ export class Notifier {
 
   holdChanged(): void {
     if (!this.#options.hasOthers()) return;
-    this.#isHoldChanged = true;
+    this.#isPauseChanged = true;
     this.#schedule();
   }
 
@@ -113,14 +114,14 @@ export class Notifier {
       ...chunks([...this.#tasks.values()], TASKS_PER_MESSAGE).map((tasks) => ({ server, tasks })),
       ...chunks([...this.#hints], HINTS_PER_MESSAGE).map((hints) => ({ server, hints })),
       ...(this.#isLimitChanged ? [{ server, isLimitChanged: true }] : []),
-      ...(this.#isHoldChanged ? [{ server, isHoldChanged: true }] : []),
+      ...(this.#isPauseChanged ? [{ server, isHoldChanged: true }] : []),
     ];
     this.#lanes = new Set();
     this.#stops = [];
     this.#hints = new Set();
     this.#tasks = new Map();
     this.#isLimitChanged = false;
-    this.#isHoldChanged = false;
+    this.#isPauseChanged = false;
     for (const wakeUp of wakeUps) await notify(this.#options.db, JSON.stringify(wakeUp));
   }
 }
@@ -178,7 +179,7 @@ async function listenUntilClosed(client: Client, options: ListenerOptions): Prom
   for (;;) {
     await sleep(CHECK_MS, undefined, { signal }).catch(() => undefined);
     if (signal.aborted) return;
-    // A dead connection looks like a quiet one.
+    // A dead connection looks like a quiet one. Repeating LISTEN fails on a dead one, and the caller then reconnects.
     await listen(client);
   }
 }
@@ -187,7 +188,7 @@ function parseWakeUp(payload: string): WakeUp | undefined {
   try {
     return WakeUp.parse(JSON.parse(payload));
   } catch {
-    // Anybody with access to the database can notify; what is not ours is not for us.
+    // Anyone with access to the database can send a NOTIFY. A payload that is not a wake-up is ignored.
     return undefined;
   }
 }

@@ -1,4 +1,10 @@
-/** Takes back what lost workers held. Safe on every server at the same time. */
+/**
+ * The reaper ends expired leases. It declares silent servers dead, which detaches their workers, and it reclaims the jobs of workers that
+ * have been detached for longer than their lease.
+ *
+ * Every server runs it. That is safe because each write names the version of the row that was measured (lease-watch.ts), and changes
+ * nothing after a renewal.
+ */
 import { LEASE_MS_MIN, REAP_INTERVAL_MS } from "../../../base/limits.ts";
 import { only } from "../../../db/among.ts";
 import { runApart } from "../../background/dispatch/run-apart.ts";
@@ -11,7 +17,7 @@ import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
 import { reapGoneWorker, reapWorker } from "../../outcomes/transactions/sweep.ts";
 import { LeaseWatch, type WatchedLease } from "./lease-watch.ts";
 
-/** Pause after a look that found no lease that could run out. Detaching a worker ends it, with {@link Reaper.wake}. */
+/** The rest after a pass that found no lease that could expire. It is shorter than any lease. {@link Reaper.wake} ends it early. */
 const REST_MS = LEASE_MS_MIN - REAP_INTERVAL_MS;
 
 /** Lost workers handled by one pass. */
@@ -28,7 +34,7 @@ export interface ReapOptions {
   ) => void;
 }
 
-/** Takes back what lost workers held. */
+/** Declares silent servers dead, and reclaims the jobs of lost workers. */
 export class Reaper {
   readonly #options: () => ReapOptions;
   readonly #now: () => number;
@@ -57,8 +63,10 @@ export class Reaper {
     const options = this.#options();
     // Nearly always there is nothing to do, and this one statement is all that a pass costs.
     let leases = await this.#look(options);
+    // If a worker was detached during the read, the read may have missed it, and a rest would delay the recovery of its jobs.
     if (leases.length === 0 && wakeCount === this.#wakeCount)
       this.#restsUntilMs = startMs + REST_MS;
+    // The workers of a dead server were detached just now, and their leases may be over already, so the leases are read again.
     if (await buryServers(options.db, leases)) leases = await this.#look(options);
     return reapWorkers(options, leases);
   }
@@ -69,8 +77,9 @@ export class Reaper {
 }
 
 /**
- * Takes back what workers hold that were gone before: statements that were under way when they went leased it. Reads all
- * batches of leases, which is slow while a snapshot is held.
+ * Reclaims the jobs that are leased to workers which are already marked gone. A lease statement that was under way when the worker was
+ * marked can commit afterwards, and its jobs would stay `running` for ever. This reads all lease batches, which is slow during a long
+ * snapshot.
  */
 export async function reapGoneOnce(options: ReapOptions): Promise<void> {
   const { db, owners, announce } = options;
@@ -82,7 +91,7 @@ export async function reapGoneOnce(options: ReapOptions): Promise<void> {
   await runApart(db, "reap_gone_workers", Object.fromEntries(steps));
 }
 
-/** Declares servers dead. @returns whether there was one, so that its workers' leases run now */
+/** Declares the servers with expired leases dead. @returns whether there was one */
 async function buryServers(db: Database, leases: readonly WatchedLease[]): Promise<boolean> {
   let hasBuried = false;
   for (const { id, version, silentMs } of leases.filter(isOver("server"))) {

@@ -1,4 +1,8 @@
-/** This server's own lease: a row that it renews. A server that finds it not renewed declares the server dead. */
+/**
+ * This server's own lease: a row of `baton.server` that it renews, by default each second. If the renewals stop, another server declares
+ * this one dead, and detaches its workers. Each renewal also tells this server whether it is the leader, is drained, or has other servers
+ * beside it.
+ */
 import { SERVER_LEASE_MS_DEFAULT, SERVER_RENEWALS_PER_LEASE } from "../../../base/limits.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { isUnavailable } from "../../../db/errors.ts";
@@ -39,7 +43,7 @@ export class ServerLease implements LeaseTerms {
   #stored: StoredLeases;
   #addresses: ServerAddresses = { grpcAddress: undefined, httpAddress: undefined };
 
-  /** Books the start of this server. */
+  /** Registers this server in the cluster. If the database was restored, it first begins a new epoch, and calls `onRestored`. */
   static async take(
     db: Database,
     identity: ServerIdentity,
@@ -73,7 +77,7 @@ export class ServerLease implements LeaseTerms {
     this.steadyClock = new SteadyClock(now, this);
   }
 
-  /** Another one after each time it was lost. */
+  /** The id of this server's row. It changes each time that the server is declared dead and rejoins. */
   get id(): number {
     return this.#id;
   }
@@ -86,7 +90,10 @@ export class ServerLease implements LeaseTerms {
     return this.#stored.worker_lease_ms;
   }
 
-  /** At most the default: a new row has that, and older servers judge every server by it. */
+  /**
+   * How long this server relies on a renewal. It is at most the default lease, even if the cluster has set a longer one: a new row has the
+   * default, and servers of earlier releases judge every server by it.
+   */
   get trustedMs(): number {
     return Math.min(this.serverLeaseMs, SERVER_LEASE_MS_DEFAULT);
   }
@@ -99,7 +106,7 @@ export class ServerLease implements LeaseTerms {
     return this.#now() - this.#renewedAtMs;
   }
 
-  /** Whether the database has renewed it lately. */
+  /** Whether the last renewal is recent enough that no other server can have declared this one dead. */
   get isValid(): boolean {
     return this.renewedAgoMs < this.trustedMs;
   }
@@ -114,8 +121,8 @@ export class ServerLease implements LeaseTerms {
   }
 
   /**
-   * Whether this server does what one of them must, and answers for all. Never two at a time, and none for some seconds after
-   * the leader has died.
+   * Whether this server performs the cluster-wide duties. A leader that cannot renew its lease stops by itself, before another server can
+   * replace it. After a leader has died, there is none for some seconds.
    */
   get isLeader(): boolean {
     return typeof this.#renewal?.term === "number" && this.isValid;
@@ -151,6 +158,8 @@ export class ServerLease implements LeaseTerms {
       leaseMs: this.trustedMs,
     });
     if (renewal === undefined) return false;
+    // The lease counts from when the renewal was sent. Counted from a slow response, it would last longer here than the other servers
+    // allow.
     this.#renewedAtMs = sentAtMs;
     this.steadyClock.renewed();
     this.#renewal = renewal;
@@ -158,7 +167,7 @@ export class ServerLease implements LeaseTerms {
     return true;
   }
 
-  /** How the database behind a connection was restored since this server started, if it was. */
+  /** Checks whether the database behind a connection has lost commits since this server started. @returns the kind of restore, if so */
   async findRestore(connection: Db): Promise<Restore | undefined> {
     const found = await followLineage(connection, {
       ...this.#lineage,
@@ -171,15 +180,16 @@ export class ServerLease implements LeaseTerms {
     return undefined;
   }
 
-  /** Books a new start after the lease was lost. A drained server stays drained. */
+  /** Registers this server under a new id, after it was declared dead. A drained server stays drained. */
   async retake(): Promise<void> {
     const sentAtMs = this.#now();
     this.#id = await serverStart(this.#db, this.#identity.name, this.#identity.version, this.#id);
+    // The new row is not the leader, and has no renewals. With the old count, `findRestore` would take the new row for a restored one.
     this.#renewal &&= { ...this.#renewal, term: null, renewal_count: 0 };
     this.#renewedAtMs = sentAtMs;
   }
 
-  /** Books the end of this server: its workers' leases run from now. With its database away it just ends by itself. */
+  /** Records that this server has stopped, and detaches its workers. If the database is unavailable, the lease simply expires. */
   async giveUp(extraLeaseMs = 0): Promise<void> {
     await serverStop(this.#db, this.#id, extraLeaseMs).catch((error: unknown) => {
       if (!isUnavailable(error)) throw error;

@@ -1,4 +1,4 @@
-/** Operations on workers and servers. */
+/** The operations on workers and servers: connecting and renewing a worker, lists, the leader, draining, and the readiness probe. */
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { AppError } from "../../../base/errors.ts";
@@ -23,7 +23,7 @@ import { workerList, workerTasks } from "../../workers/store/worker.ts";
 import { changeLeader, drainServer } from "../transactions/change-cluster.ts";
 import type { EngineContext } from "../../context.ts";
 
-/** A database that takes longer than this to say anything is not one to send jobs to. */
+/** If the database takes longer than this to answer, the server reports that it is not ready. */
 const READY_MS_MAX = 2_000;
 
 const READS = { ...GLOBAL, permission: "servers:read", object: "none", payloads: "none" } as const;
@@ -140,14 +140,15 @@ export const CLUSTER = {
 };
 
 /**
- * A connection gets the jobs of the worker whose id it shows. So even a key with the same name as that worker's must be allowed to run all
- * of its tasks.
+ * A connection takes over the running jobs of the worker whose id it presents. So a key that is restricted to tasks must be allowed to run
+ * all of that worker's tasks, even if it has the same name as that worker's key. Otherwise it could get the inputs of other tasks.
  */
 async function requireOwnWorker(
   { db, namespaceId }: EngineContext,
   { instance }: WorkerHello,
   allowed: AllowedTasks,
 ): Promise<void> {
+  // The query would fail on such an id. The check of the hello refuses it afterwards.
   if (!isUuid(instance)) return;
   const tasks = await withRetry(db, () => workerTasks(db, namespaceId, instance));
   if (tasks.every((task) => allowed.has(task))) return;

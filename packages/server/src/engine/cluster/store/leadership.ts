@@ -1,8 +1,9 @@
 /**
- * Statements about the leader. Nothing that must be exact depends on it: the server in this row does what needs doing once.
+ * Statements about the leader: the server that the one row of `baton.leadership` names. It performs the duties that only one server should,
+ * such as sampling. Nothing that must be exact depends on it.
  *
- * A server takes the row over in the statement by which it says that it is alive, when the leader was declared dead. Two that do so
- * at once wait for each other, and the second finds the first.
+ * If the leader was declared dead, another server takes the row in its next renewal (`serverRenew`). If two do so at once, the second waits
+ * for the row's lock, and then finds a living leader.
  */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -15,7 +16,7 @@ export async function leadershipHolder(db: Db): Promise<number | undefined> {
   return rows[0]?.server_id ?? undefined;
 }
 
-/** Gives the leadership of a server to the one of the others that started first. Without others, there is no leader. For a `with`. */
+/** A statement for a `with` clause: passes a server's leadership to the oldest other server that is not drained, or else to none. */
 export function leadershipPassed(serverId: number): Statement {
   return sql`
     update baton.leadership

@@ -1,4 +1,4 @@
-/** Statements about restores of the database. The rules stand in cluster/transactions/lineage.ts. */
+/** Statements that detect a restore of the database, and fence the work from before it. ../transactions/lineage.ts has the rules. */
 import assert from "node:assert/strict";
 
 import { STEP_NUMBERS } from "../../../base/limits.ts";
@@ -11,7 +11,7 @@ import { isAsked, namespaceName, type RiskRow } from "../../risks/store/risk.ts"
 export interface Lineage {
   /** Changes with each restore. Null until a server has adopted the restored database. */
   readonly originId: string | null;
-  /** Null: the provider withholds it. */
+  /** PostgreSQL's timeline, which a promotion or a point-in-time restore changes. Null: the provider does not show it. */
   readonly timeline: string | null;
   /** When a server first started after the latest restore, in milliseconds since 1970. 0: there was none. */
   readonly epoch: number;
@@ -21,11 +21,11 @@ export interface PresentLineage extends Lineage {
   readonly isStandby: boolean;
   /** It is a restored dump that no server has adopted: the restore may still be running. */
   readonly isDump: boolean;
-  /** Of the server; -1 when its row is missing. */
+  /** How many renewals the asking server's row has recorded; -1 when the row is missing. */
   readonly renewalCount: number;
 }
 
-/** What servers have recorded. */
+/** Reads the recorded lineage, and locks it, so that servers that start together begin only one epoch. */
 export async function lineageLock(tx: Db): Promise<Lineage> {
   const [row] = await tx.query<Lineage>(sql`
     select origin_id as "originId", timeline, epoch from baton.lineage for update`);
@@ -43,7 +43,10 @@ export async function lineagePresent(db: Db, serverId = 0): Promise<PresentLinea
   return row;
 }
 
-/** Does nothing when a later epoch has begun: then another server has dealt with the restore. */
+/**
+ * Marks the database as restored, so that the next server to start begins an epoch. Does nothing if an epoch after `epoch` has begun,
+ * because another server has then handled this restore.
+ */
 export async function lineageMarkRestored(db: Db, epoch: number): Promise<void> {
   await db.query(sql`
     with marked as materialized (select from baton.lineage where epoch <= ${epoch} for update)
@@ -63,7 +66,10 @@ export async function originAdopt(db: Db): Promise<string> {
   return row.id;
 }
 
-/** Begins an epoch, and fences the workers that know more of a run than the database does now. */
+/**
+ * Begins an epoch, and fences the workers that know more about a run than the restored database does. The epoch is a time, and not a
+ * counter, because a restore also takes a counter back.
+ */
 export async function epochBegin(tx: Db, originId: string): Promise<void> {
   await tx.query(sql`
     with begun as (

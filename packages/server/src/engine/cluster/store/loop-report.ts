@@ -20,7 +20,7 @@ export interface LoopReport {
   readonly loops: readonly LoopFigures[];
 }
 
-/** Those of the other running servers. */
+/** Returns the reports of the other running servers. */
 export function loopReportList(db: Db, ownId: number): Promise<readonly LoopReport[]> {
   return db.query(sql`
     select name as server, loops, date_part('epoch', baton.clock() - at) * 1000 as age_ms

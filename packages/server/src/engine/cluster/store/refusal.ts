@@ -4,7 +4,10 @@ import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { NewRefusal, RefusalView } from "../domain/server-view.ts";
 
-/** Notes one, or counts it once more. The oldest one of its namespace makes room. @param namespaceId of a worker; absent: a server */
+/**
+ * Records a refusal, or counts a repeat. When the list is full, its oldest entry is deleted. @param namespaceId a worker's; absent for a
+ * server
+ */
 export async function refusalNote(
   db: Db,
   namespaceId: number | undefined,
@@ -24,7 +27,7 @@ export async function refusalNote(
        set message = excluded.message, count = refusal.count + 1, last_at = baton.clock()`);
 }
 
-/** Those of the last day, the latest first. Servers are shared by all namespaces. */
+/** Lists the refusals of the last day, the latest first. Those of servers are shown in all namespaces. */
 export async function refusalList(db: Db, namespaceId: number): Promise<readonly RefusalView[]> {
   const rows = await db.query<{
     is_server: boolean;

@@ -1,4 +1,7 @@
-/** Statements about servers, which lease their workers. The lease protocol stands in job-lease.ts. */
+/**
+ * Statements about the rows of servers: start, renewal, drain, stop and death. A connected worker's lease depends on its server's row, so
+ * the statements that end a server also detach its workers. The header of lease/store/job-lease.ts describes the lease protocol.
+ */
 import assert from "node:assert/strict";
 
 import type { Db } from "../../../db/db.ts";
@@ -8,7 +11,7 @@ import { leadershipPassed } from "./leadership.ts";
 import { incidentInsert } from "../../risks/store/risk.ts";
 import { detached, lockedWorkers } from "../../workers/store/worker.ts";
 
-/** Where a server listens, and how it is. */
+/** What a server writes with each renewal. */
 export interface ServerFacts {
   /** `host:port` */
   readonly grpcAddress: string | undefined;
@@ -16,9 +19,12 @@ export interface ServerFacts {
   readonly httpAddress: string | undefined;
   /** Its clock, Unix time. */
   readonly nowMs: number;
-  /** Of the database that it has joined. */
+  /** The origin of the database that the server has joined. After a restore it differs, and the renewal fails. */
   readonly originId: string | null;
-  /** The lease that it counts on. Its row never has a shorter one, so a lost response does no harm. */
+  /**
+   * The lease that the server relies on. Its row never gets a shorter one, so it is safe if the server misses the response that announces a
+   * shorter setting.
+   */
   readonly leaseMs: number;
 }
 
@@ -28,11 +34,11 @@ export interface StoredLeases {
   readonly worker_lease_ms: number;
 }
 
-/** What a server hears when it says that it is alive. */
+/** What a server learns from each renewal. */
 export interface Renewal extends StoredLeases {
   /** How many others are alive. */
   readonly other_count: number;
-  /** Of its leadership; null when another one leads. */
+  /** The term of this server's leadership; null if it is not the leader. */
   readonly term: number | null;
   readonly is_draining: boolean;
   /** Whether another server of the same name was there first and is alive. */
@@ -50,7 +56,7 @@ export async function leaseSettingsGet(db: Db): Promise<StoredLeases> {
 }
 
 /**
- * Books a new start of a server, with the default lease until its first renewal.
+ * Inserts the row of a starting server, with the default lease until its first renewal.
  *
  * @param formerId of the same process before it was declared dead: a drained server stays drained
  * @returns its id
@@ -70,7 +76,9 @@ export async function serverStart(
   return id;
 }
 
-/** Says that a server is alive, and takes the leadership when there is no leader. @returns no row when it was declared dead, or the database was restored */
+/**
+ * Renews a server's lease, and makes it the leader if there is none. @returns no row if it was declared dead, or the database was restored
+ */
 export function serverRenew(
   db: Db,
   serverId: number,
@@ -116,7 +124,7 @@ export function serverRenew(
   );
 }
 
-/** Takes a server's workers and leadership away from it, or lets it have some again. @returns whether it is alive */
+/** Marks a server as drained, or ends that. The server acts on it after its next renewal. @returns whether it is alive */
 export async function serverDrain(db: Db, serverId: number, isDraining: boolean): Promise<boolean> {
   const rows = await db.query(sql`
     update baton.server set is_draining = ${isDraining} where id = ${serverId} and stopped_at is null returning id`);
@@ -124,8 +132,8 @@ export async function serverDrain(db: Db, serverId: number, isDraining: boolean)
 }
 
 /**
- * How many workers each other server has that takes some, of those that choose their server: the one that a server starts itself
- * for the queue `system` does not.
+ * Counts the connected workers of each other server that accepts workers. A server's own worker for the system queue is left out, because
+ * it cannot move.
  */
 export async function serverLoads(
   db: Db,
@@ -148,7 +156,7 @@ export async function serverLoads(
 }
 
 /**
- * Ends a server's time in order: its workers count as detached from now on.
+ * Records an orderly stop: passes the leadership on, and detaches the server's workers, whose leases then start to run.
  *
  * @param extraLeaseMs added to the leases of the workers that have not reached another server yet
  */

@@ -1,13 +1,13 @@
 /**
- * Finds out that the database has lost commits. Servers then have wrong caches, workers hold attempts whose numbers come again, and
- * watchers hold positions that later events would not pass. There are three signs:
+ * Detects that the database has lost commits, by a restore or a failover. After such a loss, servers have wrong caches, workers run
+ * attempts whose numbers will be given out again, and watchers have cursors beyond the events that come next. There are three signs:
  *
- * - a restored dump has another origin;
- * - a running server finds fewer renewals of its lease than were confirmed to it;
- * - the timeline has changed, by a promotion or a point-in-time restore. Only a server that ran through it, with synchronous
- *   commits and all its renewals, knows that nothing is lost.
+ * - A restored dump has another origin id.
+ * - A running server finds fewer renewals in its row than the database had confirmed.
+ * - PostgreSQL's timeline has changed, by a promotion or a point-in-time restore. Only a server that ran through the change, with
+ *   synchronous commits and all its renewals, knows that nothing is lost.
  *
- * Acting on a false sign loses nothing: attempts that the database knows go on.
+ * Acting on a false sign loses nothing: the attempts that the database knows continue.
  */
 import type { Database, Db } from "../../../db/db.ts";
 import { standbyRefusal } from "../../../db/errors.ts";
@@ -17,18 +17,19 @@ import { incidentNote } from "../../risks/store/risk.ts";
 /** `rewind`: a point-in-time restore or a failover. */
 export type Restore = "dump" | "rewind";
 
-/** What a running server was told by the database. */
+/** What the database has confirmed to a running server. */
 export interface Confirmed extends store.Lineage {
   readonly serverId: number;
   readonly renewalCount: number;
   readonly isSynchronous: boolean;
 }
 
-/** For a server that starts. */
+/** Checks the lineage for a starting server. After a restore it begins a new epoch, records an incident, and returns `isNew`. */
 export function adoptLineage(db: Database): Promise<store.Lineage & { readonly isNew: boolean }> {
   return db.transaction(async (tx) => {
     const recorded = await store.lineageLock(tx);
     const present = await store.lineagePresent(tx);
+    // No running server has vouched for the new timeline, so commits may be lost.
     if (hasBranched(recorded, present)) await store.lineageMarkRestored(tx, recorded.epoch);
     await store.lineageKeepTimeline(tx, present.timeline);
     const originId = await store.originAdopt(tx);
@@ -44,13 +45,18 @@ export function adoptLineage(db: Database): Promise<store.Lineage & { readonly i
   });
 }
 
-/** For a server that runs. @throws a connection error on a standby, whose sessions would outlast its promotion unchecked */
+/**
+ * Checks the lineage for a running server, as on each new connection. The server must stop using the database if this returns a restore.
+ *
+ * @throws a connection error on a standby. Such a connection would outlast the standby's promotion, and never be checked again
+ */
 export async function followLineage(
   db: Db,
   confirmed: Confirmed,
 ): Promise<Restore | store.Lineage> {
   const present = await store.lineagePresent(db, confirmed.serverId);
   if (present.isStandby) throw standbyRefusal();
+  // Nothing is written, because the restore of the dump may still be running.
   if (present.isDump) return "dump";
   const isBranch = hasBranched(confirmed, present);
   if (
@@ -61,6 +67,7 @@ export async function followLineage(
     await store.lineageMarkRestored(db, confirmed.epoch);
     return "rewind";
   }
+  // The failover has lost nothing. Recording the timeline keeps the next starting server from taking it for a restore.
   if (isBranch) await store.lineageKeepTimeline(db, present.timeline);
   return present;
 }

@@ -17,7 +17,8 @@ export async function requireRightClock(
 ): Promise<void> {
   const before = now();
   const database = await clockNow(db);
-  // The answer was on its way for a while: it is true for some instant in between.
+  // The database read its clock at some instant between the request and the response. Only a difference beyond that interval counts, so a
+  // slow query does not refuse a server.
   const aheadMs = before > database ? before - database : Math.min(0, now() - database);
   if (Math.abs(aheadMs) <= differenceMsMax) return;
   const seconds = Math.round(Math.abs(aheadMs) / 1_000);
@@ -29,7 +30,7 @@ export async function requireRightClock(
   );
 }
 
-/** Shows on status pages why a server was not let in. It is refused also when that fails: by a schema without the table, for example. */
+/** Records for status pages why a server was refused. A failure is ignored, because the schema may lack the table, for example. */
 export async function noteRefusedServer(db: Db, name: string, error: AppError): Promise<void> {
   const { code, message } = error;
   await refusalNote(db, undefined, { name, code, message }).catch(() => undefined);

@@ -6,7 +6,10 @@
  * only a few cohorts run at a time.
  */
 
-/** Cohorts at a time, once for workers that hold jobs and once for the others. Together they leave half of the default pool to jobs. */
+/**
+ * How many cohorts run at a time, counted separately for workers with running jobs and for the others. Together they leave half of the
+ * default pool to jobs.
+ */
 const RUNNING_MAX = 3;
 /** Keeps the statements of a cohort short. */
 const COHORT_SIZE_MAX = 500;
@@ -14,9 +17,9 @@ const COHORT_SIZE_MAX = 500;
 export interface QueuedHello {
   /** Equal for hellos that can be registered together. */
   readonly cohort: string;
-  /** A cohort has one hello of each worker. */
+  /** The worker's id. A cohort has at most one hello of each worker, because one statement cannot write the same row twice. */
   readonly instance: string;
-  /** Such a worker never waits behind new workers, whose deployment may take seconds. */
+  /** The worker has running jobs. It never waits behind new workers, whose deployment may take seconds, because its lease could expire. */
   readonly isHolding: boolean;
 }
 
@@ -47,7 +50,10 @@ export class HelloQueue<Hello extends QueuedHello, Result> {
     });
   }
 
-  /** The newest first. In a long queue the oldest workers are about to give up, and the work for them would be wasted. */
+  /**
+   * Starts waiting cohorts, the newest first. In a long queue the oldest workers are about to give up, and the work for them would be
+   * wasted.
+   */
   #startCohorts(): void {
     for (const [cohort, waiting] of [...this.#waiting].reverse()) {
       const [first, ...others] = waiting;
@@ -65,8 +71,8 @@ export class HelloQueue<Hello extends QueuedHello, Result> {
     }
   }
 
-  #hasRoom({ isHolding }: Hello): boolean {
-    const alike = [...this.#running.values()].filter((hello) => hello.isHolding === isHolding);
+  #hasRoom({ isHolding: hasRunningJobs }: Hello): boolean {
+    const alike = [...this.#running.values()].filter((hello) => hello.isHolding === hasRunningJobs);
     return alike.length < RUNNING_MAX;
   }
 

@@ -16,7 +16,7 @@ import { batchCalls } from "../../background/dispatch/batch-calls.ts";
 
 export interface LeaseRenewalsOptions {
   readonly db: Database;
-  /** Never busy with users' work. */
+  /** The connection that is reserved for leases, so that a renewal never waits behind users' work. */
   readonly leases: Database;
   readonly lease: Pick<ServerLease, "hasOthers" | "steadyClock" | "trustedMs">;
   readonly onError: (error: unknown) => void;
@@ -35,6 +35,7 @@ export class LeaseRenewals {
     const byInstance = Map.groupBy(rows, (row) => row.instance);
     return ({ namespaceId, instance, callerName }: WorkerRenewal) =>
       byInstance
+        // PostgreSQL returns UUIDs in lower case. The caller's name must match too, so that another identity cannot get this answer.
         .get(instance.toLowerCase())
         ?.find(
           (row) => row.namespace_id === namespaceId && row.caller_name === (callerName ?? null),
@@ -57,6 +58,7 @@ export class LeaseRenewals {
       const incident = { kind: "worker_blocked", namespaceId, subjects: [renewed.name] } as const;
       withRetry(db, () => incidentNote(db, incident)).catch(onError);
     }
+    // The worker must not count on a longer lease than its row has, or it could start jobs that a reaper has given to another worker.
     return { leaseMs: Math.min(leaseMs, renewed?.lease_ms ?? 0), hasOtherServers: lease.hasOthers };
   }
 
@@ -64,8 +66,10 @@ export class LeaseRenewals {
   async #write(renewal: WorkerRenewal): Promise<RenewedWorker | undefined> {
     const { steadyClock, trustedMs } = this.#options.lease;
     const written = this.#renew(renewal);
+    // The write can fail after the wait below has ended. That must not be an unhandled rejection.
     written.catch(() => undefined);
-    // During an outage the worker hears at once that it should ask another server. The write is still tried.
+    // The wait shrinks with the time since this server's own last renewal. During an outage it is 0, so the worker learns at once that it
+    // should ask another server. The write is still tried.
     const waitMs = Math.max(0, trustedMs - steadyClock.gapMs);
     return withinMs(written, waitMs).catch((error: unknown) => {
       if (isDatabaseTrouble(error)) return undefined;

@@ -1,4 +1,8 @@
-/** Ends the leases of jobs that a worker cannot have because of their opaque values. */
+/**
+ * Keeps a leased job from a worker whose SDK cannot read its opaque (large or encrypted) values. The handler would take the reference for
+ * the input itself. Such a job is snoozed, and waits for a worker with a current SDK. A job that a limit has marked with a `refusal` fails
+ * here too.
+ */
 import { hasOpaque, unreadableDelayMs } from "@baton/sdk/internal";
 
 import { OPAQUE_WORDS } from "../../../base/json/opaque-json.ts";
@@ -21,7 +25,10 @@ const OUTDATED = {
   message: `The job needs a worker with a current SDK: it has a value that is ${OPAQUE_WORDS}.`,
 };
 
-/** Whether the worker gets the job. Otherwise its attempt ends soon, but not while the session is giving out jobs. */
+/**
+ * Whether a job may be sent to the worker. If not, this ends its attempt, in a microtask: the session is handing out jobs during this call,
+ * and its attempts must not change meanwhile.
+ */
 export function admits(
   dependencies: Dependencies,
   session: WorkerSession,
@@ -32,9 +39,9 @@ export function admits(
   queueMicrotask(() => {
     if (message === undefined)
       return void referToNewerWorker(dependencies, session, { jobId, attempt });
-    const held = session.find(jobId, attempt);
-    if (held)
-      dependencies.outcomes.end(session, held, {
+    const leased = session.find(jobId, attempt);
+    if (leased)
+      dependencies.outcomes.end(session, leased, {
         kind: "failed",
         error: { code: "opaque_value", message },
       });
@@ -51,9 +58,10 @@ export async function referToNewerWorker(
   const { lane } = session.find(ref.jobId, ref.attempt) ?? {};
   if (lane === undefined) return;
   await requireLabels({ db, lanes }, ref, lane, { [VALUES_LABEL]: "true" });
-  const held = session.find(ref.jobId, ref.attempt);
-  if (held)
-    outcomes.end(session, held, {
+  // The attempt is looked up again, because it may have ended while the job was moved.
+  const leased = session.find(ref.jobId, ref.attempt);
+  if (leased)
+    outcomes.end(session, leased, {
       kind: "snoozed",
       delayMs: unreadableDelayMs(ref.attempt),
       error: OUTDATED,

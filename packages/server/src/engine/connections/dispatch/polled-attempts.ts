@@ -1,6 +1,9 @@
 /**
- * Takes over attempts that were polled from a server that is gone. A client that polls has no stream and does not notice: it goes on
- * with its task. So another server reconnects in its place, and watches the timeouts of its attempts until they have ended.
+ * Takes over the attempts that clients have polled from a server that is gone.
+ *
+ * A polling client, such as a Conductor worker, has no stream. It does not notice the loss of the server, and continues its task. Without a
+ * connection its lease would expire, and the task would run a second time. So another server reconnects on its behalf, and watches the
+ * timeouts of its attempts until they have ended.
  */
 import { AppError } from "../../../base/errors.ts";
 import { POLLING_LEASE_MS } from "../../../base/limits.ts";
@@ -30,7 +33,7 @@ export interface PolledAttemptsOptions {
 
 export class PolledAttempts {
   readonly #options: PolledAttemptsOptions;
-  /** By the ids of their workers. */
+  /** The connections that this server keeps on behalf of polling workers, by worker id. */
   readonly #connections = new Map<number, WorkerConnection>();
 
   constructor(options: PolledAttemptsOptions) {
@@ -39,33 +42,35 @@ export class PolledAttempts {
 
   /** Keeps the workers alive that were taken over, and takes over others. */
   async passOnce(): Promise<void> {
-    const { db, workerDoor } = this.#options;
+    const { db, workerDoor: endpoint } = this.#options;
     for (const connection of this.#connections.values()) connection.heartbeat();
     if (this.#connections.size > 0) await this.#closeFinished();
-    if (!workerDoor.isOpen) return;
+    if (!endpoint.isOpen) return;
     for (const worker of await workerDetachedPolling(db, WORKERS_PER_PASS)) {
       await this.#takeOver(worker).catch((error: unknown) => {
-        // Another server was faster.
+        // Another server has taken this worker over first.
         if (error instanceof AppError && error.code === "connection_replaced") return;
         this.#options.onError(error);
       });
     }
   }
 
+  /** Closes the connections that have no attempts left. It asks the database, because a client can report its outcome to any server. */
   async #closeFinished(): Promise<void> {
-    const holding = new Set((await workerWithLeases(this.#options.db)).map((row) => row.worker_id));
+    const withLeases = new Set((await workerWithLeases(this.#options.db)).map((row) => row.worker_id));
     for (const [id, connection] of this.#connections) {
-      if (holding.has(id)) continue;
+      if (withLeases.has(id)) continue;
       this.#connections.delete(id);
       await connection.closed(true);
     }
   }
 
   async #takeOver({ id, namespaceId, ...worker }: DetachedWorker): Promise<void> {
-    const { db, workerDoor } = this.#options;
+    const { db, workerDoor: endpoint } = this.#options;
     const rows = await jobLeasedBy(db, [id]);
     const hello = {
       ...worker,
+      // A row accepts only a higher connection number. So if several servers try this at once, only one succeeds.
       connection: worker.connection + 1,
       tasks: worker.tasks.map((name) => ({ name })),
       prefetch: 0,
@@ -80,18 +85,22 @@ export class PolledAttempts {
     const connected = Promise.withResolvers<WorkerConnection>();
     // Only a manifest needs the name, and a polling worker has none.
     const scope = { namespaceId, namespace: "", caller: LOCAL_ADMINISTRATOR };
-    const connection = await workerDoor.connect(
+    const connection = await endpoint.connect(
       scope,
       hello,
       this.#sink(id, connected.promise),
       () => undefined,
     );
+    // No client polls from this connection, so it must get no new jobs.
     connection.drain();
     this.#connections.set(id, connection);
     connected.resolve(connection);
   }
 
-  /** No client can be told anything: what is sent to it ends here. */
+  /**
+   * A sink without a client. It gives back any job that is sent to it, and answers a stop, such as for a timeout, by ending the attempt. A
+   * stale attempt has ended already.
+   */
   #sink(workerId: number, connected: Promise<WorkerConnection>): WorkerSink {
     const end = (refs: readonly AttemptRef[], outcome: ReportedOutcome): void => {
       const outcomes = refs.map(({ jobId, attempt }) => ({ jobId, attempt, ...outcome }));

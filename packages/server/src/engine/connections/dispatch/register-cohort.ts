@@ -1,4 +1,7 @@
-/** Writes what arriving workers with the same code need in the database: their declarations, their lanes and their rows. */
+/**
+ * Registers a cohort: workers with the same code that arrive together. It applies their manifest, creates their lanes and writes their
+ * rows, with one set of statements for all. hello-queue.ts forms the cohorts.
+ */
 import { AppError, connectionReplaced } from "../../../base/errors.ts";
 import { hashText } from "../../../base/hash-text.ts";
 import { LOCAL_ADMINISTRATOR, type Scope } from "../../../base/scope.ts";
@@ -27,7 +30,7 @@ import {
 import type { QueuedHello } from "./hello-queue.ts";
 import type { WorkerSink } from "../../workers/dispatch/worker-session.ts";
 
-/** Lanes made when a worker arrives. */
+/** The most lanes that are created when a worker arrives. */
 const EAGER_LANES_MAX = 256;
 
 /** A hello that waits for its registration. */
@@ -43,7 +46,7 @@ export interface Registered {
   readonly registration: Registration | undefined;
   /** Absent for a worker that names no sources. */
   readonly namesakes: readonly Namesake[] | undefined;
-  /** The inputs of its held attempts that refer to secrets. */
+  /** The inputs of its running attempts that refer to secrets. The new connection needs them to redact what those attempts report. */
   readonly secretInputs: readonly (AttemptRef & { readonly input: string })[];
 }
 
@@ -64,19 +67,21 @@ export function applicantOf(
     caller: caller === LOCAL_ADMINISTRATOR ? undefined : caller,
   };
   const instance = hello.instance.toLowerCase();
-  const isHolding = hello.held.length > 0;
-  // All that the registration reads from a cohort's first hello. Namesakes of a tentative worker depend on its own earlier row.
+  const hasRunningJobs = hello.held.length > 0;
+  // The key of the cohort. It must have everything that the registration reads from the cohort's first hello, or a worker would be
+  // registered with another worker's code or permissions. A tentative worker is a cohort of its own, because its namesakes depend on its
+  // own earlier row.
   const shared = [
-    [namespaceId, senderOf(caller), caller.credentialId, isHolding],
+    [namespaceId, senderOf(caller), caller.credentialId, hasRunningJobs],
     [hello.tasks, row.queues, hello.sdk, hello.labels["version"], hello.sources],
     [hello.isPolling, hello.keepsDefinitions, hello.isTentative === true && instance],
     hello.manifest && (hello.manifestDigest ?? instance),
   ];
-  return { scope, hello, row, sink, instance, isHolding, cohort: hashText(JSON.stringify(shared)) };
+  return { scope, hello, row, sink, instance, isHolding: hasRunningJobs, cohort: hashText(JSON.stringify(shared)) };
 }
 
 /**
- * The number of statements does not depend on the size of the cohort.
+ * Registers all workers of a cohort. Unless some are refused, the number of statements does not depend on their number.
  *
  * @returns a function that gives the result of one applicant, or throws why that one was refused
  * @throws AppError invalid_argument, permission_denied, resource_exhausted, unavailable
@@ -87,9 +92,9 @@ export async function registerCohort(
 ): Promise<(applicant: Applicant) => Registered> {
   if (cohort.every(({ sink }) => sink.isOver)) throw streamEnded();
   const { db, lanes } = dependencies;
-  const [{ scope, hello, row, isHolding }] = cohort;
-  // A refusal would cost a worker the jobs that it holds.
-  if (row.atMostOnceTasks.length > 0 && !isHolding) await lanes.requireAtMostOnce();
+  const [{ scope, hello, row, isHolding: hasRunningJobs }] = cohort;
+  // A worker that reconnects with running jobs is not checked, because a refusal would cost it those jobs.
+  if (row.atMostOnceTasks.length > 0 && !hasRunningJobs) await lanes.requireAtMostOnce();
   const findNamesakes = (): Promise<readonly Namesake[]> =>
     withRetry(db, () => namesakesOf(db, scope.namespaceId, hello));
   const disputed = hello.isTentative === true ? await findNamesakes() : [];
@@ -105,11 +110,11 @@ export async function registerCohort(
     }
     const refusals = await refusalsOf(dependencies, cohort, keys);
     await announceAtMostOnce(dependencies, row);
-    const held = cohort.flatMap((applicant) => applicant.hello.held);
-    const inputs = isHolding
-      ? await withRetry(db, () => secretInputs(db, scope.namespaceId, held))
+    const leased = cohort.flatMap((applicant) => applicant.hello.held);
+    const inputs = hasRunningJobs
+      ? await withRetry(db, () => secretInputs(db, scope.namespaceId, leased))
       : [];
-    // After their own rows, so that of two workers that start together at least one finds the other.
+    // The search comes after the workers' own rows are written. So if two workers start together, at least one finds the other.
     const namesakes = disputed.length > 0 ? disputed : hello.sources && (await findNamesakes());
     const inputsByJob = Map.groupBy(inputs, ({ jobId }) => jobId);
     return (applicant) => {
@@ -121,26 +126,32 @@ export async function registerCohort(
       return { key, registration, namesakes, secretInputs: own };
     };
   } catch (error) {
+    // These workers will get no session. Detaching their rows starts their leases, so that their jobs are reclaimed unless they reconnect.
     if (keys.size > 0) await withRetry(db, () => workerDetach(db, [...keys.values()]));
     throw error;
   }
 }
 
-/** Made now, so that the hot path finds them. Lanes of many queues and tasks are made when they are first used. */
+/**
+ * Creates the worker's lanes in advance, which is only an optimisation. With many queues and tasks, each lane is created at its first use.
+ */
 async function makeLanes(
   { lanes }: RegisterDependencies,
   { namespaceId, queues, tasks }: NewWorker,
 ): Promise<void> {
   if (tasks.length * queues.length > EAGER_LANES_MAX) return;
-  const wantsOf = (task: string): string => selectorText({}, lanes.task(namespaceId, task));
+  const selectorOf = (task: string): string => selectorText({}, lanes.task(namespaceId, task));
   await Promise.all(
     queues.flatMap((queue) =>
-      tasks.map((task) => lanes.ensure(namespaceId, queue, task, false, wantsOf(task))),
+      tasks.map((task) => lanes.ensure(namespaceId, queue, task, false, selectorOf(task))),
     ),
   );
 }
 
-/** Adds the keys of those that got a row. A worker whose stream has ended connects elsewhere, so this server must not take its row. */
+/**
+ * Writes the workers' rows, and adds their keys to `keys`. A worker whose stream has ended is left out: it is connecting elsewhere, and
+ * this server must not take its row.
+ */
 async function attach(
   { db }: RegisterDependencies,
   cohort: readonly Applicant[],
@@ -156,7 +167,7 @@ async function attach(
   }
 }
 
-/** Why those got no row that still wait for an answer. */
+/** Finds the error for each worker that still waits, but got no row: its id belongs to another identity, or it has a newer connection. */
 async function refusalsOf(
   { db }: RegisterDependencies,
   cohort: readonly Applicant[],
@@ -170,7 +181,10 @@ async function refusalsOf(
   return new Map(await Promise.all(refused.map(refusalOf)));
 }
 
-/** Only a worker's row makes its declarations outlast the definitions of other workers. */
+/**
+ * Reloads the worker's at-most-once tasks on all servers. A task counts as at-most-once while a worker's row says so, even if another
+ * manifest's definition is in force. So this must come after the rows are written.
+ */
 async function announceAtMostOnce(
   { db, lanes, announce }: RegisterDependencies,
   { namespaceId, atMostOnceTasks: names }: Applicant["row"],

@@ -1,4 +1,9 @@
-/** What a connected worker reports: outcomes, progress, logs and heartbeats. */
+/**
+ * Handles what a connected worker sends: outcomes, progress, logs and heartbeats. The API adapters call it for each message of a stream.
+ *
+ * Everything that a handler reports passes the worker's redactor before it is stored, so that no secret reaches the database. A report
+ * about an attempt that is no longer leased to this worker changes nothing.
+ */
 import { hasOpaque } from "@baton/sdk/internal";
 
 import { AppError } from "../../../base/errors.ts";
@@ -25,7 +30,7 @@ import { requireValues } from "../../jobs/dispatch/require-values.ts";
 import type { WorkerSecrets } from "./worker-secrets.ts";
 import type { LeasedAttempt, WorkerSession } from "../../workers/dispatch/worker-session.ts";
 
-/** Between two writes about the same risk. */
+/** The least time between two writes about the same risk. */
 const RISK_INTERVAL_MS = 60_000;
 
 export interface ConnectionDependencies {
@@ -40,7 +45,7 @@ export interface ConnectionDependencies {
   readonly take: (jobId: string) => Promise<number | undefined>;
   readonly refer: (ref: AttemptRef) => Promise<void>;
   readonly passOn: (refused: AttemptOutcome) => Promise<AttemptOutcome>;
-  readonly onTransfer: (held: LeasedAttempt, isUnderWay: boolean) => void;
+  readonly onTransfer: (leased: LeasedAttempt, isUnderWay: boolean) => void;
   readonly onDeadline: () => void;
   readonly onDrain: () => void;
   readonly onClosed: (inOrder: boolean) => Promise<void>;
@@ -67,17 +72,17 @@ export class WorkerConnection {
     return this.#dependencies.session.name;
   }
 
-  /** Of an attempt that this worker holds, if its job has a limit of its own. */
+  /** The size limit for the result of an attempt, if it is leased to this worker and its job has a limit of its own. */
   resultBytesMax({ jobId, attempt }: AttemptRef): number | undefined {
     return this.#dependencies.session.find(jobId, attempt)?.options?.resultBytesMax;
   }
 
-  /** Whether this worker holds the attempt, and earlier ones may have written chunks. */
+  /** Whether the attempt is leased to this worker, and earlier attempts may have written chunks. */
   hasStreams({ jobId, attempt }: AttemptRef): boolean {
     return this.#dependencies.session.find(jobId, attempt)?.options?.hasStreams === true;
   }
 
-  /** The run that owns an attempt which this worker holds. */
+  /** The run that owns an attempt, if the attempt is leased to this worker. */
   runOf({ jobId, attempt }: AttemptRef): string | undefined {
     this.#heard();
     const owner = this.#dependencies.session.find(jobId, attempt)?.owner;
@@ -85,15 +90,18 @@ export class WorkerConnection {
   }
 
   /**
-   * Books outcomes; resolves when they are durable or refused, with the refused ones. Log lines that came before are
-   * written first: a client that sees a job's end sees all it said.
+   * Records outcomes, and resolves when they are durable or refused. Earlier log lines are written first, so that a client that sees a
+   * job's end also sees its whole log.
+   *
+   * @returns the refused attempts
    */
   async outcomes(sent: readonly AttemptOutcome[]): Promise<readonly AttemptRef[]> {
     this.#heard();
     for (const { jobId, attempt, error, isAbandoned } of sent) {
+      // An older SDK does not send `isAbandoned`, so its error is recognised by its wording.
       const isGivenUp = isAbandoned ?? (error && isAbandonedInReleasedWords(error));
-      const held = isGivenUp && this.#dependencies.session.find(jobId, attempt);
-      if (held) this.#noteRisk("handler_abandoned", held.lane.task);
+      const leased = isGivenUp && this.#dependencies.session.find(jobId, attempt);
+      if (leased) this.#noteRisk("handler_abandoned", leased.lane.task);
     }
     let outcomes = sent;
     if (sent.some(({ isInputRefused }) => isInputRefused))
@@ -107,21 +115,24 @@ export class WorkerConnection {
     );
   }
 
-  /** Keeps progress and handlers' heartbeats. Those of attempts that are not this worker's are answered by a stop. */
+  /**
+   * Stores progress, and counts each report as a heartbeat of its handler. An attempt that is not leased to this worker is answered with a
+   * stop.
+   */
   progress(reports: readonly SentProgress[]): void {
     this.#heard();
     const kept: ProgressReport[] = [];
     const foreign: AttemptRef[] = [];
     for (const report of this.#dependencies.secrets.progress(reports)) {
       const { jobId, attempt, value, isTransferring, isOverdue } = report;
-      const held = this.#dependencies.session.find(jobId, attempt);
-      if (held === undefined) {
+      const leased = this.#dependencies.session.find(jobId, attempt);
+      if (leased === undefined) {
         foreign.push({ jobId, attempt });
         continue;
       }
-      held.heardAtMs = this.#dependencies.now();
-      if (isTransferring !== undefined) this.#dependencies.onTransfer(held, isTransferring);
-      if (isOverdue === true) this.#noteOverdue(held);
+      leased.heardAtMs = this.#dependencies.now();
+      if (isTransferring !== undefined) this.#dependencies.onTransfer(leased, isTransferring);
+      if (isOverdue === true) this.#noteOverdue(leased);
       if (value !== undefined) kept.push({ jobId, attempt, value });
     }
     this.#disown(foreign);
@@ -137,47 +148,51 @@ export class WorkerConnection {
     void withRetry(db, () => incidentNote(db, incident)).catch(() => this.#notedAtMs.delete(key));
   }
 
-  #noteOverdue(held: LeasedAttempt): void {
-    if (held.isOverdue === true) return;
-    held.isOverdue = true;
+  #noteOverdue(leased: LeasedAttempt): void {
+    if (leased.isOverdue === true) return;
+    leased.isOverdue = true;
     const { db } = this.#dependencies;
-    // Only explanations read the row.
-    void withRetry(db, () => overdueAttemptPut(db, held)).catch(() => undefined);
+    // A failed write is ignored, because only explanations such as `baton explain` read the row.
+    void withRetry(db, () => overdueAttemptPut(db, leased)).catch(() => undefined);
   }
 
-  /** Chunks are heartbeats of their handler. @returns what redacts their JSON; undefined unless this worker holds the attempt */
+  /**
+   * Counts stream chunks as a heartbeat of their handler. @returns a function that redacts their JSON; undefined unless the attempt is
+   * leased to this worker
+   */
   hearChunks(ref: AttemptRef): ((json: string) => string) | undefined {
     this.#heard();
-    const held = this.#dependencies.session.find(ref.jobId, ref.attempt);
-    if (held === undefined) return undefined;
-    held.heardAtMs = this.#dependencies.now();
+    const leased = this.#dependencies.session.find(ref.jobId, ref.attempt);
+    if (leased === undefined) return undefined;
+    leased.heardAtMs = this.#dependencies.now();
     return (json) => this.#dependencies.secrets.chunk(ref, json);
   }
 
-  /** Keeps log lines. Resolves at once, or, when many wait, after they are written. */
+  /** Stores log lines, up to a limit for each attempt. Resolves at once, unless many lines are waiting: then after they are written. */
   async logs(lines: readonly NewLogLine[]): Promise<void> {
     this.#heard();
     const kept: NewLogLine[] = [];
     const foreign: AttemptRef[] = [];
     for (const line of this.#dependencies.secrets.logs(lines)) {
       const { jobId, attempt } = line;
-      const held = this.#dependencies.session.find(jobId, attempt);
-      if (held === undefined) {
+      const leased = this.#dependencies.session.find(jobId, attempt);
+      if (leased === undefined) {
         foreign.push({ jobId, attempt });
-      } else if (held.logLineCount <= LOG_LINES_PER_ATTEMPT_MAX) {
-        held.logLineCount += 1;
-        kept.push(held.logLineCount > LOG_LINES_PER_ATTEMPT_MAX ? lastLine(line) : line);
+      } else if (leased.logLineCount <= LOG_LINES_PER_ATTEMPT_MAX) {
+        leased.logLineCount += 1;
+        kept.push(leased.logLineCount > LOG_LINES_PER_ATTEMPT_MAX ? lastLine(line) : line);
       }
     }
     this.#disown(foreign);
     await this.#dependencies.reports.logs(kept);
   }
 
-  // Workers that poll report to any server. The next three methods also take attempts that this session does not hold.
+  // Workers that poll report to any server. So the next three methods also accept attempts that another session has leased.
 
-  /** Books one outcome. @returns false when it was refused */
+  /** Records one outcome. @returns false when it was refused */
   async polledOutcome(outcome: AttemptOutcome): Promise<boolean> {
-    const redacted = this.#holds(outcome)
+    // If another session has delivered the job, this one does not know its secrets, and reads them from the job's input.
+    const redacted = this.#isLeased(outcome)
       ? [outcome]
       : (await this.#secretsOf(outcome)).outcomes([outcome]);
     return (await this.#dependencies.db.unlessDown(this.outcomes(redacted))).length === 0;
@@ -185,16 +200,17 @@ export class WorkerConnection {
 
   /** Starts the heartbeat timeout of an attempt anew. */
   async polledHeartbeat(ref: AttemptRef): Promise<void> {
-    if (this.#holds(ref)) return this.progress([{ ...ref, value: undefined }]);
+    if (this.#isLeased(ref)) return this.progress([{ ...ref, value: undefined }]);
     const { db, session } = this.#dependencies;
     await withRetry(db, () => jobHear(db, session.namespaceId, { ...ref, id: ref.jobId }));
   }
 
   /** Keeps log lines of one attempt, unless it is over. */
   async polledLogs(ref: AttemptRef, lines: readonly NewLogLine[]): Promise<void> {
-    if (this.#holds(ref)) return this.logs(lines);
+    if (this.#isLeased(ref)) return this.logs(lines);
     const { db, session, reports } = this.#dependencies;
-    // Before the count: an attempt that ends between the two has no input that names its secrets.
+    // The secrets are read before the count, which also checks that the attempt runs. In the other order, the attempt could end in between.
+    // Its input would then not be found, and the lines would be stored without redaction.
     const secrets = await this.#secretsOf(ref);
     const count = await withRetry(db, () =>
       logCount(db, session.namespaceId, { ...ref, id: ref.jobId }),
@@ -210,13 +226,14 @@ export class WorkerConnection {
   heartbeat(blockedMs = 0): number {
     this.#heard();
     if (blockedMs > BLOCKED_MS_MIN) this.#noteRisk("worker_blocked", this.name);
-    const { figures, isLost } = this.#dependencies.session;
-    if (figures !== undefined) figures[isLost ? "lateHeartbeats" : "heartbeats"] += 1;
+    const { figures: metrics, isLost } = this.#dependencies.session;
+    if (metrics !== undefined) metrics[isLost ? "lateHeartbeats" : "heartbeats"] += 1;
+    // This server has given the worker up as silent, so a reaper may be taking its jobs. The worker must not be promised a lease.
     if (isLost) return 0;
     return remainingLeaseMs(this.#dependencies.session.leaseMs, this.#dependencies.lease);
   }
 
-  /** Resolves when there is room for what the worker says next; `undefined` when there is now. */
+  /** Backpressure: resolves when the server can accept the worker's next message. Returns `undefined` if it can at once. */
   room(): Promise<void> | undefined {
     return this.#dependencies.outcomes.room();
   }
@@ -232,24 +249,24 @@ export class WorkerConnection {
     }
   }
 
-  /** Its sink was full and is not any more. */
+  /** Called when the worker's stream was full and has room again, so that the worker gets jobs again. */
   relieved(): void {
     this.#dependencies.session.group?.recount();
   }
 
-  /** Of a worker that polls: it takes so many jobs more, or, with a negative number, less. */
+  /** Changes how many jobs a polling worker asks for. `by` can be negative. */
   openSlots(by: number): void {
     this.#heard();
     this.#dependencies.session.openSlots(by);
   }
 
-  /** It takes this many jobs of functions beyond its slots. */
+  /** Lets the worker take this many jobs of functions beyond its slots. */
   lend(slots: number): void {
     this.#dependencies.session.prefetched?.lend(slots);
     this.#dependencies.session.wakePrefetcher?.();
   }
 
-  /** Makes a job that waits this worker's, without a delivery. @returns its attempt; undefined when it does not wait */
+  /** Leases one waiting job to this worker, without sending it. @returns its attempt; undefined if the job is not waiting */
   take(jobId: string): Promise<number | undefined> {
     this.#heard();
     return this.#dependencies.take(jobId);
@@ -264,8 +281,8 @@ export class WorkerConnection {
   async refusesValues(ref: AttemptRef, payloads: readonly string[]): Promise<boolean> {
     const error = await this.#valueError(payloads);
     const { session, outcomes } = this.#dependencies;
-    const held = session.find(ref.jobId, ref.attempt);
-    if (error && held) outcomes.end(session, held, { kind: "retry", error });
+    const leased = session.find(ref.jobId, ref.attempt);
+    if (error && leased) outcomes.end(session, leased, { kind: "retry", error });
     return error !== undefined;
   }
 
@@ -274,7 +291,7 @@ export class WorkerConnection {
     return (this.#dependencies.session.group?.backlogCount ?? 0) > 0;
   }
 
-  /** Its attempts must time out within this time. @throws AppError invalid_argument */
+  /** Sets the worker's deadline: it gets only jobs whose attempts time out within this time. @throws AppError invalid_argument */
   endIn(remainingMs: number): void {
     const { db, session } = this.#dependencies;
     if (session.deadline?.isKnown !== false)
@@ -282,7 +299,7 @@ export class WorkerConnection {
     const leftMs = Math.min(DELAY_MS_MAX, Math.max(0, remainingMs));
     session.deadline.set(leftMs);
     this.#dependencies.onDeadline();
-    // Only explanations read the row.
+    // A failed write is ignored, because only explanations such as `baton explain` read the row.
     void withRetry(db, () => workerDeadline(db, session.id, leftMs)).catch(() => undefined);
   }
 
@@ -292,7 +309,7 @@ export class WorkerConnection {
     this.#dependencies.onDrain();
   }
 
-  /** The stream is over. @param inOrder the worker closed it, and all its outcomes are booked */
+  /** Called when the stream has ended. @param inOrder the worker has closed it, and all its outcomes are recorded */
   closed(inOrder: boolean): Promise<void> {
     return this.#dependencies.onClosed(inOrder);
   }
@@ -307,14 +324,18 @@ export class WorkerConnection {
     return passed;
   }
 
-  /** A reference in a result would open its value to the readers of the job. */
+  /**
+   * Checks the references to stored values in results. Whoever may read a job may read the values that its result refers to. So if the
+   * worker may not read such a value itself, the attempt fails, or a handler could disclose any value. Otherwise the job becomes an owner
+   * of the value.
+   */
   async #checked(outcomes: readonly AttemptOutcome[]): Promise<readonly AttemptOutcome[]> {
     const { db } = this.#dependencies;
     const checked: AttemptOutcome[] = [];
     for (const outcome of outcomes) {
       const { result = "", ...rest } = outcome;
       const error = await this.#valueError([result]);
-      if (error === undefined && this.#holds(outcome))
+      if (error === undefined && this.#isLeased(outcome))
         await withRetry(db, async () => valuesOwn(db, [{ id: rest.jobId, input: result }]));
       checked.push(error ? { ...rest, kind: "retry", error } : outcome);
     }
@@ -331,7 +352,7 @@ export class WorkerConnection {
     }
   }
 
-  #holds({ jobId, attempt }: AttemptRef): boolean {
+  #isLeased({ jobId, attempt }: AttemptRef): boolean {
     return this.#dependencies.session.find(jobId, attempt) !== undefined;
   }
 
@@ -344,6 +365,7 @@ export class WorkerConnection {
     this.#dependencies.session.heard(this.#dependencies.now());
   }
 
+  /** Tells the worker to stop attempts that are not leased to it, since their jobs may be running elsewhere. */
   #disown(refs: readonly AttemptRef[]): void {
     if (refs.length === 0) return;
     const distinct = new Map(refs.map((ref) => [fenceOf(ref.jobId, ref.attempt), ref]));

@@ -25,6 +25,7 @@ export interface DepartureOptions {
 export class WorkerDeparture {
   readonly #options: DepartureOptions;
   #current: { readonly cancelled: AbortController; readonly done: Promise<void> } | undefined;
+  /** A shutdown has begun, so the departure can no longer be cancelled. */
   #isFinal = false;
 
   constructor(options: DepartureOptions) {
@@ -59,18 +60,19 @@ export class WorkerDeparture {
   }
 
   async #run(reason: ClosedReason, signal: AbortSignal): Promise<void> {
-    const { workerDoor, stopDelayMs, hasOthers } = this.#options;
+    const { workerDoor: endpoint, stopDelayMs, hasOthers } = this.#options;
     const hasWaited = (ms: number): Promise<boolean> =>
       sleep(ms, true, { signal, ref: false }).catch(() => false);
     if (!(await hasWaited(stopDelayMs))) return;
-    workerDoor.refuseNew(reason);
+    endpoint.refuseNew(reason);
+    // Without another server there is no registration to spread out, so all workers are disconnected at once.
     const waveSize = hasOthers()
-      ? Math.max(WAVE_SIZE_MIN, Math.ceil(workerDoor.movableCount / WAVES_MAX))
+      ? Math.max(WAVE_SIZE_MIN, Math.ceil(endpoint.movableCount / WAVES_MAX))
       : Infinity;
-    while (workerDoor.movableCount > waveSize) {
-      workerDoor.sendAway(reason, waveSize);
+    while (endpoint.movableCount > waveSize) {
+      endpoint.sendAway(reason, waveSize);
       if (!(await hasWaited(WAVE_INTERVAL_MS))) return;
     }
-    workerDoor.close(reason);
+    endpoint.close(reason);
   }
 }

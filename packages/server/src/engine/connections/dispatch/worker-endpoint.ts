@@ -1,4 +1,10 @@
-/** Where workers connect and leave: keeps their rows, and what they hold meanwhile. */
+/**
+ * Where workers connect and leave. It turns a hello into a row and a session, and keeps the two consistent afterwards.
+ *
+ * A worker's row says to which server it is connected. While the row is attached to a running server, no reaper looks at the worker. So
+ * every session that ends must detach or release its row, or the worker's jobs would stay `running` for ever. Detaching starts the worker's
+ * lease, within which it can reconnect to any server and keep its jobs.
+ */
 import { AppError } from "../../../base/errors.ts";
 import {
   REBALANCE_REST_TIMES,
@@ -77,7 +83,7 @@ export interface WorkerEndpointOptions extends RegisterDependencies {
   readonly reports: Reports;
   readonly serverId: () => number;
   readonly lease: LeaseTerms;
-  /** Of the database's lineage. @default 0 */
+  /** The epoch of the database's lineage, which each restore raises. @default 0 */
   readonly epoch?: number;
   readonly owners: JobOwners;
   readonly now: () => number;
@@ -85,18 +91,18 @@ export interface WorkerEndpointOptions extends RegisterDependencies {
   readonly secretKeys?: SecretKeys | undefined;
 }
 
-/** What a worker learns when it is taken in. */
+/** The answer to a hello. */
 export interface WorkerWelcome {
   /** How long its lease lasts, in milliseconds, counted from when it sent its hello. */
   readonly leaseMs: number;
   /** The whole lease of a worker that has asked for none. */
   readonly defaultLeaseMs?: number;
   readonly heartbeatIntervalMs: number;
-  /** While it holds nothing. */
+  /** The interval while the worker has no jobs. */
   readonly idleHeartbeatIntervalMs: number;
-  /** Of what it presented: attempts that are not its own any more. */
+  /** The attempts that the hello has named, but that are no longer leased to the worker. It must give them up. */
   readonly stale: readonly AttemptRef[];
-  /** Of the database's lineage, once it was restored: attempt numbers can repeat in another one. */
+  /** The epoch of the database's lineage, if the database was ever restored. Attempt numbers can repeat in another epoch. */
   readonly epoch?: number;
   /** Absent for a worker that names no sources. */
   readonly namesakes?: readonly Namesake[];
@@ -113,14 +119,14 @@ export type ClosedReason = "server_draining" | "server_shutdown" | "server_lease
 
 export class WorkerEndpoint {
   readonly #options: WorkerEndpointOptions;
-  /** Of workers that are being taken in: their rows may exist before their sessions do. */
+  /** The hellos that are being registered. Their rows may exist before their sessions do. */
   readonly #arriving = new Set<WorkerHello>();
   /** Several can apply at once, such as when a drained server loses its lease. */
   readonly #closedFor = new Set<ClosedReason>();
   readonly #hellos = new HelloQueue<Applicant, Registered>((cohort) =>
     registerCohort(this.#options, cohort),
   );
-  /** A broken network ends hundreds of streams at once. */
+  /** Detaches a worker's row. Calls share a statement, because a broken network ends hundreds of streams at once. */
   readonly #detach = batchCalls("ended connections", async (keys: readonly WorkerKey[]) => {
     const { db } = this.#options;
     await withPatientRetry(db, () => workerDetach(db, keys));
@@ -130,7 +136,7 @@ export class WorkerEndpoint {
 
   /** Workers that chose this server, and may as well choose another one. */
   readonly #movable = new WeakSet<WorkerSession>();
-  /** Looks in a row at which this server had too many workers, and no fewer than at the look before. */
+  /** How many checks in a row have found a surplus of workers on this server that had not shrunk since the check before. */
   #surplusCount = 0;
   #lastSurplus = 0;
 
@@ -151,7 +157,7 @@ export class WorkerEndpoint {
   }
 
   /**
-   * Takes a worker in.
+   * Connects a worker: registers it, creates its session, and lets it resume its running attempts.
    *
    * @param onWelcome called once, before the first job goes down `sink`
    * @throws AppError invalid_argument, permission_denied, resource_exhausted, connection_replaced, unavailable
@@ -164,13 +170,13 @@ export class WorkerEndpoint {
   ): Promise<WorkerConnection> {
     this.#arriving.add(hello);
     try {
-      return await this.#takeIn(scope, hello, sink, onWelcome);
+      return await this.#accept(scope, hello, sink, onWelcome);
     } finally {
       this.#arriving.delete(hello);
     }
   }
 
-  async #takeIn(
+  async #accept(
     scope: Scope,
     hello: WorkerHello,
     sink: WorkerSink,
@@ -190,6 +196,7 @@ export class WorkerEndpoint {
       );
     }
     const leaseMs = hello.leaseMs || this.#options.lease.workerLeaseMs;
+    // Only the server sets this label. A worker that claimed it among its own labels would get values that its SDK cannot read.
     const { [VALUES_LABEL]: _claimed, ...own } = withCodeVersions(hello.labels, hello.codeVersions);
     const templates = new WorkerTemplates(hello, now);
     const schemas = new WorkerSchemas({ db, now }, hello);
@@ -199,8 +206,8 @@ export class WorkerEndpoint {
       ...templates.labels,
       ...(hello.knowsValues === true && { [VALUES_LABEL]: "true" }),
     };
-    const bookedAt = serverId();
-    const applicant = applicantOf(scope, hello, sink, { labels, serverId: bookedAt, leaseMs });
+    const registeredServerId = serverId();
+    const applicant = applicantOf(scope, hello, sink, { labels, serverId: registeredServerId, leaseMs });
     const { tasks, queues, atMostOnceTasks } = applicant.row;
     const { key, registration, namesakes, secretInputs } = await this.#hellos.add(applicant);
     const { secretKeys = NO_SECRET_KEYS, owners } = this.#options;
@@ -212,11 +219,13 @@ export class WorkerEndpoint {
         withPatientRetry(db, async () => owners.run?.links?.fill(db, runId, input)),
       admits: (job) => admits(this.#options, session, job),
       onFailed: ({ jobId, attempt }, error) => {
-        const held = session.find(jobId, attempt);
-        if (held !== undefined)
-          this.#options.outcomes.end(session, held, { kind: "retry", error, isUnstarted: true });
+        const leased = session.find(jobId, attempt);
+        if (leased !== undefined)
+          this.#options.outcomes.end(session, leased, { kind: "retry", error, isUnstarted: true });
       },
     });
+    // A job passes from the session through `inputs` and then `secrets` to the stream. Secrets are filled in last, because `inputs` can
+    // replace a job's input.
     const inputs = new WorkerInputs(this.#options, secrets, { templates, schemas }, () => session);
     const deadline =
       hello.hasDeadline === true
@@ -233,7 +242,7 @@ export class WorkerEndpoint {
       name: hello.name,
       labels,
       slots: hello.slots,
-      // A job that waits in the worker may no longer fit when a slot is free.
+      // A worker with a deadline gets no jobs ahead of its slots. A job that waited in the worker might no longer fit before the deadline.
       prefetch: deadline ? 0 : hello.prefetch,
       deadline,
       batches: declarationsOf(hello.tasks),
@@ -247,18 +256,22 @@ export class WorkerEndpoint {
     });
     awaitManifest(this.#options, session, hello);
     const isPinned = hello.isPolling === true || hello.isPinned === true;
+    // A server's own worker, which serves only the system queue, cannot connect elsewhere either.
     if (!isPinned && !queues.every((queue) => queue === SYSTEM_QUEUE)) {
       this.#movable.add(session);
     }
     try {
       // The stream may have ended during the statements. Then the row is detached below.
       if (sink.isOver) throw streamEnded();
+      // The redactors of resumed attempts must exist before the worker can report anything about them.
       if (secretInputs.length > 0) await secrets.resume(secretInputs);
-      const held =
+      // An older SDK does not number its connections, and does not report how long its attempts have run. They are timed from their lease,
+      // or each reconnection would restart their timeouts.
+      const leased =
         hello.connection === 0
           ? hello.held.map((ref) => ({ ...ref, isTimedFromLease: true }))
           : hello.held;
-      await workers.join(session, tasks, queues, held, (stale) =>
+      await workers.join(session, tasks, queues, leased, (stale) =>
         onWelcome({
           leaseMs: remainingLeaseMs(leaseMs, this.#options.lease),
           ...(hello.leaseMs === 0 && { defaultLeaseMs: leaseMs }),
@@ -271,8 +284,9 @@ export class WorkerEndpoint {
         }),
       );
       for (const { items } of session.heldBatches.values()) secrets.share([...items]);
-      // Declared dead, or shut down, while the worker came in: what it was told does not hold.
-      if (bookedAt !== serverId() || !this.isOpen) throw leaseLost();
+      // This server may have been declared dead, or closed, during the registration. The row could then name a dead server, and a reaper
+      // would take the jobs of a worker that believes in its lease. So the worker must connect again.
+      if (registeredServerId !== serverId() || !this.isOpen) throw leaseLost();
     } catch (error) {
       workers.leave(session);
       await db.unlessDown(this.#detach(session.key));
@@ -316,8 +330,10 @@ export class WorkerEndpoint {
   }
 
   /**
-   * Sends some workers to other servers when this one has more than they have, as after the start of a server. They keep
-   * what they run. @returns how many
+   * Sends some workers to other servers if this server has more than the average, as after another server has started. The workers
+   * keep their running jobs.
+   *
+   * @returns how many were sent away
    */
   async rebalanceOnce(): Promise<number> {
     const { db, serverId } = this.#options;
@@ -328,25 +344,28 @@ export class WorkerEndpoint {
     const surplus = surplusWorkers(movableCount, loads);
     this.#surplusCount = surplus === 0 || surplus < this.#lastSurplus ? 0 : this.#surplusCount + 1;
     this.#lastSurplus = surplus;
-    const isInVain = this.#surplusCount > REBALANCE_TRIES;
-    if (isInVain && this.#surplusCount % REBALANCE_REST_TIMES !== 0) return 0;
+    // If the surplus does not shrink, the workers come straight back, such as when they know no other address. Each try interrupts their
+    // deliveries, so the tries become rare.
+    const isFutile = this.#surplusCount > REBALANCE_TRIES;
+    if (isFutile && this.#surplusCount % REBALANCE_REST_TIMES !== 0) return 0;
     const count = Math.min(surplus, REBALANCED_WORKERS_MAX);
     this.sendAway("rebalanced", count);
     return count;
   }
 
-  /** Drops workers that were silent for longer than they may; the reaper takes their jobs back. */
+  /** Disconnects the workers that have been silent for too long. The reaper then reclaims their jobs. */
   async dropSilentOnce(): Promise<void> {
     const { db, workers, now } = this.#options;
     const nowMs = now();
     const silent = Array.from(workers.all()).filter((one) => one.isLost || one.isSilent(nowMs));
     if (silent.length === 0) return;
     for (const session of silent) {
-      // From here on the reaper may take its jobs: a heartbeat that comes meanwhile must not be told of a lease.
+      // Once the row is detached, a reaper may take the worker's jobs. So a heartbeat that arrives during the write must not be answered
+      // with a lease.
       session.isLost = true;
       session.group?.recount();
     }
-    // Booked first: should that fail, the next pass finds the workers here again.
+    // The rows are detached before the sessions close. If the write fails, the next pass finds the sessions and tries again.
     await workerDetach(
       db,
       silent.map((session) => ({ ...session.key, silentMs: session.silentMs(nowMs) })),
@@ -361,7 +380,8 @@ export class WorkerEndpoint {
     const ended = Array.from(workers.all()).filter(({ accessEnded }) => accessEnded?.aborted);
     for (const session of ended) workers.close(session, "access_ended");
     const drop = async ({ id, key, accessEnded }: WorkerSession): Promise<void> => {
-      // A client that polls with a token that has expired fetches the next one, and goes on.
+      // After a revocation, no server may take a polling worker over and keep its attempts alive. After a mere expiry one may, because the
+      // client fetches a new token and continues.
       if (isRevoked(accessEnded?.reason)) await workerEndPolling(db, id);
       await this.#detach(key);
     };
@@ -385,14 +405,15 @@ export class WorkerEndpoint {
   }
 
   /**
-   * Books out workers that the table says are connected here, or to a server that stopped, and are not: a net under
-   * every other way of booking them out.
+   * Detaches the rows that name this server, or a stopped one, although the worker has no session here. This is the safety net for a detach
+   * that was missed: without it, such a worker's jobs would never be reclaimed.
    */
   async detachAbsentOnce(): Promise<void> {
     const { db, workers, serverId } = this.#options;
     const present = Array.from(workers.all(), (session) => session.id);
     const absent = await workerAbsent(db, serverId(), present);
-    // Looked at after the answer: a row that it contains belongs to a worker that had begun to arrive.
+    // Sessions and arrivals are read after the query. A worker whose row the query has found had begun to arrive by then, so it is in one
+    // of them, and is not detached by mistake.
     const arriving = new Set(Array.from(this.#arriving, ({ instance }) => instance.toLowerCase()));
     const lost = absent.filter(
       ({ id, instance }) => workers.byId(id) === undefined && !arriving.has(instance),
@@ -419,26 +440,29 @@ export class WorkerEndpoint {
       take: (jobId) => withRetry(db, () => takeJob(db, session.namespaceId, jobId, session.id)),
       refer: (ref) => referToNewerWorker(this.#options, session, ref),
       passOn: (refused) => inputs.passOn(refused),
-      onTransfer: (held, isUnderWay) => workers.noteTransfer(held, isUnderWay, now()),
+      onTransfer: (leased, isUnderWay) => workers.noteTransfer(leased, isUnderWay, now()),
       onDeadline: () => workers.offer(session),
       onDrain: () => {
         session.isDraining = true;
         session.recall();
         inputs.giveBack();
         session.group?.recount();
-        // For people only; the session decides.
+        // A failed write is ignored, because the session decides whether the worker gets jobs.
         void withRetry(db, () => workerDrain(db, session.id)).catch(() => undefined);
       },
       onClosed: async (inOrder) => {
-        // A session that was left before has a successor, or was booked out by the call that left it.
+        // A newer connection has replaced this session, or the code that closed it takes care of its row.
         if (session.isClosed) return;
         workers.leave(session);
-        const hasSeenAll = [...session.held.values()].every((held) => held.isAfterDrain);
-        if (session.isDraining && inOrder && hasSeenAll) {
+        // The worker has drained and closed its stream, and any jobs that remain were sent after it began to drain. It has started none of
+        // them, so they return at once, and do not count as lost. In any other case a handler may still be running, and the worker keeps
+        // its jobs until its lease ends.
+        const hasStartedNone = [...session.held.values()].every((leased) => leased.isAfterDrain);
+        if (session.isDraining && inOrder && hasStartedNone) {
           await this.#options.prefetcher.emptied(session);
           const released = await withPatientRetry(db, () => releaseWorker(db, owners, session.key));
           announce(released.effects);
-          // If it was the last of its manifest, the rollout has ended when its `drain` returns.
+          // If this was the last worker of its manifest, programs expect the rollout to have ended when the worker's `drain` returns.
           if (this.isOpen)
             await this.#options.manifests
               .settle(session.namespaceId, 0)

@@ -1,6 +1,6 @@
 /**
- * Stands between a worker's session and its stream: fills secrets and approval links into inputs on their way down, and takes
- * their values out of what the worker says. So they are never stored, in whatever a handler returns, throws or logs.
+ * The last step between a worker's session and its stream. It fills secrets and approval links into the inputs that go to the worker, and
+ * redacts their values from what the worker reports. So a value is not stored when a handler returns, throws or logs it.
  */
 import { redactJson, Redactor } from "@baton/sdk/contract";
 
@@ -24,11 +24,11 @@ export interface WorkerSecretsOptions {
   readonly read: (names: readonly string[]) => Promise<ReadonlyMap<string, SecretValue>>;
   /** The approval links that an input names. */
   readonly linksIn: OwnerLinks["valuesIn"];
-  /** Fills in those that a job of this run may have. */
+  /** Fills in the approval links that a job of this run may have. */
   readonly fillLinks: (runId: string, input: string) => Promise<FilledLinks | undefined>;
-  /** False for a job that it has ended instead. */
+  /** Whether a job may be sent. If not, the callback ends the job's attempt itself. */
   readonly admits?: (job: JobDelivery) => boolean;
-  /** An attempt cannot start. */
+  /** Called for an attempt that cannot start, because its secrets are missing, forbidden or unreadable. */
   readonly onFailed: (ref: AttemptRef, error: JobError) => void;
 }
 
@@ -40,7 +40,7 @@ interface Given {
 
 export class WorkerSecrets implements WorkerSink {
   readonly #options: WorkerSecretsOptions;
-  /** What running attempts were given, by job. */
+  /** The secrets that each running attempt was given, by job id. */
   readonly #given = new Map<string, Given>();
   /** Jobs whose secrets are being read. */
   readonly #filling = new Map<string, Promise<void>>();
@@ -58,11 +58,11 @@ export class WorkerSecrets implements WorkerSink {
   }
 
   jobs(leased: readonly JobDelivery[]): void {
-    const { sink, admits } = this.#options;
-    const jobs = admits ? leased.filter(admits) : leased;
+    const { sink, admits: accepts } = this.#options;
+    const jobs = accepts ? leased.filter(accepts) : leased;
     if (jobs.length === 0) return;
     if (!jobs.some(needsFilling)) return sink.jobs(jobs);
-    // A batch stays in one message.
+    // The items of a batch must arrive in one message, so items without secrets wait for those with secrets.
     const waits = (job: JobDelivery): boolean => needsFilling(job) || job.batch !== undefined;
     const plain = jobs.filter((job) => !waits(job));
     if (plain.length > 0) sink.jobs(plain);
@@ -77,7 +77,7 @@ export class WorkerSecrets implements WorkerSink {
     const { sink } = this.#options;
     if (this.#filling.size === 0) return sink.stop(refs, reason, graceMs, message);
     for (const ref of refs) {
-      // A worker forgets an order for a job that it does not have yet.
+      // A worker ignores a stop for a job that it has not received. If the stop overtook the job, a cancelled job would run to its end.
       const filled = this.#filling.get(ref.jobId) ?? Promise.resolve();
       void filled.then(() => sink.stop([ref], reason, graceMs, message));
     }
@@ -91,15 +91,16 @@ export class WorkerSecrets implements WorkerSink {
     this.#options.sink.goodbye(reason);
   }
 
-  /** The worker came with these attempts, which another connection gave it. */
-  async resume(held: readonly (AttemptRef & { readonly input: string })[]): Promise<void> {
-    const names = new Set(held.flatMap(({ input }) => secretNames(input)));
+  /** Rebuilds the redactors of attempts that an earlier connection has delivered, from the secrets that their inputs name. */
+  async resume(leased: readonly (AttemptRef & { readonly input: string })[]): Promise<void> {
+    const names = new Set(leased.flatMap(({ input }) => secretNames(input)));
     const values = await this.#options.read([...names]).catch((error: unknown) => {
-      // Without its key a secret is lost; the worker's jobs must not be lost with it.
+      // This server cannot decrypt a secret. Refusing the worker would cost it all its running jobs, so they continue, and the values of
+      // their secrets are not redacted.
       if (error instanceof AppError && error.code === "secret_key_missing") return NO_VALUES;
       throw error;
     });
-    for (const { jobId, attempt, input } of held) {
+    for (const { jobId, attempt, input } of leased) {
       const secrets = secretNames(input).flatMap((name) => {
         const value = values.get(name)?.value;
         return value === undefined ? [] : [{ name, value }];
@@ -108,7 +109,10 @@ export class WorkerSecrets implements WorkerSink {
     }
   }
 
-  /** One handler sees all items of a batch, so what it says of one can contain the secrets of any. */
+  /**
+   * Gives each item of a batch the secrets of all items to redact. One handler sees them all, so its report on one item can contain any of
+   * them.
+   */
   share(items: readonly AttemptRef[]): void {
     const all = items.flatMap(({ jobId }) => this.#given.get(jobId)?.secrets ?? []);
     if (all.length === 0) return;
@@ -117,10 +121,12 @@ export class WorkerSecrets implements WorkerSink {
     for (const { jobId, attempt } of items) this.#given.set(jobId, { attempt, secrets, redactor });
   }
 
-  /** A redactor for attempts that another server gave out. It is not kept: this server may never hear of their end. */
-  async of(held: readonly (AttemptRef & { readonly input: string })[]): Promise<WorkerSecrets> {
+  /**
+   * Returns a redactor for attempts that another server has delivered. It is not kept, because this server may never learn of their end.
+   */
+  async of(leased: readonly (AttemptRef & { readonly input: string })[]): Promise<WorkerSecrets> {
     const secrets = new WorkerSecrets(this.#options);
-    if (held.length > 0) await secrets.resume(held);
+    if (leased.length > 0) await secrets.resume(leased);
     return secrets;
   }
 
@@ -179,6 +185,7 @@ export class WorkerSecrets implements WorkerSink {
     return { attempt, secrets, redactor: new Redactor(secrets) };
   }
 
+  /** Reads the secrets of these jobs, and sends the filled jobs in one message. A job whose secrets cannot be filled in is not sent. */
   async #fill(jobs: readonly JobDelivery[]): Promise<void> {
     const { sink, read, fillLinks, onFailed } = this.#options;
     const names = new Set(jobs.flatMap(({ input }) => secretNames(input)));

@@ -1,4 +1,4 @@
-/** Renewals of workers' leases outside their streams. The lease protocol stands in job-lease.ts. */
+/** Renews the leases of workers outside their streams. The header of lease/store/job-lease.ts describes the lease protocol. */
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";

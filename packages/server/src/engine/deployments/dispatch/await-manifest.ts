@@ -8,15 +8,16 @@ import type { WorkerSession } from "../../workers/dispatch/worker-session.ts";
 const RETRY_MS = 500;
 
 /**
- * A worker that arrives with jobs is welcomed before its manifest is applied, because their lease is running. If it declares limits that
- * are not in force, it gets no further jobs until the election is over.
+ * A worker that reconnects with running jobs is welcomed before its manifest is applied, because its lease could expire during the wait. If
+ * it declares limits that are not in force, it gets no further jobs until the election is over. Otherwise those jobs would start without
+ * the limits.
  */
 export function awaitManifest(
   { lanes, manifests, onError }: RegisterDependencies,
   session: WorkerSession,
-  { held, tasks }: WorkerHello,
+  { held: running, tasks }: WorkerHello,
 ): void {
-  if (held.length === 0 || lanes.limits.hasDeclared(session.namespaceId, tasks)) return;
+  if (running.length === 0 || lanes.limits.hasDeclared(session.namespaceId, tasks)) return;
   const settle = async (): Promise<void> => {
     while (!session.isClosed) {
       try {

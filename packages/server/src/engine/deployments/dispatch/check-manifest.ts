@@ -1,4 +1,7 @@
-/** Turns a manifest that has arrived into one that can be stored. */
+/**
+ * Validates a manifest that has arrived, and turns it into one that can be stored. Each declaration is checked alone. A bad one is marked
+ * as refused and stays in the manifest, because an election would take a missing declaration for a removed one.
+ */
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
@@ -40,11 +43,14 @@ interface Checked {
 }
 
 export interface CheckOptions {
-  /** @default all for a whole manifest, else tasks */
+  /** The sections that the manifest speaks for. @default all for a whole manifest, else tasks */
   readonly parts?: readonly Section[];
-  /** Besides those that it declares something for. */
+  /** Further targets that the manifest speaks for, although it declares nothing for them. */
   readonly targets?: readonly string[];
-  /** Whether it has passed before. Workers send theirs at each connection, and their leases run meanwhile. */
+  /**
+   * Whether this manifest has passed the checks before, so that they can be skipped. A worker sends its manifest at each connection, and
+   * its lease runs out while it waits.
+   */
   readonly isKnown?: (outline: Outline) => Promise<boolean>;
 }
 
@@ -58,13 +64,13 @@ export async function checkManifest(
     ...head
   }: SentManifest,
   {
-    parts = head.origin === "whole" ? SECTIONS : ["task"],
+    parts: sections = head.origin === "whole" ? SECTIONS : ["task"],
     targets = [],
     isKnown,
   }: CheckOptions = {},
 ): Promise<CheckedManifest> {
-  const mayChange = (part: Section): boolean => {
-    const handler = handlers[part];
+  const mayChange = (section: Section): boolean => {
+    const handler = handlers[section];
     return (
       handler !== undefined &&
       (handler.permission === undefined || isPermittedForAll(scope.caller, handler.permission))
@@ -78,13 +84,14 @@ export async function checkManifest(
       codeVersion: storable(head.codeVersion),
     },
     databaseSchema: head.databaseSchema && storable(head.databaseSchema),
-    // Without the whole list, a renamed schedule would fire twice or not at all.
-    parts: parts.filter(
-      (part) =>
-        mayChange(part) &&
+    // The manifest has no say in a section that its sender may not change. It also has none in a section that it prunes, if one of those
+    // declarations is refused: with only some of them applied, a renamed schedule would fire twice or not at all.
+    parts: sections.filter(
+      (section) =>
+        mayChange(section) &&
         !(
-          head.prunes.includes(part) &&
-          items.some(({ declaration, error }) => error && declaration.kind === part)
+          head.prunes.includes(section) &&
+          items.some(({ declaration, error }) => error && declaration.kind === section)
         ),
     ),
     targets: [
@@ -95,7 +102,8 @@ export async function checkManifest(
     ),
     sender: senderOf(scope.caller),
   });
-  // The order of imports must not make two manifests of one.
+  // The declarations are sorted, because they are hashed. Otherwise the same code would count as a new manifest if its imports were in
+  // another order. `index` keeps the order in which they were sent, for the worker's error messages.
   const items = [...Map.groupBy(sent, ({ kind }) => kind)]
     .flatMap(([kind, own]) =>
       own.map((one, index) => readOne(handlers[sectionOf(kind)], scope, one, index)),
@@ -113,6 +121,7 @@ export async function checkManifest(
       if (item.error !== undefined || handler === undefined || declaration.kind === "limit")
         continue;
       try {
+        // A subscription's id follows from its event and target, so two entries for one event have the same name, and are neighbours.
         if (
           declaration.kind === "subscription" &&
           items[at - 1]?.declaration.name === declaration.name
@@ -156,6 +165,7 @@ function readOne(
     const definition = sent.read();
     const ordered =
       isJsonObject(definition) && sent.kind === "limit" ? definition["ordered"] : undefined;
+    // For a workflow, only the definition itself is hashed. An operator's put has the same form, so an override can compare the hashes.
     const hash = definitionHash(
       isJsonObject(definition) && sent.kind === "workflow" ? definition["definition"] : definition,
     );
@@ -181,7 +191,10 @@ function requireAll({ caller }: Scope, permissions: readonly Permission[]): void
   });
 }
 
-/** The names of a refused declaration can be any text, and so can the source of a worker that has only tasks. */
+/**
+ * Makes any text fit for the database. Nothing else has validated the names of a refused declaration, or the source of a worker that has
+ * only tasks.
+ */
 function storable(text: string): string {
   return storableText(cutText(text, 2 * KEY_CHARACTERS_MAX));
 }

@@ -1,4 +1,10 @@
-/** Keeps the declarations in force equal to those of the running code (ADR 26). */
+/**
+ * Keeps the declarations in force equal to those of the running code (ADR 26). This class is the entry point for arriving workers, for
+ * operations that change a declaration, and for the loop `apply_manifests`.
+ *
+ * It makes sure that one reconciliation at a time runs for a namespace: within this server by a chain of promises, and between servers by
+ * the claim in `baton.manifest_state`. Two at once could write the declarations of different manifests over each other.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { AppError } from "../../../base/errors.ts";
@@ -31,9 +37,9 @@ import { checkManifest, type CheckedManifest } from "./check-manifest.ts";
 import type { AuditSection, ManifestSections } from "./section.ts";
 import { reconcile, type Reconciled } from "./reconcile.ts";
 
-const TURN_POLL_MS = 25;
-/** Longer than it takes to declare a server dead, by default. */
-const TURN_POLLS_MAX = 320;
+const CLAIM_POLL_MS = 25;
+/** 8 seconds: longer than it takes by default to declare a server dead, which frees its claim. */
+const CLAIM_POLLS_MAX = 320;
 
 interface ManifestsOptions {
   readonly db: Database;
@@ -47,28 +53,29 @@ export interface Settled extends Partial<Reconciled> {
 
 /** One of the separate calls in which the worker of a released SDK sends its declarations. */
 export interface ReleasedCall extends Pick<SentManifest, "declarations"> {
+  /** The section that the call declares. */
   readonly part: Section;
   readonly source?: string;
   readonly version?: string;
-  /** Tasks that its worker must have. */
+  /** The tasks that a worker must have in order to be the possible sender. */
   readonly tasks: readonly string[];
-  /** Those that it speaks for, besides the targets of its declarations. */
+  /** Further targets that the call speaks for, although it declares nothing for them. */
   readonly targets?: readonly string[];
 }
 
 export class Manifests {
-  /** The modules add theirs before any worker connects. */
+  /** The handler of each section. The modules add theirs before any worker connects. */
   readonly handlers: ManifestSections = {};
   audit: AuditSection = () => undefined;
   readonly #options: ManifestsOptions;
-  /** The end of the last reconciliation of each namespace. */
-  readonly #turns = new Map<number, Promise<unknown>>();
+  /** For each namespace, the end of this server's last queued reconciliation. These promises never reject. */
+  readonly #reconciliations = new Map<number, Promise<unknown>>();
 
   constructor(options: ManifestsOptions) {
     this.#options = options;
   }
 
-  /** It counts as having a worker until {@link link}. @returns its id */
+  /** Stores a manifest, which counts as having a worker until {@link link}. @returns its id */
   arrive(
     namespaceId: number,
     { outline, definitions }: CheckedManifest,
@@ -84,12 +91,17 @@ export class Manifests {
     return withRetry(db, () => manifestLink(db, id, workerIds));
   }
 
-  /** Returns when the manifests that have workers now are in force. @throws AppError unavailable */
-  settle(namespaceId: number, pollsMax: number = TURN_POLLS_MAX): Promise<Settled> {
-    const result = (this.#turns.get(namespaceId) ?? Promise.resolve()).then(() =>
+  /**
+   * Resolves when the elections reflect the present workers, and reconciles the namespace if that is needed.
+   *
+   * @param pollsMax how often to wait for another server's claim. With 0, the call leaves the work to that server, and returns at once
+   * @throws AppError unavailable
+   */
+  settle(namespaceId: number, pollsMax: number = CLAIM_POLLS_MAX): Promise<Settled> {
+    const result = (this.#reconciliations.get(namespaceId) ?? Promise.resolve()).then(() =>
       this.#settleNow(namespaceId, pollsMax),
     );
-    this.#turns.set(
+    this.#reconciliations.set(
       namespaceId,
       result.then(
         () => undefined,
@@ -99,7 +111,7 @@ export class Manifests {
     return result;
   }
 
-  /** One pass, for workers that were lost and servers that died. */
+  /** One pass over all due namespaces. It covers what no caller waits for: lost workers, ended grace periods and dead servers. */
   async settleOnce(): Promise<void> {
     const { db, onError } = this.#options;
     for (const namespaceId of await stateListDue(db))
@@ -107,10 +119,15 @@ export class Manifests {
   }
 
   async idle(): Promise<void> {
-    await Promise.all(this.#turns.values());
+    await Promise.all(this.#reconciliations.values());
   }
 
-  /** To be called after each change of something that code can declare. @param definition absent: it was deleted */
+  /**
+   * Records an override. An operation must call this after each change of something that code can declare, or a later election would undo
+   * the change.
+   *
+   * @param definition absent: it was deleted
+   */
   noteChange(
     scope: Scope,
     named: Named & Pick<Override, "fields">,
@@ -122,8 +139,11 @@ export class Manifests {
   }
 
   /**
-   * @param call which its operation has checked
-   * @returns the targets that follow manifests, and which the call must leave alone; undefined if no worker can have made it
+   * Turns the call of a released SDK into a manifest. Without that, the restart of such a worker would overwrite the declarations of newer
+   * code.
+   *
+   * @param call its operation has validated it already
+   * @returns the targets that follow manifests, which the call must leave alone; undefined if no worker can have made the call
    */
   async noteCall(
     scope: Scope,
@@ -131,7 +151,7 @@ export class Manifests {
   ): Promise<ReadonlyMap<string, InForce> | undefined> {
     const { db } = this.#options;
     const { namespaceId } = scope;
-    const { part, source = "", version, tasks, targets = [], declarations } = call;
+    const { part: section, source = "", version, tasks, targets = [], declarations } = call;
     const workerIds = await withRetry(db, () => releasedWorkers(db, namespaceId, tasks, version));
     if (workerIds.length === 0) return undefined;
     const sent = {
@@ -143,7 +163,7 @@ export class Manifests {
       declarations,
     } as const;
     const checked = await checkManifest(this.handlers, scope, sent, {
-      parts: [part],
+      parts: [section],
       targets,
       isKnown: () => Promise.resolve(true),
     });
@@ -151,14 +171,16 @@ export class Manifests {
     try {
       const read = async (): Promise<ReadonlyMap<string, InForce>> => {
         const inForce = await withRetry(db, () => inForceList(db, namespaceId));
-        return new Map(inForce.filter((one) => one.part === part).map((one) => [one.target, one]));
+        return new Map(inForce.filter((one) => one.part === section).map((one) => [one.target, one]));
       };
       const governed = await read();
+      // No manifest is in force for these targets, so there is nothing to elect, and the operation writes them itself.
       if (!checked.outline.targets.some((target) => governed.has(target))) return governed;
       await this.settle(namespaceId);
       return await read();
     } finally {
-      // Without tasks it may be from any program, whose workers would keep it alive for ever.
+      // A call that names no tasks matches every worker of a released SDK. If it were linked to them, the workers of unrelated programs
+      // would keep its manifest live for ever.
       await this.link(id, tasks.length === 0 ? [] : workerIds);
     }
   }
@@ -167,26 +189,28 @@ export class Manifests {
     const { db, serverId } = this.#options;
     for (let polls = 0; ; polls += 1) {
       const { isDue, notes } = await withRetry(db, () => stateRead(db, namespaceId));
-      // Each worker must learn that its declaration was refused, and the cause may be gone.
+      // While a declaration is refused, the namespace is reconciled even if nothing is due. Each arriving worker must learn of the refusal,
+      // and its cause may be gone.
       if (!isDue && !notes.some(({ risk }) => risk === "declaration_refused")) return { notes };
-      const holder = serverId();
-      const turn = await withRetry(db, () => stateClaim(db, namespaceId, holder));
-      if (turn !== undefined) return this.#reconcile(namespaceId, holder, turn, notes);
+      const claimantId = serverId();
+      const claim = await withRetry(db, () => stateClaim(db, namespaceId, claimantId));
+      if (claim !== undefined) return this.#reconcile(namespaceId, claimantId, claim, notes);
       if (pollsMax === 0) return { notes };
       if (polls >= pollsMax)
         throw new AppError("unavailable", "Another server is applying a deployment. Try again.");
-      await sleep(TURN_POLL_MS);
+      await sleep(CLAIM_POLL_MS);
     }
   }
 
   async #reconcile(
     namespaceId: number,
-    holder: number,
-    turn: ReconcileClaim,
+    claimantId: number,
+    claim: ReconcileClaim,
     before: readonly Note[],
   ): Promise<Settled> {
-    const { namespace, revision, epoch } = turn;
+    const { namespace, revision, epoch } = claim;
     const { db, onError } = this.#options;
+    // If the reconciliation throws, the claim is released without stamps, so the namespace stays due.
     let done: Parameters<typeof stateRelease>[3] = { revision };
     try {
       const dependencies = { db, onError, handlers: this.handlers, audit: this.audit };
@@ -197,7 +221,7 @@ export class Manifests {
         notes,
         stamps: mustRetry(reconciled.rollout)
           ? undefined
-          : stampsOf(turn, reconciled.rollout.listed),
+          : stampsOf(claim, reconciled.rollout.listed),
         dueInMs: reconciled.rollout.dueInMs,
       };
       return { ...reconciled, notes };
@@ -205,11 +229,15 @@ export class Manifests {
       if (cause instanceof AppError || !isDatabaseTrouble(cause)) throw cause;
       throw new AppError("unavailable", "The database is not available. Try again.", {}, { cause });
     } finally {
-      await withRetry(db, () => stateRelease(db, namespaceId, holder, done));
+      await withRetry(db, () => stateRelease(db, namespaceId, claimantId, done));
     }
   }
 }
 
+/**
+ * Whether a write for a live manifest has failed with `unavailable`, as during a rolling upgrade. The namespace must then stay due, because
+ * the cause can end without any change of its workers.
+ */
 function mustRetry({ inForce, manifests }: Rollout): boolean {
   return inForce.some(
     ({ problems, manifestId }) =>

@@ -1,4 +1,10 @@
-/** Writes what the elections of a namespace ask for. */
+/**
+ * One reconciliation of a namespace: runs the elections of each section, has the section's handler write the results, and records what is
+ * in force.
+ *
+ * The writes span many transactions, and the server can die between any two. So a target's signature is cleared before its write, and
+ * stored after it. Any server then repeats an interrupted write.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Scope } from "../../../base/scope.ts";
@@ -41,14 +47,14 @@ export interface ReconcileDependencies {
 }
 
 export interface Reconciled {
-  /** Afterwards. */
+  /** The state after the writes. */
   readonly rollout: StoredRollout;
-  /** By the id of the manifest whose writes have caused them. */
+  /** The handlers' warnings, by the id of the manifest whose writes have caused them. */
   readonly warnings: ReadonlyMap<number, readonly string[]>;
 }
 
 export interface StoredRollout extends Rollout, Standing {
-  /** As they were read, with the states of their workers. */
+  /** The manifests as they were read, with the states of their workers. */
   readonly listed: readonly ListedManifest[];
 }
 
@@ -72,7 +78,7 @@ async function readStored(
   namespaceId: number,
 ): Promise<Pick<Rollout, "inForce" | "overrides" | "owned">> {
   const owned = [];
-  for (const part of SECTIONS) owned.push((await handlers[part]?.owned?.(namespaceId)) ?? []);
+  for (const section of SECTIONS) owned.push((await handlers[section]?.owned?.(namespaceId)) ?? []);
   return {
     inForce: await inForceList(db, namespaceId),
     overrides: await overrideList(db, namespaceId),
@@ -80,23 +86,26 @@ async function readStored(
   };
 }
 
-/** The caller must have the namespace's turn. */
+/** Brings the stored declarations of a namespace into agreement with its elections. The caller must have the claim: see `stateClaim`. */
 export async function reconcile(
   dependencies: ReconcileDependencies,
-  place: Omit<Scope, "caller">,
+  inNamespace: Omit<Scope, "caller">,
   epoch: string,
 ): Promise<Reconciled> {
   const { db, handlers } = dependencies;
-  const { namespaceId } = place;
+  const { namespaceId } = inNamespace;
   await manifestNoteIdle(db, namespaceId);
   const rollout = await readRollout(dependencies, namespaceId, epoch);
   const warnings = new Map<number, readonly string[]>();
-  /** A template must not meet the workflow or the limits of another manifest. */
+  /**
+   * The targets whose task or workflow could not be written. Their later sections are skipped. Otherwise a new subscription or schedule
+   * would start the workflow, or meet the limits, of the previous manifest.
+   */
   const failed = new Set<string>();
-  for (const part of SECTIONS) {
-    const handler = handlers[part];
+  for (const section of SECTIONS) {
+    const handler = handlers[section];
     if (handler === undefined) continue;
-    const elections = elect(rollout, part).filter(({ target }) => !failed.has(target));
+    const elections = elect(rollout, section).filter(({ target }) => !failed.has(target));
     const due = elections.filter(
       ({ before, signature, ended }) => before?.signature !== signature || ended.length > 0,
     );
@@ -106,21 +115,25 @@ export async function reconcile(
         .values()
         .map(({ target }) => target),
     );
-    // First, because this server can die between a write and its record. A target without workers is written when they return.
+    // The signatures are cleared before the writes. If this server died between a write and its record, and the former manifest then won
+    // again, the old signature would hide that other declarations are stored. A target without an election loses its signature too, so it
+    // is written when its workers return.
     const stale = rollout.inForce.filter(
-      (one) => one.part === part && one.signature !== undefined && !settled.has(one.target),
+      (one) => one.part === section && one.signature !== undefined && !settled.has(one.target),
     );
     await inForceVoid(
       db,
       namespaceId,
-      part,
+      section,
       stale.map(({ target }) => target),
     );
     for (const [manifest, own] of Map.groupBy(due, (one) => one.manifest)) {
-      const scope = { ...place, caller: callerOf(manifest.sender) };
+      // A manifest is written with the permissions of its sender, whichever worker or loop has caused this reconciliation.
+      const scope = { ...inNamespace, caller: callerOf(manifest.sender) };
       const written = await writeEach(dependencies, handler, scope, await changesOf(db, own));
       for (const target of await record(dependencies, scope, own, written))
-        if (part !== "subscription") failed.add(target);
+        // A failed subscription does not keep the target's schedules from being written.
+        if (section !== "subscription") failed.add(target);
       warnings.set(manifest.id, [
         ...(warnings.get(manifest.id) ?? []),
         ...written.flatMap((one) => one.warnings ?? []),
@@ -128,6 +141,7 @@ export async function reconcile(
     }
   }
   return {
+    // Every write adds an entry to `warnings`, so without entries there is nothing to read again. This is only an optimisation.
     rollout:
       warnings.size === 0
         ? rollout
@@ -136,6 +150,7 @@ export async function reconcile(
   };
 }
 
+/** Adds to each wanted declaration its definition, from the winner or from the manifest that lends it. */
 async function changesOf(
   db: Db,
   elections: readonly Election[],
@@ -157,7 +172,10 @@ async function changesOf(
   }));
 }
 
-/** Together first, so that a subscription that moves between tasks does so in one commit. */
+/**
+ * Writes the changes of one manifest together, so that a subscription that moves between tasks does so in one commit, and no event starts
+ * both tasks or neither. If that fails, each change is written alone, so that one bad target does not stop the others.
+ */
 async function writeEach(
   dependencies: ReconcileDependencies,
   handler: ManifestSection,
@@ -169,6 +187,7 @@ async function writeEach(
   try {
     return [await handler.write(scope, first.manifest, changes)];
   } catch (error) {
+    // An outage says nothing about the declarations, so it must not be recorded as their refusal. The whole pass is repeated.
     if (!(error instanceof AppError) && isDatabaseTrouble(error)) throw error;
     if (changes.length === 1) {
       if (!(error instanceof AppError)) dependencies.onError(error);
@@ -176,9 +195,9 @@ async function writeEach(
         error instanceof AppError
           ? refusalOf(error)
           : { code: "internal", message: "The server could not store it. See its log." };
-      const { part, target, wanted } = first;
-      const name = wanted.find(({ kind }) => kind === part)?.name ?? target;
-      return [{ problems: [{ kind: part, name, target, ...refusal }] }];
+      const { part: section, target, wanted } = first;
+      const name = wanted.find(({ kind }) => kind === section)?.name ?? target;
+      return [{ problems: [{ kind: section, name, target, ...refusal }] }];
     }
   }
   const written: Written[] = [];
@@ -187,7 +206,11 @@ async function writeEach(
   return written;
 }
 
-/** @returns the targets that could not be written */
+/**
+ * Records what the handler has written: the rows in force, the overrides that ended or were discovered, and the audit log.
+ *
+ * @returns the targets that could not be written
+ */
 async function record(
   { db, handlers, audit }: ReconcileDependencies,
   scope: Scope,
@@ -199,8 +222,10 @@ async function record(
     problems.filter(({ code }) => code !== undefined).map(({ target }) => target),
   );
   const unfinished = failed.union(new Set(written.flatMap((one) => one.unfinished ?? [])));
-  const rows = elections.map(({ part, target, manifest, signature, hashes, before }): InForce => ({
-    ...{ part, target, manifestId: manifest.id },
+  const rows = elections.map(({ part: section, target, manifest, signature, hashes, before }): InForce => ({
+    ...{ part: section, target, manifestId: manifest.id },
+    // An unfinished target gets no signature, so the next reconciliation writes it again. It keeps its former hashes too, because those
+    // declarations may still be stored.
     ...(unfinished.has(target)
       ? { hashes: { ...before?.hashes, ...hashes } }
       : { signature, hashes }),
@@ -213,17 +238,19 @@ async function record(
     done.flatMap(({ ended }) => ended),
   );
   await inForcePut(db, scope.namespaceId, rows);
+  // This comes after `inForcePut`, because `overridePut` records only names that are in force. The empty hash stands for an edit whose
+  // content is not known, and equals no declaration.
   for (const { kind, name } of written.flatMap((one) => one.edited ?? []))
     await overridePut(db, scope, { kind, name, hash: "" });
-  for (const { part, target, hashes, before, manifest, ended } of done) {
-    // An operator's reset has its record already.
+  for (const { part: section, target, hashes, before, manifest, ended } of done) {
+    // An operator's reset was audited when it was requested.
     for (const override of ended.filter(({ isReset }) => !isReset))
       audit(scope, { operation: "overrideReset", object: keyOf(override), result: "ok" });
     const isPrunedTask =
-      part === "task" &&
+      section === "task" &&
       !manifest.targets.includes(target) &&
       workflowOfTarget(target) === undefined;
-    const operation = isPrunedTask ? "taskDelete" : handlers[part]?.operation;
+    const operation = isPrunedTask ? "taskDelete" : handlers[section]?.operation;
     if (operation !== undefined && Object.keys({ ...before?.hashes, ...hashes }).length > 0)
       audit(scope, { operation, object: workflowOfTarget(target) ?? target, result: "ok" });
   }

@@ -1,4 +1,7 @@
-/** Puts the declarations of an arriving worker in force, as far as they win. */
+/**
+ * Registers the manifest of an arriving worker: validates it, stores it, waits for the election, and collects the refusals and warnings for
+ * the worker's welcome. The declarations are applied before the worker gets jobs, so its first job already runs under its limits.
+ */
 import { AppError, isErrorCode } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import { isPermittedForAll, type Scope } from "../../../base/scope.ts";
@@ -36,7 +39,7 @@ export interface Registration {
 export interface ArrivingWorker {
   /** Absent for a worker without a manifest. */
   readonly registration: Registration | undefined;
-  /** Must be called once. @param workerIds the workers with this hello's code that have got a row */
+  /** Links the manifest to its workers. Must be called once. @param workerIds the workers with this hello's code that have got a row */
   readonly end: (workerIds: readonly number[]) => Promise<void>;
 }
 
@@ -46,7 +49,8 @@ export interface RegisterDependencies extends TaskSectionDependencies {
 }
 
 /**
- * @param disputed tasks for which the worker may give up, so it must not displace the declarations of others
+ * @param disputed tasks that running workers define in other code. This worker may give up when it learns that, so it must not displace
+ *   their declarations
  * @throws AppError invalid_argument, permission_denied, resource_exhausted, unavailable
  */
 export async function registerWorker(
@@ -57,6 +61,7 @@ export async function registerWorker(
 ): Promise<ArrivingWorker> {
   const { db, manifests } = dependencies;
   const { namespaceId } = scope;
+  // For a worker that takes no part in elections. Tasks that do not exist are still created, and existing ones stay as they are.
   const standAside = async (registration?: Registration): Promise<ArrivingWorker> => {
     await createMissingTasks(dependencies, scope, hello.tasks);
     return { registration, end: () => Promise.resolve() };
@@ -75,15 +80,17 @@ export async function registerWorker(
       result: code,
     });
   if (cannotStart(checked)) return standAside({ refusals: checked.refusals, warnings: [] });
-  const isHolding = hello.held.length > 0;
-  if (!isHolding)
+  const hasRunningJobs = hello.held.length > 0;
+  // A worker that reconnects with running jobs is not refused, because it would lose them.
+  if (!hasRunningJobs)
     await refuseOtherEnvironment(dependencies, namespaceId, checked.outline, hello.queues);
 
   const id = await manifests.arrive(namespaceId, checked, {
+    // A reconnection is not a start. Otherwise an old worker that reconnects would look like a rollback: see `replaces` in standing.ts.
     isStart: hello.connection <= 1,
     restartGraceMs: sent.restartGraceMs,
   });
-  const tellParts = async (): Promise<void> => {
+  const notifyHandlers = async (): Promise<void> => {
     for (const [index, { kind, isRefused }] of checked.outline.declarations.entries())
       if (!isRefused)
         await manifests.handlers[sectionOf(kind)]?.connected?.(scope, checked.definitions[index]);
@@ -91,15 +98,17 @@ export async function registerWorker(
   const end: ArrivingWorker["end"] = async (workerIds) => {
     await manifests.link(id, workerIds);
     if (workerIds.length === 0) return;
-    if (isHolding) tellParts().catch(dependencies.onError);
-    else await tellParts();
+    // A worker with running jobs does not wait for the handlers, because its lease could expire meanwhile.
+    if (hasRunningJobs) notifyHandlers().catch(dependencies.onError);
+    else await notifyHandlers();
   };
   try {
-    // The lease of one that holds jobs runs, so it leaves this to the loop.
-    const settled: Settled = isHolding ? { notes: [] } : await manifests.settle(namespaceId);
+    // For the same reason, it does not wait for the election. The loop `apply_manifests` runs it: see also await-manifest.ts.
+    const settled: Settled = hasRunningJobs ? { notes: [] } : await manifests.settle(namespaceId);
     const failures = (settled.rollout?.inForce ?? [])
       .flatMap((one) => (one.manifestId === id ? one.problems : []))
       .filter(({ code }) => code !== undefined);
+    // If a task of the manifest could not be written, the hello fails. Failures in other sections are reported in the welcome.
     const { code, message } = failures.find(({ kind }) => kind === "task") ?? {};
     if (isErrorCode(code)) throw new AppError(code, message ?? code);
     await createMissingTasks(dependencies, scope, hello.tasks);
@@ -108,13 +117,13 @@ export async function registerWorker(
         concerns(note, checked.outline, scope) &&
         !failures.some((one) => one.message === note.message),
     );
-    const ofParts = await Array.fromAsync(
-      isHolding ? [] : Object.values(manifests.handlers),
+    const sectionWarnings = await Array.fromAsync(
+      hasRunningJobs ? [] : Object.values(manifests.handlers),
       (handler) => handler.warnings?.(namespaceId, checked.outline.targets) ?? [],
     );
     const warnings = [
       ...(settled.warnings?.get(id) ?? []),
-      ...ofParts.flat(),
+      ...sectionWarnings.flat(),
       ...notes.map(noteText),
     ].slice(0, WARNINGS_MAX);
     return {
@@ -122,12 +131,16 @@ export async function registerWorker(
       end,
     };
   } catch (error) {
+    // Ends the arrival without workers. Otherwise the manifest of a refused worker would count as running until its arrival expires.
     await end([]);
     throw error;
   }
 }
 
-/** With the declarations of its tasks. */
+/**
+ * The manifest of a hello, with the declarations of its tasks added. A released SDK sends no manifest, and gets one that has only its
+ * tasks.
+ */
 export function manifestOf(
   { manifest, tasks, labels }: Pick<WorkerHello, "manifest" | "tasks" | "labels">,
   disputed: ReadonlySet<string> = new Set(),
@@ -142,6 +155,7 @@ export function manifestOf(
   };
   return {
     ...sent,
+    // The disputed tasks are left out below. A manifest that pruned would then remove them.
     prunes: disputed.size === 0 ? sent.prunes : [],
     declarations: [...tasks.flatMap(taskDeclarations), ...sent.declarations].filter(
       ({ target }) => !disputed.has(target),
@@ -149,7 +163,10 @@ export function manifestOf(
   };
 }
 
-/** A worker whose subscription is refused gives up. Its other declarations must not apply, however briefly. */
+/**
+ * Whether the worker will give up on these refusals, as it does if a subscription, or a workflow that has one, is refused. Its other
+ * declarations must then not apply, however briefly: they would displace those of the workers that keep running.
+ */
 function cannotStart({ outline, refusals }: CheckedManifest): boolean {
   const subscribed = new Set(
     outline.declarations.filter(({ kind }) => kind === "subscription").map(({ target }) => target),
@@ -160,6 +177,7 @@ function cannotStart({ outline, refusals }: CheckedManifest): boolean {
   );
 }
 
+/** Whether a note belongs in this worker's log. A worker that is restricted to some tasks learns only about its own targets. */
 function concerns({ target, source }: Note, outline: Outline, { caller }: Scope): boolean {
   return (
     outline.targets.includes(target) ||
@@ -167,7 +185,10 @@ function concerns({ target, source }: Note, outline: Outline, { caller }: Scope)
   );
 }
 
-/** Applications with the same task but other tables would run each other's jobs on the wrong rows, and these would succeed. */
+/**
+ * Refuses an embedding application if another one with the same task, on a common queue, uses another database schema. Each would run the
+ * other's jobs against its own tables, and those jobs would succeed on the wrong rows.
+ */
 async function refuseOtherEnvironment(
   { db }: TaskSectionDependencies,
   namespaceId: number,

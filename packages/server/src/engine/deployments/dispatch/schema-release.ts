@@ -1,6 +1,9 @@
 /**
- * Releases the jobs that wait for the input schema of a version whose workers take no jobs. Once that version has left and its grace
- * period has ended, all of them return to all workers. While it may come back, only jobs that another version accepts move, so that none fails.
+ * Releases the jobs that wait for one version's input schema (see worker-schemas.ts), when no worker of that version takes jobs. Without
+ * this, they would wait for ever after a rollout.
+ *
+ * Once the version has left and its grace period has ended, all its jobs are offered to all workers. While it may come back, only the jobs
+ * that another version accepts are moved, so that a restart makes no job fail with `invalid_input`.
  */
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
@@ -24,14 +27,17 @@ interface Dependencies {
   readonly announce: (effects: Effects) => void;
 }
 
-/** How many of the first jobs of a lane no other version has accepted. The next pass continues behind them. */
+/**
+ * For each lane, how many of its first jobs no other version has accepted. The next pass continues behind them, so that a page of such jobs
+ * does not hide the jobs that can move.
+ */
 const offsets = new WeakMap<Lane, number>();
 
 /** Looks once at each lane that this server knows to require a version's schema, and releases the jobs for which no such worker is available. */
 export async function releaseSchemaJobsOnce(dependencies: Dependencies): Promise<void> {
   const { db, lanes, announce } = dependencies;
-  const ids = [...lanes.all()].flatMap(({ id, wants }) =>
-    wants.requires?.[SCHEMAS_LABEL] ? id : [],
+  const ids = [...lanes.all()].flatMap(({ id, wants: selector }) =>
+    selector.requires?.[SCHEMAS_LABEL] ? id : [],
   );
   if (ids.length === 0) return;
   const unserved = await lanesWithoutSchemas(db, ids);
@@ -55,6 +61,7 @@ async function moveAccepted({ db, lanes, announce }: Dependencies, lane: Lane): 
   const page = { limit: LEASE_BATCH_MAX, bytesMax: BATCH_BYTES_MAX };
   let offset = offsets.get(lane) ?? 0;
   let jobs = await readyInputs(db, lane.id, { ...page, offset });
+  // The end of the lane is reached. The scan starts again, because other versions may have connected since.
   if (jobs.length === 0 && offset > 0) {
     offset = 0;
     jobs = await readyInputs(db, lane.id, { ...page, offset });
@@ -78,9 +85,9 @@ async function moveAccepted({ db, lanes, announce }: Dependencies, lane: Lane): 
 
 /** The lane that differs from this one only in the version that it requires. */
 function laneRequiring(lanes: Lanes, lane: Lane, version: Labels): Promise<Lane> {
-  const wants = selectorText(
+  const selector = selectorText(
     { requires: { ...labelsBesideVersion(lane), ...version } },
     lane.wants,
   );
-  return lanes.ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, wants);
+  return lanes.ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, selector);
 }

@@ -1,4 +1,7 @@
-/** What a module hands over so that code can declare its resources. */
+/**
+ * The interface that a module implements so that code can declare its resources. Each section of a manifest has one such handler. The
+ * election decides what must be stored, and the handler only validates and writes it.
+ */
 import type { Permission, Scope } from "../../../base/scope.ts";
 import type { Election } from "../domain/elect.ts";
 import {
@@ -19,7 +22,9 @@ import type { Db } from "../../../db/db.ts";
 
 export interface Wanted<Definition> extends Declaration {
   readonly definition: Definition;
-  /** Its override has ended, so what is stored is no manual edit to keep. */
+  /**
+   * An override of this declaration has just ended, so the handler must overwrite what is stored, even if that looks like a manual edit.
+   */
   readonly isForced: boolean;
 }
 
@@ -30,7 +35,7 @@ export interface Change<Definition, Fields = object> extends Omit<Election, "wan
 
 export interface Written {
   readonly problems?: readonly (Problem & { readonly target: string })[];
-  /** Manual edits that were made without a record, and stay. */
+  /** Manual edits that the handler has found and left in place, and that have no override yet. One is recorded for each. */
   readonly edited?: readonly Named[];
   /** For the log of a worker that is arriving. */
   readonly warnings?: readonly string[];
@@ -40,34 +45,41 @@ export interface Written {
 
 /** `scope.caller` is the sender of the manifest, also when its worker has connected long before. */
 export interface ManifestSection<Definition = unknown, Fields = object> {
-  /** For the audit log. Absent: the record of the worker's connection stands for it. */
+  /** The name of a write in the audit log. Absent: the record of the worker's connection covers it. */
   readonly operation?: string;
-  /** Without it, a manifest says nothing about this part. */
+  /** The permission that the sender needs. If the sender lacks it, the manifest has no say in this section. */
   readonly permission?: Permission;
   alsoNeeds?(scope: Scope, definition: Definition): Promise<readonly Permission[]>;
-  /** Where it differs from what was sent. */
+  /** Gives the name under which a declaration is stored, if that differs from the name that was sent. */
   identify?(scope: Scope, sent: SentDeclaration): Pick<Declaration, "name" | "event">;
-  /** Stores nothing. @throws AppError */
+  /** Validates one definition, and stores nothing. @throws AppError */
   check(
     scope: Scope,
     definition: Definition,
     manifest: ManifestHead,
     declared: readonly Declaration[],
   ): Promise<void>;
+  /** Lists the stored subscriptions or schedules that programs have registered, so that leftovers can be pruned or reported. */
   owned?(namespaceId: number): Promise<readonly RegisteredTrigger[]>;
   /** Lists up to 1,000 declarations that have left the code, and whose state is kept for their return. */
   inactive?(namespaceId: number): Promise<readonly Inactive[]>;
-  /** Must be safe to repeat. @throws AppError: then each change is tried alone */
+  /** Stores the results of elections. Must be safe to repeat. @throws AppError: then each change is tried alone */
   write(
     scope: Scope,
     manifest: Manifest,
     changes: readonly Change<Definition, Fields>[],
   ): Promise<Written>;
-  /** Makes an input again. @param from see `Mapping` @returns undefined if that is gone @throws AppError */
+  /**
+   * Makes an input again with a template. @param from see `Mapping` @returns undefined if the event is no longer stored @throws AppError
+   */
   fill?(db: Db, template: string, from: string, isForJob: boolean): Promise<string | undefined>;
   /**
-   * A workflow and its triggers are written in separate commits, and a removed trigger lasts longer. So before the workflow is saved, those with
-   * other templates than the manifest's are bound to the present `version`. Afterwards, without one, those with equal templates are freed.
+   * Keeps a trigger from starting a workflow version that does not understand its input. A workflow and its triggers are written in
+   * separate commits, and a removed trigger can linger. So this is called twice:
+   *
+   * - before the workflow is saved, with its present `version`: triggers whose templates differ from the manifest's are bound to that
+   *   version;
+   * - afterwards, without a version: triggers whose templates equal the manifest's are unbound.
    */
   bindVersion?(
     scope: Scope,
@@ -89,7 +101,12 @@ export type AuditSection = (
   call: { readonly operation: string; readonly object: string; readonly result: string },
 ) => void;
 
-/** An application that gets a name keeps what it has declared without one. @param source of what is stored; absent: it was made by hand */
+/**
+ * Whether a manifest may replace a stored subscription or schedule. It may replace its application's own, and those of unnamed programs, so
+ * that an application that gets a name keeps what it has declared without one.
+ *
+ * @param source the owner of what is stored; absent: it was made by hand
+ */
 export function mayReplace(manifest: Manifest, source: string | undefined): boolean {
   return source === manifest.source || source === UNNAMED;
 }

@@ -1,4 +1,7 @@
-/** The tasks of manifests, with their limits. */
+/**
+ * The handler of the section `task`: writes the elected tasks with their limits, and deletes pruned tasks. It also creates the missing
+ * tasks of workers whose manifests are not in force.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { LIMITS_PER_JOB_MAX, TASKS_MAX } from "../../../base/limits.ts";
 import type { Scope } from "../../../base/scope.ts";
@@ -43,7 +46,7 @@ export function taskSection(
   dependencies: TaskSectionDependencies,
 ): ManifestSection<TaskDefinition> {
   return {
-    // A hello with a bad task is refused whole.
+    // There is nothing to check here: a hello with an invalid task is refused before its manifest is read.
     check: () => Promise.resolve(),
     inactive: (namespaceId) => inactiveDeclarationList(dependencies.db, namespaceId),
     write: async (scope, { origin, targets }, changes) => {
@@ -57,17 +60,20 @@ export function taskSection(
           change.kept.filter(({ kind }) => kind === "limit").map(({ name }) => name),
         ),
       );
+      // Only a whole manifest is complete. A released SDK does not end an ordered limit by omitting it.
       await defineTasks(dependencies, scope, tasks, { kept, isComplete: origin === "whole" });
       const problems = await pausedLeftovers(dependencies, scope, tasks, kept);
       const unfinished = problems.map(({ target }) => target);
       for (const { target, before } of changes) {
-        // Runs that sleep still need the task of their function.
+        // Only a pruned task is deleted: the manifest lacks it, and its declarations were in force until this election. The task of a function
+        // is never deleted, because sleeping runs have no job, but will need the task when they wake.
         if (
           targets.includes(target) ||
           workflowOfTarget(target) !== undefined ||
           Object.keys(before?.hashes ?? {}).length === 0
         )
           continue;
+        // A task that still has a worker or an unfinished job stays, and a later reconciliation tries again.
         if (!(await deleteTask(dependencies, scope, target, true))) unfinished.push(target);
       }
       return { problems, unfinished };
@@ -92,7 +98,10 @@ function withBorrowedLimits(
   return { ...task, limits: [...(task.limits ?? []), ...borrowed].slice(0, LIMITS_PER_JOB_MAX) };
 }
 
-/** The limits that have left the code, but that its worker may not delete. */
+/**
+ * Reports the limits that the code has removed or given another key, but that stayed because they have a paused key. Deleting such a limit
+ * would resume the key, and the worker lacks the permission for that.
+ */
 async function pausedLeftovers(
   { db }: TaskSectionDependencies,
   { namespaceId }: Scope,
@@ -135,7 +144,10 @@ export async function requireTaskRoom(
   );
 }
 
-/** Also reads the others and their limits, which another server may have written just now. */
+/**
+ * Creates those of a worker's tasks that do not exist. It first reloads the tasks and limits into this server's cache. Another server may
+ * have just written them, and with a stale cache this server would take them for missing and overwrite them.
+ */
 export async function createMissingTasks(
   dependencies: TaskSectionDependencies,
   scope: Scope,
@@ -158,10 +170,10 @@ export async function createMissingTasks(
 }
 
 /**
- * With its limits.
+ * Deletes a task with its limits.
  *
- * @param isElected it is pruned, so it is listed as inactive, and its limits keep their state for a return
- * @returns false if it has a worker or an unfinished job
+ * @param isElected an election has pruned the task, so it is listed as inactive, and its limits keep their state in case it returns
+ * @returns false if the task has a worker or an unfinished job, or the caller is restricted to other tasks
  */
 export async function deleteTask(
   dependencies: TaskSectionDependencies,

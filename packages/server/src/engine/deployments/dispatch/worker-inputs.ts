@@ -1,7 +1,13 @@
 /**
- * Stands between a worker's session and its secrets, so that no handler gets an input that the template of another version has made.
- * Such a job is mapped again, or snoozed. So is a job whose input only the schema of another version accepts.
- * Jobs keep their order, because the session counts on the worker starting them in it.
+ * Checks each leased job on its way from a worker's session to the worker, so that no handler gets an input that was meant for another
+ * version.
+ *
+ * - If another version's template has made the input, the input is made again with this worker's template. If that is impossible, the job
+ *   is snoozed.
+ * - If only another version's schema accepts the input, the job is snoozed, and waits for a worker of that version.
+ *
+ * The checks can wait for the database. Jobs still leave in the order in which they came, because the session assumes that the worker
+ * starts them in that order. The next sink is connections/dispatch/worker-secrets.ts.
  */
 import { unreadableDelayMs } from "@baton/sdk/internal";
 
@@ -27,7 +33,7 @@ import type { WorkerTemplates } from "./worker-templates.ts";
 import { requireLabels } from "../../workers/dispatch/require-labels.ts";
 import { TEMPLATES_LABEL } from "../../jobs/domain/worker-selector.ts";
 
-/** Versions that one job stays away from. */
+/** How many versions a job remembers as having no template for it. It is not leased to their workers. */
 const AVOIDED_MAX = 4;
 
 const OTHER_SCHEMA: JobError = {
@@ -47,8 +53,9 @@ export class WorkerInputs implements WorkerSink {
   readonly #templates: WorkerTemplates;
   readonly #schemas: WorkerSchemas;
   readonly #session: () => WorkerSession;
-  /** Held by the session, and not yet passed on. */
+  /** The jobs that are leased to the worker, but have not been sent to it yet. */
   readonly #waiting = new Set<JobDelivery>();
+  /** The end of the queued work: see `#enqueue`. */
   #last: Promise<void> = Promise.resolve();
 
   constructor(
@@ -76,17 +83,18 @@ export class WorkerInputs implements WorkerSink {
   }
 
   jobs(jobs: readonly JobDelivery[]): void {
+    // The usual case. While earlier jobs are being checked, even jobs that fit must queue behind them.
     if (this.#waiting.size === 0 && jobs.every(this.#fits)) return this.#sink.jobs(jobs);
     for (const job of jobs) this.#waiting.add(job);
-    // Not while the session is giving out jobs.
+    // The snoozes are deferred, because the session is calling this method while it hands out jobs, and a snooze changes its attempts.
     if (this.#session().isDraining) queueMicrotask(() => this.giveBack());
-    else this.#inTurn(() => this.#pass(jobs));
+    else this.#enqueue(() => this.#pass(jobs));
   }
 
   stop(...order: Parameters<WorkerSink["stop"]>): void {
     if (this.#waiting.size === 0) return this.#sink.stop(...order);
-    // A worker forgets an order for a job that it does not have yet.
-    this.#inTurn(() => this.#sink.stop(...order));
+    // A worker ignores a stop for a job that it has not received. If the stop overtook the job, a cancelled job would run to its end.
+    this.#enqueue(() => this.#sink.stop(...order));
   }
 
   drain(): void {
@@ -97,7 +105,9 @@ export class WorkerInputs implements WorkerSink {
     this.#sink.goodbye(reason);
   }
 
-  /** A worker that drains does not wait for jobs that it has not seen, and they would count as lost. */
+  /**
+   * Snoozes the jobs that have not been sent. A draining worker does not wait for jobs that it has not seen, so they would count as lost.
+   */
   giveBack(): void {
     for (const job of this.#waiting) this.#snooze(job, 0);
   }
@@ -128,15 +138,20 @@ export class WorkerInputs implements WorkerSink {
     return isOwn && this.#schemas.acceptsNow(job);
   };
 
-  #inTurn(work: () => Promise<void> | void): void {
+  /** Runs `work` after all work that was queued before it. */
+  #enqueue(work: () => Promise<void> | void): void {
     this.#last = this.#last.then(work).catch(this.#dependencies.onError);
   }
 
+  /** Prepares the jobs of one delivery, sends those that the worker can run, and snoozes the others. */
   async #pass(jobs: readonly JobDelivery[]): Promise<void> {
     const { lanes, onError } = this.#dependencies;
     const session = this.#session();
     const ready = new Map<JobDelivery, JobDelivery>();
-    /** A batch can have several jobs of an ordered key, and none may overtake one that waits. */
+    /**
+     * The ordered keys of snoozed items. A batch can have several jobs of one key, and a later one must not overtake a snoozed one, so it
+     * is snoozed too.
+     */
     const blocked = new Set<string>();
     let firstKey: string | undefined;
     for (const job of jobs) {
@@ -148,7 +163,7 @@ export class WorkerInputs implements WorkerSink {
         ? undefined
         : await this.#prepare(job).catch(onError);
       if (result && "lane" in result) {
-        // The batch was formed by the former inputs. An item with another key returns for a batch of its own.
+        // The batch was formed from the former inputs. An item whose new input has another batch key is snoozed, and joins another batch.
         const batchKey = this.#batchKeyOf(result);
         firstKey ??= batchKey;
         if (batchKey === firstKey) {
@@ -159,16 +174,19 @@ export class WorkerInputs implements WorkerSink {
       } else
         this.#snooze(
           job,
+          // A job for another schema has moved to another lane, so it needs no delay. Other jobs may come back to this worker, so they back
+          // off.
           result === OTHER_SCHEMA ? 0 : unreadableDelayMs(job.attempt),
           result ?? undefined,
         );
       for (const key of keys) blocked.add(key);
     }
-    // The next connection of a worker delivers what the table says that it holds.
-    const held = jobs.filter(
+    // Attempts that have ended meanwhile are not sent. If the session has closed, nothing is sent or snoozed: the jobs stay leased, and the
+    // worker's next connection delivers them.
+    const leased = jobs.filter(
       (job) => this.#waiting.delete(job) && !session.isClosed && session.find(job.id, job.attempt),
     );
-    this.#sink.jobs(held.flatMap((job) => ready.get(job) ?? []));
+    this.#sink.jobs(leased.flatMap((job) => ready.get(job) ?? []));
     if (this.isFull) session.group?.recount();
   }
 
@@ -179,7 +197,7 @@ export class WorkerInputs implements WorkerSink {
     return keyOf(key, templateContext({ ...job, task }, queue, true)) ?? job.id;
   }
 
-  /** @returns the job as the worker gets it, why it cannot, or undefined if it must come again */
+  /** @returns the job as the worker gets it; an error that says why this worker cannot run it; or undefined if it must be leased again */
   async #prepare(job: JobDelivery): Promise<JobDelivery | JobError | undefined> {
     const { db } = this.#dependencies;
     const { task } = job.lane;
@@ -195,6 +213,7 @@ export class WorkerInputs implements WorkerSink {
       if (fit !== "lacking")
         return await withRetry(db, () => mapAgain(this.#dependencies, job, mapping, fit));
     } catch (error) {
+      // An outage is not a mismatch of versions, so it must not keep the job away from this worker.
       if (!(error instanceof AppError) || error.code === "unavailable") throw error;
       reason = error.message.replace(/\.?$/, ".");
     }
@@ -214,6 +233,10 @@ export class WorkerInputs implements WorkerSink {
       : undefined;
   }
 
+  /**
+   * Moves the job to a lane that excludes the workers with this worker's templates, and records an incident for `baton doctor`. Otherwise
+   * the same idle worker could lease the job each time, and a worker that fits would never get it.
+   */
   async #avoidWorker({ id: jobId, attempt, lane }: JobDelivery): Promise<void> {
     const own = this.#session().labels[TEMPLATES_LABEL];
     const avoided = [lane.wants.requires?.[TEMPLATES_LABEL]?.split(" ") ?? [], own]
@@ -230,11 +253,12 @@ export class WorkerInputs implements WorkerSink {
     });
   }
 
+  /** Ends an attempt that the worker has never seen, so that its job is leased again later. */
   #snooze(job: JobDelivery, delayMs: number, error?: JobError): void {
     const session = this.#session();
-    const held = session.find(job.id, job.attempt);
-    if (this.#waiting.delete(job) && held && !session.isClosed)
-      this.#dependencies.outcomes.end(session, held, {
+    const leased = session.find(job.id, job.attempt);
+    if (this.#waiting.delete(job) && leased && !session.isClosed)
+      this.#dependencies.outcomes.end(session, leased, {
         kind: "snoozed",
         delayMs,
         error,

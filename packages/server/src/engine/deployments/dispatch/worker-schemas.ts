@@ -1,6 +1,9 @@
 /**
- * During a rollout, a job goes to a version whose input schema accepts it. A job that its worker's schema refuses is sent to the workers of
- * another version by a hidden label. If no running version accepts it, the worker gets it, and its validator decides.
+ * Chooses a version for a job by its input schema. Suppose that version 2 adds a required field while older jobs wait: its workers would
+ * fail those jobs with `invalid_input`, although version 1 still runs.
+ *
+ * So a job that its worker's schema refuses is sent to the workers of another version, by a hidden label. If no running version accepts it,
+ * the worker gets it, and its validator decides. schema-release.ts frees the jobs whose version has left.
  */
 import { hasOpaque } from "@baton/sdk/internal";
 
@@ -17,7 +20,7 @@ import { InputCheck } from "../../submit/dispatch/input-check.ts";
 import type { SchemaInput } from "../../submit/dispatch/input-schema.ts";
 import type { JobDelivery } from "../../workers/dispatch/worker-session.ts";
 
-/** A worker can refuse thousands of jobs in a row, which share one read. */
+/** How long the list of running versions is cached. A worker can refuse thousands of jobs in a row, and they share one read. */
 const REREAD_MS = 250;
 
 /**
@@ -42,6 +45,7 @@ interface Version {
 }
 
 export class WorkerSchemas {
+  /** The hidden label that identifies this worker's schemas. */
   readonly labels: Labels;
   readonly #dependencies: Dependencies;
   readonly #own: ReadonlyMap<string, string>;
@@ -49,7 +53,7 @@ export class WorkerSchemas {
 
   constructor(dependencies: Dependencies, hello: WorkerHello) {
     this.#dependencies = dependencies;
-    // A worker that polls is no version of the code.
+    // A polling worker is not a version of the application's code, so it gets every job unchecked.
     this.#own = hello.isPolling === true ? new Map() : inputSchemasOf(hello);
     this.labels = hello.isPolling === true ? {} : schemaLabels(this.#own, hello);
   }
@@ -67,13 +71,14 @@ export class WorkerSchemas {
     if (own === undefined || (await ROUTING_CHECK.refused(lane.namespaceId, [own])).length === 0)
       return undefined;
     const versions = versionsFor(lane, await this.#runningFor(lane));
+    // A version that takes jobs is preferred. A paused or restarting one comes next, because waiting for it is better than failing.
     const takersFirst = versions.toSorted((a, b) => Number(b.takesJobs) - Number(a.takesJobs));
     return firstAccepting(lane, takersFirst.filter(this.#isOther), own.input);
   }
 
   /**
-   * For a job that this worker's validator has refused. The job visits the other versions from the newest to the oldest. A job that was
-   * sent to this version continues behind it, so a job that every version refuses comes to an end.
+   * Chooses the next version for a job that this worker's validator has refused. The job visits the other versions from the newest to the
+   * oldest. If it was sent to this version, only the older ones remain. Otherwise a job that every version refuses would circle for ever.
    *
    * @returns the label of the next version whose schema does not refuse the job
    */
@@ -122,8 +127,8 @@ async function firstAccepting(
 }
 
 /** The labels that a lane requires, apart from a version. */
-export function labelsBesideVersion({ wants }: Lane): Labels {
-  const { [SCHEMAS_LABEL]: _version, ...others } = wants.requires ?? {};
+export function labelsBesideVersion({ wants: selector }: Lane): Labels {
+  const { [SCHEMAS_LABEL]: _version, ...others } = selector.requires ?? {};
   return others;
 }
 

@@ -1,4 +1,9 @@
-/** Knows which inputs a worker's code understands. */
+/**
+ * Decides for one worker whether it understands an input that a subscription or schedule has made, and caches the answers.
+ *
+ * A current SDK has its templates in its hello. A released SDK (0.3 or earlier) sends them in later calls, which may go to other servers,
+ * so they are read from the stored manifests. A wrong `fits` would give a handler an input in the shape of another version.
+ */
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { SentDeclaration } from "../domain/manifest.ts";
@@ -19,7 +24,7 @@ import { TEMPLATES_LABEL, type Labels } from "../../jobs/domain/worker-selector.
 
 /** A released SDK makes its calls directly after its welcome, or none if it declares nothing. */
 const CALLS_MS_MAX = 10_000;
-/** For what a call can still change. */
+/** How long an answer is cached if a later call of the worker can still change it. */
 const REREAD_MS = 250;
 const REMEMBERED_MAX = 10_000;
 
@@ -37,7 +42,7 @@ export class WorkerTemplates {
     this.#callsEndMs = now() + CALLS_MS_MAX;
   }
 
-  /** None for a released SDK. */
+  /** The hidden label with the hash of all the worker's templates, by which jobs avoid this version. A released SDK gets none. */
   get labels(): Labels {
     const all = this.#declarations
       ?.filter(({ kind }) => kind === "subscription" || kind === "schedule")
@@ -47,13 +52,15 @@ export class WorkerTemplates {
     return all ? { [TEMPLATES_LABEL]: templateHash(JSON.stringify(all.sort())) } : {};
   }
 
-  /** @returns undefined if it takes a {@link read} */
+  /** Answers without the database. @returns undefined if the answer needs a {@link read} */
   known(task: string, mapping: Mapping): Fit | undefined {
-    // It can declare nothing, so it is no version of the code that does.
+    // A polling worker cannot declare templates, so it is not a version of the code that does, and takes all inputs as they are.
     if (this.#isPolling) return "fits";
     const found = this.#fits.get(keyOf(task, mapping));
     if (found !== undefined && found.untilMs > this.#now()) return found.fit;
     const own = this.#own(task, mapping);
+    // The worker has schedules for this task, but not the one that has made the input. Only the stored manifests show whether one of the
+    // worker's schedules has replaced that one.
     const mayBeReplaced =
       mapping.kind === "schedule" &&
       own?.length !== 0 &&
@@ -62,7 +69,7 @@ export class WorkerTemplates {
     return this.#remember(task, mapping, fitOf(mapping, own), Infinity);
   }
 
-  /** For a released SDK, or a schedule that the worker lacks. */
+  /** Answers from the stored manifests, for a released SDK or for a schedule that the worker lacks. */
   async read(
     db: Db,
     { id, namespaceId }: { readonly id: number; readonly namespaceId: number },
@@ -71,6 +78,7 @@ export class WorkerTemplates {
   ): Promise<Fit> {
     const isEarly = this.#now() < this.#callsEndMs;
     const all = await declaredAround(db, { namespaceId, kind: mapping.kind, target: task }, id);
+    // If no call is linked to the worker, the calls that came after its hello are taken for its own.
     const {
       whole = [],
       later = [],
@@ -81,9 +89,11 @@ export class WorkerTemplates {
       const isReplaced = isScheduleReplaced(mapping, own, whole.map(templatesOf));
       return this.#remember(task, mapping, isReplaced ? "lacking" : "fits", Infinity);
     }
-    // Their calls can be ambiguous, so released SDKs take each other's inputs as they always have.
+    // No current SDK has declared the input's template. The calls of released SDKs can be ambiguous, so those SDKs take each other's inputs
+    // as they are.
     if (!whole.flatMap(templatesOf).some(({ hash }) => hash === mapping.hash))
       return this.#remember(task, mapping, "fits", Infinity);
+    // Shortly after the hello, the worker's calls may still be on their way. The job is then snoozed, and tried again.
     const fit =
       linked.length === 0 && isEarly ? "unknown" : fitAmong(mapping, linked.map(templatesOf));
     const isFinal = !isEarly && linked.length > 0 && fit !== "lacking";
@@ -118,7 +128,7 @@ function readTemplates({ read }: SentDeclaration): readonly Template[] {
   try {
     return templatesIn(read());
   } catch (error) {
-    // Its welcome has told the worker.
+    // The declaration is invalid. The worker's welcome has reported that already.
     if (error instanceof AppError || error instanceof SyntaxError) return [];
     throw error;
   }

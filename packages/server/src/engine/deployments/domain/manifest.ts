@@ -1,4 +1,7 @@
-/** What the code of a worker declares (ADR 26). */
+/**
+ * The types of manifests, which list what the code of a worker declares, and of the stored state that elections read. See ../README.md for
+ * the terms, and ADR 26 for the reasons.
+ */
 import { hashText } from "../../../base/hash-text.ts";
 import { contentOf } from "../../../base/json/fingerprints.ts";
 import { show } from "../../../base/names.ts";
@@ -8,19 +11,22 @@ import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
 import { storableText } from "../../../base/cut-text.ts";
 import type { AppError } from "../../../base/errors.ts";
 
-/** In the order in which they are written: an event or a tick can start its target at once. */
+/**
+ * The sections of a manifest, in the order in which they are written. Subscriptions and schedules come last, because an event or a tick can
+ * start its target at once, and must find the target's definition and limits.
+ */
 export const SECTIONS = ["task", "workflow", "subscription", "schedule"] as const;
 export type Section = (typeof SECTIONS)[number];
 
 export const DECLARED_KINDS = [...SECTIONS, "limit"] as const;
 export type DeclaredKind = (typeof DECLARED_KINDS)[number];
 
-/** The default `source`, which unrelated programs share. */
+/** The `source` of a worker that names no application. Unrelated programs share it, so it does not show that two manifests are related. */
 export const UNNAMED = "worker";
 
 export interface Named {
   readonly kind: DeclaredKind;
-  /** Of a subscription: its id. */
+  /** For a subscription, this is its id. */
   readonly name: string;
 }
 
@@ -28,11 +34,11 @@ export interface Declaration extends Named {
   /** The task or workflow whose code declares it, see {@link targetOf}. */
   readonly target: string;
   readonly hash: string;
-  /** Of a subscription. */
+  /** The event that a subscription listens to. */
   readonly event?: string | undefined;
-  /** Of a limit. */
+  /** Whether a limit is ordered. Absent: the limit does not state it. */
   readonly ordered?: boolean | undefined;
-  /** The server has refused it, so what is stored under its name stays. */
+  /** The server has refused this declaration, so what is stored under its name stays. */
   readonly isRefused?: true;
 }
 
@@ -41,37 +47,40 @@ export interface ManifestHead {
   readonly source: string;
   readonly version: string;
   readonly codeVersion: string;
-  /** A released SDK sends its tasks in its `hello`, and each other part in a `call`. */
+  /**
+   * How the manifest arrived. A current SDK sends it `whole`. A released SDK (0.3 or earlier) sends its tasks in its `hello`, and each
+   * other section in a separate `call`.
+   */
   readonly origin: "whole" | "hello" | "call";
   /** Of a whole manifest: both the SDK that first sent it and the server that stored it were later than release 0.4. */
   readonly isAfter04?: boolean | undefined;
-  /** The parts of which it has all that its application declares. */
+  /** The sections in which this manifest has everything that its application declares, so that anything else can be removed. */
   readonly prunes: readonly Section[];
-  /** Of an embedding application: where its own tables are. */
+  /** The database schema of the application's own tables, if the application embeds a server. */
   readonly databaseSchema?: string | undefined;
 }
 
 /** A manifest as it arrives. Each definition is read by itself, so that a bad one stops no other. */
 export interface SentManifest extends ManifestHead {
-  /** How long it stays in force after its last worker has stopped taking jobs. It is no part of the manifest's identity. */
+  /** How long it stays in force after its last worker has stopped taking jobs. It does not affect the manifest's identity. */
   readonly restartGraceMs?: number | undefined;
-  /** The code has the current defaults: see `protects_older_work` in worker.proto. It is no part of the identity either. */
+  /** The code has the current defaults: see `protects_older_work` in worker.proto. It does not affect the identity either. */
   readonly protectsOlderWork?: boolean | undefined;
   readonly declarations: readonly SentDeclaration[];
 }
 
 export interface SentDeclaration {
   readonly kind: DeclaredKind;
-  /** Of a subscription: its event. */
+  /** For a subscription, this is the name of its event. */
   readonly name: string;
   readonly target: string;
-  /** @throws AppError */
+  /** Parses the definition. @throws AppError */
   readonly read: () => unknown;
 }
 
 /** A manifest without its definitions. */
 export interface Outline extends ManifestHead {
-  /** It says nothing about the others. */
+  /** The sections that this manifest speaks for. The elections of other sections ignore it. */
   readonly parts: readonly Section[];
   readonly targets: readonly string[];
   readonly declarations: readonly Declaration[];
@@ -80,7 +89,9 @@ export interface Outline extends ManifestHead {
 
 export interface Manifest extends Outline {
   readonly id: number;
+  /** The id of the first manifest with the same code version. A higher rank is newer code. */
   readonly codeRank: number;
+  /** The id of the first manifest with the same content, from any sender. */
   readonly contentRank: number;
   readonly createdAt: Date;
   readonly presence: Presence;
@@ -108,9 +119,9 @@ export interface Choice {
 /** Why a declaration is not in force. */
 export interface Problem extends Named {
   readonly message: string;
-  /** Of an error. Absent: it is a warning. */
+  /** The error code. Absent: the problem is only a warning. */
   readonly code?: string | undefined;
-  /** Among the declarations of its kind in the manifest. */
+  /** The index of the declaration among those of its kind, in the order in which the worker sent them. */
   readonly index?: number | undefined;
   /** The field of the declaration that the message is about. */
   readonly field?: string | undefined;
@@ -129,35 +140,43 @@ export function refusalOf({ code, message, details }: AppError): Omit<Problem, k
   };
 }
 
-/** What was last written for one part of a target. */
+/** What was last written for one section of a target: a row of `baton.manifest_target`. */
 export interface InForce {
   readonly part: Section;
   readonly target: string;
   readonly manifestId: number;
+  /** The signature of the election that was written. Absent: the next election must write the target again. */
   readonly signature?: string | undefined;
-  /** By {@link keyOf}. */
+  /** The hashes of the declarations, by {@link keyOf}. */
   readonly hashes: Readonly<Record<string, string>>;
   readonly problems: readonly Problem[];
 }
 
+/**
+ * An operator's change or deletion of something that code declares. Elections leave it in place until it ends: see `hasEnded` in elect.ts.
+ */
 export interface Override<Fields = object> extends Named {
   readonly target: string;
+  /** The hash of what the code declared when the override was made. */
   readonly declaredHash: string;
+  /** The highest manifest id when the override was made. Only code that was first seen later ends the override by a change. */
   readonly lastManifestId: number;
+  /** An operator has asked to end the override. The next election of its target does that. */
   readonly isReset: boolean;
   /**
-   * Of a leftover that was deleted: a target of the code that it has left. The deletion lasts while that code runs, so an old worker's
-   * restart does not bring a renamed subscriber back, and a rollback does.
+   * Set if an operator has deleted a leftover: a target of the newer code, which lacks the leftover. The deletion lasts while that code
+   * runs. So an old worker's restart does not bring a renamed subscriber back, but a rollback does.
    */
   readonly successor?: string | undefined;
-  /** Absent: it was deleted. */
+  /** The hash of the operator's definition. Absent: the operator has deleted the declaration. */
   readonly ownHash?: string | undefined;
   /**
-   * Of a task: those that were stated. Producers put tasks by name before they submit, which must not drop what the code declares for good.
-   * Of a subscription: all, because a rollback can delete its row.
+   * For a task: only the options that the caller has stated. Producers put tasks by name before they submit jobs, and that must not
+   * permanently drop the options that the code declares.
+   * For a subscription: all its fields, because a rollback can delete its row.
    */
   readonly fields?: Fields | undefined;
-  /** Absent: it is older than the manifests. */
+  /** Who made the change. Absent: the change was made before a manifest was in force for the target. */
   readonly by?: string | undefined;
   readonly at: Date;
 }
@@ -178,18 +197,24 @@ export interface Inactive extends Named {
   readonly since: Date;
 }
 
-/** If older code has displaced a declaration for longer, that was no restart. What it has missed is then not delivered unasked: a reminder may be wrong by now. */
+/**
+ * If older code has displaced a declaration for longer than this, the cause was not a restart. The events and ticks that the declaration
+ * has missed then wait for an operator, because a late effect, such as a reminder, may be wrong.
+ */
 export const RESTART_MS_MAX = 10 * 60_000;
 
-/** All that decides about the declarations of a namespace. */
+/** The input of the elections of one namespace. */
 export interface Rollout {
-  /** Those that have a worker, have had one lately, are in force or are chosen. */
+  /** The manifests that have a worker, may be in their grace period, are in force or are chosen. */
   readonly manifests: readonly Manifest[];
   readonly choices: readonly Choice[];
   readonly inForce: readonly InForce[];
   readonly overrides: readonly Override[];
   readonly owned: readonly RegisteredTrigger[];
-  /** Changes when a server of an earlier release starts or stops: those write declarations by their own rules. */
+  /**
+   * Changes when a server of an earlier release starts or stops. Such a server writes declarations by its own rules, so a new epoch makes
+   * every election write its target again.
+   */
   readonly epoch: string;
 }
 
@@ -227,14 +252,14 @@ export function isNamed({ source }: Pick<ManifestHead, "source">): boolean {
   return source !== UNNAMED && source !== "";
 }
 
-/** Whether both are known to be of one deployment, whose workers have different tasks. */
+/** Whether two manifests are known to be of one deployment, such as two pools of workers with different tasks. */
 export function isSibling(one: ManifestHead, other: ManifestHead): boolean {
   return (
     one.version !== "" && one.version === other.version && one.codeVersion === other.codeVersion
   );
 }
 
-/** A workflow has the name of its function's task, so that both follow one manifest. */
+/** The target of a task or workflow. A workflow's target is the name of its function's task, so that both follow one manifest. */
 export function targetOf({
   task = "",
   workflow = workflowOf({ task }),
@@ -256,7 +281,7 @@ export function targetText(target: string): string {
   return workflow === undefined ? `task ${show(target)}` : `workflow ${show(workflow)}`;
 }
 
-/** The same whatever the order of the fields. */
+/** Hashes a definition. The order of its fields does not matter. */
 export function definitionHash(definition: unknown): string {
   return hashText(contentOf(JSON.stringify(definition)));
 }

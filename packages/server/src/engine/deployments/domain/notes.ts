@@ -1,4 +1,8 @@
-/** Where the declarations in force differ from the running code. Workers log these notes, and `baton doctor` lists them. */
+/**
+ * Finds where the declarations in force differ from the running code, and words each difference as a note for people. Workers log these
+ * notes, and `baton doctor` lists them. A note changes nothing, but many suggest a command that deletes something, so a note must not call
+ * a declaration a leftover only because its workers are scaled to zero.
+ */
 import { commandText } from "../../../base/shell/command-line.ts";
 import { show } from "../../../base/names.ts";
 import type { Repair } from "../../risks/domain/risk-list.ts";
@@ -25,21 +29,21 @@ import { isOverruled } from "./standing.ts";
 const NOTES_MAX = 1_000;
 
 export interface Note {
-  /** Absent for what an operator has intended. */
+  /** The kind under which `baton doctor` lists the note. Absent if an operator has intended the difference. */
   readonly risk?: RiskKind;
   readonly kind: DeclaredKind;
   readonly subject: string;
   readonly target: string;
-  /** The application whose code it has left. */
+  /** The application that the note is about, such as the one whose code a leftover has left. */
   readonly source?: string;
   /** The key of a subscription or schedule that has left the code. */
   readonly leftOver?: string;
-  /** With it, see `Override.successor`. */
+  /** Set together with `leftOver`. If the leftover is deleted, this becomes `Override.successor`. */
   readonly successor?: string | undefined;
   readonly message: string;
-  /** Ends it. */
+  /** The command that ends the difference. */
   readonly repair?: Repair;
-  /** The same as text. */
+  /** `repair` as a command line. */
   readonly command?: string;
   readonly sinceMs?: number;
 }
@@ -73,12 +77,12 @@ export function datedNotes(
   return notes.map((note) => ({ ...note, sinceMs: known.get(idOf(note)) ?? nowMs }));
 }
 
-/** The repair of something that has left the code. @param name of the command */
+/** The repair that deletes a leftover. @param name the command, such as `tasks delete` */
 export function removal(name: string, operand: string): Repair {
   return { summary: "If the running code is current, delete it", name, operands: [operand] };
 }
 
-/** Whether what is stored stays because a person or another application has made it. */
+/** Whether a problem is the warning that a stored subscription or schedule stays, because a person or another application owns it. */
 export function isForeign({ kind, code }: Problem): boolean {
   return code === undefined && (kind === "subscription" || kind === "schedule");
 }
@@ -89,6 +93,7 @@ export function noteText({ message, command }: Note): string {
 
 type Live = ReturnType<typeof liveByTarget>;
 
+/** Reports each target that several named applications declare. */
 function overlaps(live: Live): readonly Note[] {
   return [...live].flatMap(([target, manifests]): Note[] => {
     const sources = [
@@ -123,25 +128,35 @@ function problems({ inForce }: Rollout): readonly Note[] {
   );
 }
 
+/**
+ * Reports leftovers: tasks, subscriptions and schedules that are still active, although the running code of their application lacks them.
+ */
 function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly Note[] {
   const running = manifests.filter(
     ({ presence, origin }) => presence !== "gone" && origin === "whole",
   );
+  // For each target that has declarations in force, the manifest that they came from.
   const lastOf = new Map(
     inForce
       .filter(({ hashes }) => Object.keys(hashes).length > 0)
       .map(({ target, manifestId }) => [target, manifests.find(({ id }) => id === manifestId)]),
   );
   const ownedOf = Map.groupBy(owned, ({ target }) => target);
-  /** Running code of the application that had this target. Unnamed ones are related only by what they share. */
+  /**
+   * Finds running code of the application that had this target. Without such code, the application may only be stopped, and nothing is
+   * reported.
+   */
   const successorOf = (target: string, source: string): Manifest | undefined => {
     const last = lastOf.get(target);
     const events = new Set(ownedOf.get(target)?.flatMap(({ event }) => event ?? []));
     return running.find((one) => {
       if (source !== "" && one.source !== source) return false;
       if (live.has(target)) return one.targets.includes(target);
+      // Another pool of the same deployment never had this target, so it does not show that the target was removed.
       if (last !== undefined && isSibling(last, one)) return false;
       return (
+        // Unrelated programs share the default source. Such a manifest counts as a successor only if it has a target or an event in common
+        // with the former code.
         isNamed({ source }) ||
         last?.targets.some((other) => live.get(other)?.includes(one)) === true ||
         one.declarations.some(({ event }) => event !== undefined && events.has(event))
@@ -181,6 +196,7 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
     if (one.isPaused === true || declared.has(keyOf(one))) return [];
     const targets = successorOf(target, source)?.targets;
     if (targets === undefined) return [];
+    // Prefers a target that only the new code has, such as the new name of a renamed task. See `isRolledBack` in elect.ts.
     const successor =
       targets.find((own) => lastOf.get(target)?.targets.includes(own) !== true) ?? targets[0];
     if (event === undefined) {
@@ -214,11 +230,14 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
       },
     ];
   });
-  // A task cannot be deleted before its triggers.
+  // Operators run the commands in this order, and a task cannot be deleted before its subscriptions and schedules.
   return [...triggers, ...tasks];
 }
 
-/** Without versions, Baton cannot tell a rollout that replaces a trigger from two pools of workers that disagree about it. */
+/**
+ * Reports subscriptions and schedules that running code declares, but that are inactive because a peer has won their target. Without
+ * versions, Baton cannot tell a rollout that replaces a trigger from two pools of workers that disagree about it.
+ */
 function replacedByPeers(
   { manifests, inForce, overrides, owned }: Rollout,
   live: Live,
@@ -227,22 +246,25 @@ function replacedByPeers(
     ...inForce.flatMap(({ hashes }) => Object.keys(hashes)),
     ...[...overrides, ...owned].map(keyOf),
   ]);
-  const notes = inForce.flatMap(({ part, target, manifestId }) => {
+  const notes = inForce.flatMap(({ part: section, target, manifestId }) => {
     const winner = manifests.find(({ id }) => id === manifestId);
-    if (winner === undefined || (part !== "subscription" && part !== "schedule")) return [];
+    if (winner === undefined || (section !== "subscription" && section !== "schedule")) return [];
     return (live.get(target) ?? [])
       .filter((one) => one.source === winner.source && isPeer(one, winner))
       .flatMap(({ declarations }) => declarations)
-      .filter((one) => one.kind === part && one.target === target && !settled.has(keyOf(one)))
+      .filter((one) => one.kind === section && one.target === target && !settled.has(keyOf(one)))
       .map((one): Note => ({
-        ...{ kind: part, target, risk: "declaration_inactive", subject: keyOf(one) },
+        ...{ kind: section, target, risk: "declaration_inactive", subject: keyOf(one) },
         message: `${titleOf(one)} is inactive, although running code declares it: it does not fit the code that connected later, or that code has another in its place.`,
       }));
   });
   return [...new Map(notes.map((note) => [note.subject, note])).values()];
 }
 
-/** An operator may have forgotten the choice, and wonder why a deployment changes nothing. */
+/**
+ * Reports a chosen version while other versions run. An operator may have forgotten the choice, and wonder why a deployment changes
+ * nothing.
+ */
 function overruled({ manifests, choices }: Rollout): readonly Note[] {
   return choices.flatMap((choice) => {
     const other = manifests.find((one) => one.presence !== "gone" && isOverruled(one, [choice]));
@@ -266,7 +288,7 @@ export function choiceNote({
   };
 }
 
-/** Begins a sentence. */
+/** Names a declaration at the start of a sentence, such as `The limit "charge/limit"`. */
 export function titleOf({
   kind,
   name,
@@ -278,7 +300,7 @@ export function titleOf({
     : `The ${kind} ${show(name)}`;
 }
 
-/** @param manifests know the event of a subscription of a subscription */
+/** @param manifests are searched for the event of a subscription, because its override has only its id */
 export function overrideNote(
   override: Override,
   manifests: readonly Manifest[],

@@ -1,4 +1,9 @@
-/** What happens to a declaration that the manifest in force omits, while other workers of the same task or workflow still declare it. */
+/**
+ * Decides what happens to a declaration that the winner of an election omits, while other workers of the same target still declare it.
+ *
+ * - If it was only removed, it stays until those workers have left, because their handlers may rely on it, as on a limit.
+ * - If the winner has another one in its place, it ends at once. With both, one event or tick would have two effects.
+ */
 import {
   isNamed,
   isSibling,
@@ -10,14 +15,24 @@ import {
 } from "./manifest.ts";
 
 export interface Omitted {
-  /** Left as they are until their workers have left. One that has ended does not return, because an older worker's restart is no rollback. */
+  /**
+   * Declarations that stay as they are stored until their workers have left. If one is inactive already, it stays inactive, because the
+   * restart of an older worker is not a rollback.
+   */
   readonly lingering: readonly Declaration[];
-  /** Written as if the winner declared them. Without versions, the winner may be a second pool of workers, and no newer code. */
+  /**
+   * Declarations that are written as if the winner had them. They come from peers: the winner may be a second pool of workers, and not
+   * newer code.
+   */
   readonly borrowed: readonly Declaration[];
+  /** The manifests that `borrowed` come from. */
   readonly lenders: readonly Manifest[];
 }
 
-/** @param others the manifests that have the target, the newest first */
+/**
+ * @param others the live manifests that have the target, the newest first
+ * @param declaredBy gives a manifest's declarations for this target, in the section of the election
+ */
 export function omittedBy(
   winner: Manifest,
   target: string,
@@ -27,18 +42,20 @@ export function omittedBy(
   const lingering: Declaration[] = [];
   const borrowed = new Map<string, Declaration>();
   const lenders = new Set<Manifest>();
+  // The declarations of another named application neither linger nor are borrowed.
   for (const other of others.filter((one) => one.source === winner.source || !isNamed(one))) {
     const mayLend = (one: Declaration): boolean =>
       isPeer(other, winner) &&
       (one.kind === "limit"
-        ? // The winner can have a limit of that name without its order.
+        ? // The winner can have a limit of that name without its order. Borrowing would overwrite the winner's limit.
           !declaredBy(winner).some((own) => keyOf(own) === keyOf(one))
-        : // A trigger's input is written for its own definition of the workflow.
+        : // A trigger's template makes inputs for its own definition of the workflow, so the winner must have the same one.
           workflowHashOf(other, target) === workflowHashOf(winner, target));
     for (const one of onlyRemoved(declaredBy(other), declaredBy(winner))) {
       if (hasMoved(one, other, winner)) continue;
+      // Other code has taken over from an outvoted manifest. Only its limits stay, because its running handlers may rely on them.
       if (other.presence === "outvoted" && one.kind !== "limit") continue;
-      // Released SDKs never end an order by omission. Their part keeps it, and reports that.
+      // A released SDK never ends an order by omitting it. The write of the task section keeps such a limit by itself, and reports that.
       if (one.ordered === true && winner.origin !== "whole") continue;
       if (!mayLend(one) || one.isRefused === true) lingering.push(one);
       else if (!borrowed.has(keyOf(one))) {
@@ -54,7 +71,7 @@ export function omittedBy(
   };
 }
 
-/** Whether `other` runs, and no version says that it is older than the winner. */
+/** Whether `other` is a peer of the winner: it runs, and no version says that it is older. */
 export function isPeer(other: Manifest, winner: Manifest): boolean {
   const isUnversioned = other.version === "" && winner.version === "";
   const areWhole = other.origin === "whole" && winner.origin === "whole";
@@ -66,7 +83,12 @@ function workflowHashOf({ declarations }: Manifest, target: string): string | un
   return declarations.find((one) => one.kind === "workflow" && one.target === target)?.hash;
 }
 
-/** Those of other workers that the winner lacks, and has nothing in place of. */
+/**
+ * Returns the declarations of another manifest (`theirs`) that the winner (`declared`) has removed without a replacement.
+ *
+ * An ordered limit is replaced only if the winner states `ordered` for the same name, or has a new ordered limit. Any other declaration is
+ * replaced as soon as the winner has a declaration that `theirs` lacks, as after a rename.
+ */
 function onlyRemoved(
   theirs: readonly Declaration[],
   declared: readonly Declaration[],
@@ -81,7 +103,10 @@ function onlyRemoved(
   );
 }
 
-/** Whether the winner has a new trigger in its place on another target. With both, an event or a period would have two effects. */
+/**
+ * Whether the winner has a new trigger that replaces this one, on any target: a new subscription to the same event, or any new schedule. If
+ * the old trigger lingered beside it, an event or a period would have two effects.
+ */
 function hasMoved({ kind, event }: Declaration, from: Manifest, winner: Manifest): boolean {
   if (kind !== "subscription" && kind !== "schedule") return false;
   const known = new Set(from.declarations.map(keyOf));

@@ -1,5 +1,5 @@
 /**
- * Decides how much say each manifest has in an election, from the state of its workers and from an operator's choice.
+ * Decides the presence of each manifest, which is its say in an election, from the state of its workers and from an operator's choice.
  *
  * When the last worker of a manifest leaves, Baton cannot know whether that worker restarts or the code is rolled back. So the manifest
  * stays in force for a grace period, unless an operator's action shows that other code is meant to take over.
@@ -20,9 +20,9 @@ export interface StoredManifest extends Omit<Manifest, "presence"> {
   readonly wasLost: boolean;
   /** How long none of its workers has taken jobs. */
   readonly idleMs: number;
-  /** Since a new worker last started with it. Null: not since the upgrade from release 0.4. */
+  /** The time since a new worker last started with this manifest. Null: none has since the upgrade from release 0.4. */
   readonly startedAgoMs: number | null;
-  /** As its workers have declared it. */
+  /** The grace period that its workers have declared. Null: they have declared none. */
   readonly restartGraceMs: number | null;
 }
 
@@ -41,17 +41,22 @@ export function standingOf(
   const graceEnds: number[] = [];
   const presenceOf = (manifest: StoredManifest): Presence => {
     const { workers } = manifest;
+    // An operator's choice comes before the state of the workers, so that a rollback need not wait for workers to start or stop.
     if (revived.includes(manifest)) return "open";
     if (isOverruled(manifest, choices)) return workers === "none" ? "gone" : "outvoted";
     if (workers === "taking_jobs") return "open";
+    // The worker's lease has not ended, so it may reconnect. A network fault must not look like a rollback.
     if (workers === "disconnected") return "leaving";
     const rivals = working.filter((other) => isRival(manifest, other));
+    // An operator has paused the workers, as `baton workers drain` does. That is no restart, so a rival takes over without a grace period.
     if (workers === "paused") return rivals.length === 0 ? "open" : "outvoted";
     const leftMs = graceMsOf(manifest) - manifest.idleMs;
     if (leftMs > 0 && !rivals.some((other) => replaces(other, manifest))) {
       graceEnds.push(leftMs);
       return "leaving";
     }
+    // The grace period is over, or a rival replaces the manifest. Workers that still drain keep it from being `gone`, so that its limits
+    // last while their handlers run.
     if (workers === "none") return "gone";
     return rivals.length === 0 ? "leaving" : "outvoted";
   };
@@ -73,7 +78,10 @@ export function isOverruled(manifest: Versioned, choices: readonly Choice[]): bo
   return choices.some((choice) => choice.source === manifest.source && !isChosen(manifest, choice));
 }
 
-/** A chosen version stays in force without workers. If it has had several manifests for a task, the one that started last counts. */
+/**
+ * Returns the manifests of chosen versions that count as `open` although none of their workers takes jobs. If a version has had several
+ * manifests for a target, one with such workers counts, or else the one that started last.
+ */
 function chosenWithoutWorkers(
   stored: readonly StoredManifest[],
   choices: readonly Choice[],
@@ -88,7 +96,10 @@ function chosenWithoutWorkers(
   return revived;
 }
 
-/** Programs for the original defaults expect a rollback to be complete when the drain of the last new worker returns. */
+/**
+ * The grace period of a manifest. Programs with the original defaults declare none, and expect a rollback to be complete when the drain of
+ * the last new worker returns. So they get no grace period after an orderly stop.
+ */
 function graceMsOf({ restartGraceMs, workers, wasLost }: StoredManifest): number {
   return restartGraceMs ?? (workers === "none" && !wasLost ? 0 : GRACE_MS_DEFAULT);
 }
@@ -99,7 +110,11 @@ function isRival(manifest: StoredManifest, other: StoredManifest): boolean {
   return sharesTarget(manifest, other) || (isNamed(manifest) && manifest.source === other.source);
 }
 
-/** A higher version replaces a lower one. Other code does so only if its workers were started to take over. */
+/**
+ * Whether a rival ends the grace period of a manifest at once. A higher version does. Other code does only if it was started to take over:
+ * after the manifest's own workers, and at most `HANDOVER_MS_MAX` before they stopped. An old worker that has been running all along is no
+ * sign of a rollback.
+ */
 function replaces(rival: StoredManifest, manifest: StoredManifest): boolean {
   if (compareVersions(rival.version, manifest.version) > 0) return true;
   return ageOf(rival) < Math.min(ageOf(manifest), manifest.idleMs + HANDOVER_MS_MAX);

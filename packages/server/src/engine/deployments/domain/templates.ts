@@ -1,4 +1,9 @@
-/** The input templates of subscriptions and schedules. A handler understands only the inputs that those of its own code make. */
+/**
+ * Compares the input templates of subscriptions and schedules between versions.
+ *
+ * A template makes a job's input from an event or a tick. A handler understands only the inputs that the templates of its own code make. So
+ * a job stores a mapping, which names its template, and `fitOf` decides whether a worker can take the input as it is.
+ */
 import { hashText } from "../../../base/hash-text.ts";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { contentOf } from "../../../base/json/fingerprints.ts";
@@ -10,18 +15,24 @@ const HASH_CHARACTERS = 22;
 
 export const TRIGGER_KINDS = ["subscription", "schedule"] as const;
 
-/** How a template of some code has made an input. Those of operators leave none. */
+/**
+ * Records which template has made an input, and from what. An input from an operator's template has no mapping, and is never made again.
+ */
 export interface Mapping {
   readonly kind: (typeof TRIGGER_KINDS)[number];
-  /** Of the event or schedule. */
+  /** The name of the event or of the schedule. */
   readonly name: string;
-  /** Of the template. */
+  /** The hash of the template. */
   readonly hash: string;
   /** The event's `uuid`, or the tick's values as JSON. */
   readonly from: string;
 }
 
-/** Restarts and `continueAsNew` replace the input, also on servers that know no mappings. So it counts only for this one. */
+/**
+ * The mapping of a run. A restart or `continueAsNew` replaces the run's input, also on servers of earlier releases, which leave the mapping
+ * in place. So the mapping counts only while the input has `inputHash`. Otherwise the new input would be overwritten with one from the old
+ * event.
+ */
 export interface RunMapping extends Mapping {
   readonly inputHash: string;
 }
@@ -33,7 +44,14 @@ export interface Template extends Pick<Mapping, "name" | "hash"> {
 
 export type Templates = Partial<Record<Mapping["kind"], readonly Template[]>>;
 
-/** What a worker needs for an input: nothing, or its own template. `unknown`: it has not said yet. */
+/**
+ * Whether a worker can take an input.
+ *
+ * - `fits`: it can take the input as it is.
+ * - a template: the input must be made again with this template of the worker.
+ * - `lacking`: it has no suitable template, so the job must wait for another worker.
+ * - `unknown`: it has a released SDK, and has not sent its templates yet.
+ */
 export type Fit = "fits" | Template | "lacking" | "unknown";
 
 export function templateHash(text: string = WHOLE_PAYLOAD): string {
@@ -42,7 +60,7 @@ export function templateHash(text: string = WHOLE_PAYLOAD): string {
 
 const WHOLE_HASH = templateHash();
 
-/** @param definition of a subscription or a schedule; null if it was refused @returns one or none */
+/** Reads the template of a subscription or schedule. @param definition null if it was refused @returns one template or none */
 export function templatesIn(definition: unknown): readonly Template[] {
   if (!isJsonObject(definition)) return [];
   const { event, name = event, job } = definition;
@@ -57,12 +75,15 @@ export function storedTemplates(definitions: readonly string[]): readonly Templa
   return definitions.flatMap((text) => templatesIn(readJson(text)));
 }
 
-/** @param own those of its kind that the worker has for the job's task */
+/** Decides whether a worker can take the input of a mapping. @param own the worker's templates of that kind for the job's task */
 export function fitOf({ kind, name, hash }: Omit<Mapping, "from">, own: readonly Template[]): Fit {
   const namesake = own.find((one) => one.name === name);
   if (namesake !== undefined) return namesake.hash === hash ? "fits" : namesake;
-  // A schedule outlives its declaration, and need not be in the worker that runs its task.
+  // A schedule stays active after it has left the code, and need not be declared by the worker that runs its task. So a worker that lacks
+  // the schedule takes the input. `isScheduleReplaced` finds the exception.
   if (kind === "schedule") return "fits";
+  // The worker does not subscribe to this event. It still understands the input if it has an equal template for another event, or if it has
+  // no subscriptions and the input is the event's whole payload.
   const isEqual = own.length === 0 ? hash === WHOLE_HASH : own.some((one) => one.hash === hash);
   return isEqual ? "fits" : "lacking";
 }
@@ -78,13 +99,19 @@ export function isScheduleReplaced(
   known: readonly (readonly Template[])[],
 ): boolean {
   if (own.some((one) => one.name === name || one.hash === hash)) return false;
+  // These schedules were declared together with the one that has made the input, so they are not its replacements.
   const beside = known
     .filter((all) => all.some((one) => one.name === name && one.hash === hash))
     .flat();
   return beside.length > 0 && own.some((one) => !beside.some((other) => other.name === one.name));
 }
 
-/** As {@link fitOf} for a released SDK, whose calls do not say which worker has made them. @param calls those that it can have made */
+/**
+ * Like {@link fitOf}, for the worker of a released SDK. Its templates arrive in calls that do not say which worker has made them. If none
+ * of the possible calls fits and they disagree, the result is `lacking`, because a guess could give the handler a wrong input.
+ *
+ * @param calls the templates of each call that the worker can have made
+ */
 export function fitAmong(mapping: Mapping, calls: readonly (readonly Template[])[]): Fit {
   const fits = calls.map((own) => fitOf(mapping, own));
   if (fits.includes("fits")) return "fits";
@@ -96,7 +123,7 @@ export function runMapping(mapping: Mapping | undefined, input: string): RunMapp
   return mapping && { ...mapping, inputHash: hashText(input) };
 }
 
-/** @param input that the run has now */
+/** Returns the mapping of a run, unless the run's input has been replaced since. @param input the run's present input */
 export function currentMapping(stored: RunMapping | undefined, input: string): Mapping | undefined {
   if (stored === undefined) return undefined;
   const { inputHash, ...mapping } = stored;

@@ -2,7 +2,7 @@
 import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
 import type { Choice } from "../domain/manifest.ts";
 
-/** Of a row of `manifest`. See `isChosen`. */
+/** A condition on a row of `baton.manifest`: it has this source, and this version or code version. It must agree with `isChosen`. */
 export function hasVersion(source: Statement, version: Statement): Statement {
   return sql`(outline ->> 'source' = ${source} and ${version} in (outline ->> 'version', outline ->> 'codeVersion'))`;
 }
@@ -14,7 +14,10 @@ export function choiceList(db: Db, namespaceId: number): Promise<readonly Choice
   );
 }
 
-/** @returns false if no stored manifest has this source and version */
+/**
+ * Stores a choice, and raises the namespace's revision so that an election follows. @returns false if no stored manifest has this source
+ * and version
+ */
 export async function choicePut(
   db: Db,
   namespaceId: number,

@@ -9,7 +9,7 @@ interface Subject {
   readonly target: string;
 }
 
-/** Of a row of `manifest`. */
+/** An expression on a row of `baton.manifest`: its definitions of one kind for one target. */
 function definitionsOf({ kind, target }: Subject): Statement {
   return sql`array(
     select definitions[n] from json_array_elements(outline -> 'declarations') with ordinality as own(declaration, n)
@@ -44,12 +44,19 @@ export async function declaredByWorkers(
 }
 
 export interface Declared {
-  /** A call without tasks is linked to no worker, so those that came `later` than its hello can be the worker's too. */
+  /**
+   * How the manifest relates to the worker of a released SDK.
+   *
+   * - `whole`: it is the manifest of a current SDK.
+   * - `linked`: it is linked to the worker.
+   * - `later`: it was sent after the worker connected, with the worker's version. A call that names no tasks is linked to no worker, so
+   *   such a manifest can be the worker's too.
+   */
   readonly relation: "whole" | "linked" | "later" | "other";
   readonly definitions: readonly string[];
 }
 
-/** Of all stored manifests, with their relation to the worker of a released SDK. */
+/** Returns what each stored manifest declares for a target, with the manifest's relation to one worker. */
 export function declaredAround(
   db: Db,
   subject: Subject,

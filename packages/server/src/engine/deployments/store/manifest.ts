@@ -1,4 +1,4 @@
-/** Statements about manifests and their workers. */
+/** Statements that store manifests, link them to their workers, and read the state of those workers for elections. */
 import assert from "node:assert/strict";
 
 import { hashText } from "../../../base/hash-text.ts";
@@ -11,9 +11,12 @@ import { hasVersion } from "./choice.ts";
 import { isOpen } from "../../workers/store/worker.ts";
 import { GRACE_MS_DEFAULT } from "../../../base/limits.ts";
 
-/** Longer than a worker waits for its welcome. */
+/**
+ * A manifest is applied before its worker has a row, so until this time it counts as having a worker. The time is longer than a worker
+ * waits for its welcome. It is bounded, because the server can die before it links the worker.
+ */
 const arrivalEnd = sql`baton.clock() + interval '15 seconds'`;
-/** Of a namespace, without workers and not in force. One that is forgotten counts as new if it returns. */
+/** How many unused manifests a namespace keeps. They remember how old their code is: a deleted manifest counts as new if it returns. */
 const KEPT_MAX = 500;
 
 /**
@@ -37,10 +40,14 @@ export function liveManifests(namespaceId: Statement): Statement {
      group by manifest_id)`;
 }
 
+/**
+ * The hashes that identify a manifest. `content` and `sender` are its unique key, and `code` groups the manifests of one code version.
+ * `parts` is left out because it depends on the sender's permissions: the same code under another API key must not count as newer.
+ */
 function hashesOf({
   sender,
   parts: _parts,
-  // A worker must keep its manifest when it moves to a server of 0.4, which does not know this field.
+  // A server of 0.4 does not know this field. If it were hashed, a worker that moves to such a server would get another manifest.
   isAfter04: _isAfter04,
   ...content
 }: Outline): Readonly<Record<"code" | "content" | "sender", string>> {
@@ -66,7 +73,7 @@ export async function manifestIsKnown(
   return rows.length > 0;
 }
 
-/** Those that {@link manifestArrive} would give it, with an id above all others. */
+/** Returns the ranks that {@link manifestArrive} would give a manifest, with an id above all others. Stores nothing. */
 export async function manifestRanks(
   db: Db,
   namespaceId: number,
@@ -88,7 +95,12 @@ export interface Arriving {
   readonly restartGraceMs?: number | undefined;
 }
 
-/** Stores a manifest, which counts as having a worker until {@link manifestLink}. @returns its id */
+/**
+ * Stores a manifest, which counts as having a worker until {@link manifestLink}. Known code keeps the ranks of its first arrival, so a
+ * restart does not make it newer.
+ *
+ * @returns its id
+ */
 export async function manifestArrive(
   db: Db,
   namespaceId: number,
@@ -113,7 +125,10 @@ export async function manifestArrive(
   return row?.id ?? assert.fail("an aggregate gives a row");
 }
 
-/** Ends an arrival. A restarted process can have the id of its predecessor, so a hello replaces the worker's other one. */
+/**
+ * Ends an arrival, and links the manifest to its workers. A restarted process can have the id of its predecessor and other code, so the
+ * manifest of a hello replaces the worker's link to an earlier one. The calls of a released SDK add links, and replace none.
+ */
 export async function manifestLink(
   db: Db,
   id: number,
@@ -133,7 +148,7 @@ export async function manifestLink(
         on conflict do nothing`);
 }
 
-/** A row of `manifest` is in force for something. */
+/** A condition on a row of `baton.manifest`: it is in force for some target. */
 const isInForce = sql`id in (select manifest_id from baton.manifest_target as target where target.namespace_id = manifest.namespace_id)`;
 const isChosen = sql`exists (
   select from baton.manifest_choice as choice
@@ -154,7 +169,7 @@ export interface ListedManifest extends StoredManifest {
   readonly isOpen: boolean | null;
 }
 
-/** Those that have a worker, may be in their grace period, are in force or are chosen. */
+/** Lists the manifests that have a worker, may be in their grace period, are in force or are chosen. */
 export async function manifestList(
   db: Db,
   namespaceId: number,
@@ -183,7 +198,7 @@ export async function manifestList(
   return rows.map(({ outline, ...row }) => ({ ...outline, ...row }));
 }
 
-/** JSON, in the order of its declarations. */
+/** Returns the definitions of a manifest as JSON texts, in the order of its declarations. */
 export async function manifestDefinitions(db: Db, id: number): Promise<readonly string[]> {
   const rows = await db.query<{ readonly definition: string }>(sql`
     select definition
@@ -212,7 +227,7 @@ export async function releasedWorkers(
   return rows.map(({ id }) => id);
 }
 
-/** Those of these manifests that have a connected worker on one of the queues. */
+/** Returns the ids of those manifests that have a connected worker on one of the queues. */
 export async function manifestsOnQueues(
   db: Db,
   ids: readonly number[],
@@ -226,6 +241,10 @@ export async function manifestsOnQueues(
   return rows.map(({ id }) => id);
 }
 
+/**
+ * Deletes the unused manifests beyond `KEPT_MAX` in each namespace, and the links of deleted workers. A manifest is unused if it has no
+ * worker, and is neither in force nor chosen. This is retention, and has nothing to do with a worker's `prune` option.
+ */
 export async function manifestPrune(db: Db): Promise<void> {
   await db.query(sql`
     with unlinked as (delete from baton.manifest_worker where not exists (select from baton.worker where id = worker_id))

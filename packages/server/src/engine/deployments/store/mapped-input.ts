@@ -2,7 +2,7 @@ import { sql, type Db } from "../../../db/sql.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
 import type { Mapping } from "../domain/templates.ts";
 
-/** Stores what the handler of a running attempt gets, with a line in its log. Safe to repeat. */
+/** Replaces the input of a running attempt with one that was made again, and adds a line to its log. Safe to repeat. */
 export async function jobInputSet(
   db: Db,
   { jobId, attempt }: AttemptRef,

@@ -1,11 +1,15 @@
-/** Statements about operators' changes of what code declares. */
+/**
+ * Statements about overrides: operators' changes of what code declares. Without the record of an override, the next election would write
+ * the code's declaration over the operator's change.
+ */
 import type { Scope } from "../../../base/scope.ts";
 import { textArray } from "../../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
 import { DECLARED_KINDS, keyOf, sectionOf, type Named, type Override } from "../domain/manifest.ts";
 
-type Place = Pick<Scope, "namespaceId">;
+type InNamespace = Pick<Scope, "namespaceId">;
 
+/** Raises the namespace's revision, which makes a reconciliation due. */
 function revise(namespaceId: number): Statement {
   return sql`update baton.manifest_state set revision = revision + 1 where namespace_id = ${namespaceId}`;
 }
@@ -17,7 +21,7 @@ function revise(namespaceId: number): Statement {
  */
 export async function overridePut(
   db: Db,
-  { namespaceId }: Place,
+  { namespaceId }: InNamespace,
   change: Named & { readonly hash?: string | undefined; readonly by?: string } & Pick<
       Override,
       "fields"
@@ -25,7 +29,8 @@ export async function overridePut(
 ): Promise<void> {
   const { kind, name, hash = null, by = null, fields } = change;
   const key = keyOf(change);
-  // Applications put schedules of their own at any rate, and those must not each cause an election.
+  // The revision is raised only if code declares the name, or a note mentions it. Applications can put schedules of their own at any rate,
+  // and those calls must not each cause an election.
   await db.query(sql`
     with declared as (
       select target, hashes ->> ${key}::text as hash
@@ -50,10 +55,10 @@ export async function overridePut(
     ${revise(namespaceId)} and (exists (select from declared) or strpos(notes::text, ${name}) > 0)`);
 }
 
-/** The next election of its target ends it. @returns whether it existed */
+/** Marks an override, so that the next election of its target ends it. @returns whether the override exists */
 export async function overrideReset(
   db: Db,
-  { namespaceId }: Place,
+  { namespaceId }: InNamespace,
   { kind, name }: Named,
 ): Promise<boolean> {
   const rows = await db.query(sql`
@@ -87,15 +92,18 @@ export async function overrideDelete(
      where namespace_id = ${namespaceId} and kind || ' ' || name = any(${textArray(ended.map(keyOf))}::text[])`);
 }
 
-/** For a task or workflow that was deleted whole: it is created again if a worker has it. */
+/**
+ * Forgets what was in force for a task or workflow that was deleted entirely, and its overrides. The next election then creates it again if
+ * a worker has it. The deletions of leftovers (those with a `successor`) stay, so that an old worker does not bring them back.
+ */
 export async function targetForget(
   db: Db,
-  { namespaceId }: Place,
-  part: "task" | "workflow",
+  { namespaceId }: InNamespace,
+  section: "task" | "workflow",
   target: string,
 ): Promise<void> {
-  // A task is deleted only after its subscriptions and schedules.
-  const kinds = part === "task" ? DECLARED_KINDS : [part];
+  // A task can be deleted only after its subscriptions and schedules, so the records of all kinds go with it.
+  const kinds = section === "task" ? DECLARED_KINDS : [section];
   await db.query(sql`
     with overrides as (
       delete from baton.manifest_override where namespace_id = ${namespaceId} and target = ${target} and kind = any(${kinds}::text[]) and successor is null

@@ -1,4 +1,9 @@
-/** Statements about what is in force, and about the one server that reconciles a namespace. */
+/**
+ * Statements about what is in force (`baton.manifest_target`), and about the reconciliation of a namespace (`baton.manifest_state`).
+ *
+ * One server at a time has the claim to reconcile a namespace. When it has finished, it stores a stamp of what it has seen: the revision,
+ * the epoch and the states of the workers. The next reconciliation is due when the present stamp differs from the stored one.
+ */
 import { textArray } from "../../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
 import type { InForce, Section } from "../domain/manifest.ts";
@@ -7,17 +12,28 @@ import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { isAsked, namespaceName } from "../../risks/store/risk.ts";
 import { liveManifests, type ListedManifest } from "./manifest.ts";
 
+/** See `Rollout.epoch`. The servers without `has_at_most_once` are those of earlier releases. */
 const epoch = sql`array(select id from baton.server where stopped_at is null and not has_at_most_once order by id)::text
                   || coalesce((select max(id) from baton.server where not has_at_most_once), 0)`;
-/** Of the relation `state`: the `full` stamp that {@link stampsOf} would give now. */
+/**
+ * An expression on the relation `state`: the `full` stamp that {@link stampsOf} would give at present. Both must build the same text, or
+ * the namespace would be reconciled at every poll.
+ */
 const fullStamp = sql`revision || ${epoch} || array_to_string(array(
     select ' ' || manifest_id || is_open || workers from ${liveManifests(sql`state.namespace_id`)} as live order by manifest_id), '')`;
+/**
+ * A condition on the relation `state`: a reconciliation is under way, the last one did not finish, a grace period has ended, or the stamp
+ * has changed.
+ */
 export const isStateDue: Statement = sql`(
   server_id is not null or stamp is null or (due_at <= baton.clock()) is true or full_stamp is distinct from (${fullStamp}))`;
 
 export interface Stamps {
   readonly full: string;
-  /** What servers of release 0.4 compare. With another stamp in its column, the two releases would reconcile in turns for ever. */
+  /**
+   * The stamp that servers of release 0.4 compare. With any other text in its column, the two releases would reconcile alternately for
+   * ever.
+   */
   readonly released: string;
 }
 
@@ -28,12 +44,12 @@ export interface ReconcileClaim {
 }
 
 /** Changes with everything about workers and servers that can change an election. */
-export function stampsOf(turn: ReconcileClaim, manifests: readonly ListedManifest[]): Stamps {
+export function stampsOf(claim: ReconcileClaim, manifests: readonly ListedManifest[]): Stamps {
   const live = manifests.filter(({ isOpen }) => isOpen !== null);
   const full = live.map(({ id, isOpen, workers }) => ` ${id}${isOpen}${workers}`).join("");
   return {
-    full: `${turn.revision}${turn.epoch}${full}`,
-    released: turn.epoch + live.map(({ id, isOpen }) => ` ${id}${isOpen}`).join(""),
+    full: `${claim.revision}${claim.epoch}${full}`,
+    released: claim.epoch + live.map(({ id, isOpen }) => ` ${id}${isOpen}`).join(""),
   };
 }
 
@@ -56,27 +72,31 @@ export async function stateRead(
 }
 
 /**
- * It is a row and no lock of a transaction, because the writes need connections of their own.
+ * Claims the reconciliation of a namespace, also from a server that has stopped or was declared dead. It clears the stamp, so the namespace
+ * stays due if this server dies. The claim is a column and not a transaction's lock, because the writes use connections of their own.
  *
- * @returns undefined while another server has the turn
+ * @returns undefined while another running server has the claim
  */
 export async function stateClaim(
   db: Db,
   namespaceId: number,
   serverId: number,
 ): Promise<ReconcileClaim | undefined> {
-  const [turn] = await db.query<ReconcileClaim>(sql`
+  const [claim] = await db.query<ReconcileClaim>(sql`
     update baton.manifest_state as state
        set server_id = ${serverId}, stamp = null
      where namespace_id = ${namespaceId}
        and (server_id is null or server_id = ${serverId}
             or not exists (select from baton.server where id = server_id and stopped_at is null offset 0))
     returning revision, ${epoch} as epoch, (select name from baton.namespace where id = namespace_id) as namespace`);
-  return turn;
+  return claim;
 }
 
 /**
- * A server that was declared dead meanwhile may have overwritten its successor's work, so then everything is written again.
+ * Ends a claim, and stores the stamps and notes.
+ *
+ * If this server was declared dead meanwhile, another server may have taken the claim, and this server's late writes may have overwritten
+ * that server's work. So if the claim is no longer this server's, all signatures are cleared, and everything is written again.
  *
  * @param done `stamps` is absent if the next pass must try again
  */
@@ -132,17 +152,17 @@ export async function inForcePut(
        set manifest_id = excluded.manifest_id, signature = excluded.signature, hashes = excluded.hashes, problems = excluded.problems`);
 }
 
-/** Makes their next election write them. */
+/** Clears the signatures of these targets, so that their next election writes them. */
 export async function inForceVoid(
   db: Db,
   namespaceId: number,
-  part: Section,
+  section: Section,
   targets: readonly string[],
 ): Promise<void> {
   if (targets.length === 0) return;
   await db.query(sql`
     update baton.manifest_target set signature = null
-     where namespace_id = ${namespaceId} and part = ${part} and target = any(${textArray(targets)}::text[])`);
+     where namespace_id = ${namespaceId} and part = ${section} and target = any(${textArray(targets)}::text[])`);
 }
 
 /** The notes that report a risk. */

@@ -7,7 +7,7 @@ const TAG_BYTES = 16;
 const KEY_TEXT = /^[0-9a-f]{64}$/i;
 
 export interface SecretKey {
-  /** Part of its hash: tells keys apart, and says nothing about them. */
+  /** The start of the key's SHA-256 hash. It tells keys apart without disclosing them. */
   readonly id: string;
   readonly bytes: Buffer;
 }
@@ -23,24 +23,27 @@ export interface SecretIdentity {
   readonly name: string;
 }
 
-/** Reads keys of 64 hexadecimal digits, separated by commas, spaces or lines. Undefined: one of them is none. */
+/** Parses keys of 64 hexadecimal digits, separated by commas or white space. @returns undefined if there is no key, or one is invalid */
 export function readSecretKeys(text: string): readonly SecretKey[] | undefined {
-  const texts = text.split(/[\s,]+/).filter((part) => part !== "");
-  if (texts.length === 0 || !texts.every((part) => KEY_TEXT.test(part))) return undefined;
-  return texts.map((part) => {
-    const bytes = Buffer.from(part, "hex");
+  const texts = text.split(/[\s,]+/).filter((hex) => hex !== "");
+  if (texts.length === 0 || !texts.every((hex) => KEY_TEXT.test(hex))) return undefined;
+  return texts.map((hex) => {
+    const bytes = Buffer.from(hex, "hex");
     return { id: createHash("sha256").update(bytes).digest("hex").slice(0, 16), bytes };
   });
 }
 
-/** @param nonce random, and never used twice with the same key */
+/**
+ * Encrypts a value. `sealed` is the nonce, the authentication tag and the ciphertext. @param nonce random, and never used twice with the
+ * same key
+ */
 export function sealSecret(
   key: SecretKey,
-  place: SecretIdentity,
+  identity: SecretIdentity,
   value: string,
   nonce: Buffer,
 ): SealedSecret {
-  const cipher = createCipheriv(ALGORITHM, key.bytes, nonce).setAAD(contextOf(place));
+  const cipher = createCipheriv(ALGORITHM, key.bytes, nonce).setAAD(contextOf(identity));
   const text = Buffer.concat([cipher.update(value, "utf8"), cipher.final()]);
   return { keyId: key.id, sealed: Buffer.concat([nonce, cipher.getAuthTag(), text]) };
 }
@@ -48,7 +51,7 @@ export function sealSecret(
 /** @returns undefined when no key fits, or the value was changed */
 export function openSecret(
   keys: readonly SecretKey[],
-  place: SecretIdentity,
+  identity: SecretIdentity,
   { keyId, sealed }: SealedSecret,
 ): string | undefined {
   const key = keys.find(({ id }) => id === keyId);
@@ -57,7 +60,7 @@ export function openSecret(
   const decipher = createDecipheriv(ALGORITHM, key.bytes, sealed.subarray(0, NONCE_BYTES), {
     authTagLength: TAG_BYTES,
   })
-    .setAAD(contextOf(place))
+    .setAAD(contextOf(identity))
     .setAuthTag(sealed.subarray(NONCE_BYTES, textAt));
   try {
     return decipher.update(sealed.subarray(textAt), undefined, "utf8") + decipher.final("utf8");

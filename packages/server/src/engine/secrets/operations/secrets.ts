@@ -1,4 +1,4 @@
-/** Operations on secrets. Their values go in, and never out. */
+/** Operations on secrets. Callers can set a value, but no operation returns one. */
 import { SHORT_SECRET_CHARACTERS_MAX } from "@baton/sdk/contract";
 
 import { AppError } from "../../../base/errors.ts";
@@ -48,7 +48,7 @@ export const SECRETS = {
     ...IN_NAMESPACE,
     object: itself,
     run: async ({ db, namespaceId }: EngineContext, name: string) => {
-      // A repeat whose first answer was lost finds nothing, and that is what was wanted.
+      // If the response to the first try was lost, the repeat finds nothing to delete. That must not be reported as `secret_not_found`.
       const isDeleted = await withRetry(
         db,
         async (isRepeat) => (await secretDelete(db, namespaceId, name)) || isRepeat,

@@ -1,4 +1,4 @@
-/** Statements about secrets. Their values come and go encrypted. */
+/** Statements about secrets. They read and write only encrypted values. */
 import { LINK_PLACEHOLDER_BEGIN } from "../../../base/secret-text.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
@@ -80,7 +80,10 @@ export function secretWithOtherKey(
      limit ${limit}`);
 }
 
-/** Replaces what is stored by the same value under another key, unless a new value was set meanwhile. */
+/**
+ * Replaces a value with the same value under another key. It compares the ciphertext, so that a rotation never overwrites a value that was
+ * set meanwhile.
+ */
 export async function secretReseal(
   db: Db,
   before: StoredSecret,
@@ -91,7 +94,10 @@ export async function secretReseal(
      where namespace_id = ${before.namespaceId} and name = ${before.name} and sealed = ${before.sealed}`);
 }
 
-/** Of these running attempts those whose input may name a secret. Reads no input where the namespace has no secrets. */
+/**
+ * Returns the inputs of those attempts that may name a secret or an approval link. A server needs them to redact the reports of attempts
+ * that it has not delivered itself.
+ */
 export function secretInputs(
   db: Db,
   namespaceId: number,

@@ -1,4 +1,4 @@
-/** Reads and writes secrets with the keys that this server has now. */
+/** Reads, writes and re-encrypts secrets, with the keys that this server has at the time of the call. */
 import { randomBytes } from "node:crypto";
 
 import { AppError } from "../../../base/errors.ts";
@@ -33,7 +33,7 @@ export type SecretKeys = (options?: {
   readonly isStrict: boolean;
 }) => Promise<readonly SecretKey[]>;
 
-/** Of a server without secrets. */
+/** The keys of a server that has none configured. */
 export const NO_SECRET_KEYS: SecretKeys = () => Promise.resolve([]);
 
 const RESEAL_BATCH = 100;
@@ -74,9 +74,10 @@ export async function writeSecret(
   checkSecret(secret);
   const { name, value, tasks } = secret;
   const key = await newestKey(readKeys);
-  const place = { namespaceId, name };
-  const sealed = sealSecret(key, place, value, randomBytes(NONCE_BYTES));
+  const identity = { namespaceId, name };
+  const sealed = sealSecret(key, identity, value, randomBytes(NONCE_BYTES));
   const written = await db.transaction(async (tx) => {
+    // The lock keeps two concurrent writes from both passing the precondition. It is on the name, because the row may not exist yet.
     await resourceLock(tx, namespaceId, "secret", name);
     const stored = (await secretList(tx, namespaceId)).find((one) => one.name === name);
     requirePrecondition(
@@ -84,7 +85,7 @@ export async function writeSecret(
       `Secret ${JSON.stringify(name)}`,
       stored?.updatedAt.toISOString(),
     );
-    return secretPut(tx, { ...place, ...sealed, tasks }, caller.name, SECRETS_MAX);
+    return secretPut(tx, { ...identity, ...sealed, tasks }, caller.name, SECRETS_MAX);
   });
   if (written !== undefined) return written;
   throw new AppError(
@@ -94,7 +95,7 @@ export async function writeSecret(
 }
 
 /**
- * Encrypts the secrets and channels of all namespaces with the newest key, so that older keys can be removed.
+ * Encrypts the secrets of all namespaces with the newest key, so that older keys can be removed. Safe to repeat.
  *
  * @throws AppError secret_key_missing
  */
@@ -106,6 +107,7 @@ export async function resealSecrets(db: Db, readKeys: SecretKeys): Promise<void>
     if (batch.length === 0) return;
     for (const secret of batch) {
       const value = openSecret(keys, secret, secret);
+      // Skipping this secret is not an option: a success tells the operator that the old keys are no longer needed.
       if (value === undefined) throw keyMissing(secret.name, secret.keyId);
       const nonce = randomBytes(NONCE_BYTES);
       await secretReseal(db, secret, sealSecret(newest, secret, value, nonce));
@@ -113,7 +115,7 @@ export async function resealSecrets(db: Db, readKeys: SecretKeys): Promise<void>
   }
 }
 
-/** The messages must not show the value. */
+/** Validates a secret. The error messages must not show the value. */
 function checkSecret({ name, value, tasks = [] }: NewSecret): void {
   const [problem] = [
     checkName("name", name),

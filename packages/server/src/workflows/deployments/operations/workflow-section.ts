@@ -1,4 +1,9 @@
-/** The workflows of manifests. */
+/**
+ * The handler of the section `workflow` of manifests: saves each elected definition as the workflow's latest version.
+ *
+ * It also keeps app events correct across the change. Triggers must not start a version that does not understand their inputs, and live
+ * runs must not miss an event while their rules (`cancelOn` and `signalOn`) change. See ../README.md.
+ */
 import { isPermitted } from "../../../base/scope.ts";
 import { withRetry } from "../../../db/retry.ts";
 import type { ManifestSection } from "../../../engine/deployments/dispatch/section.ts";
@@ -43,7 +48,7 @@ import {
 } from "../../../engine/deployments/domain/templates.ts";
 import { declaredIn } from "../../../engine/deployments/store/declared.ts";
 
-/** Of runs that take new rules while the worker waits for its welcome. A loop does the others. */
+/** How many batches of live runs get their new rules while the worker waits for its welcome. A loop updates the other runs. */
 const INLINE_BATCHES_MAX = 3;
 
 export function workflowSection(
@@ -68,6 +73,7 @@ export function workflowSection(
             }),
           );
           if (result === "edited") edited.push(one);
+          // The target stays unfinished, so that it is saved again, without the lingering rules, when the old workers have left.
           if (result === "lingering") unfinished.push(one.target);
         }
       return { edited, unfinished };
@@ -75,7 +81,8 @@ export function workflowSection(
     connected: async (scope, declared) => {
       const { namespaceId } = scope;
       const { name, function: code } = readShape(declared.definition).definition;
-      // Deleting all versions is no override: the worker's code would have nothing to run.
+      // An operator has deleted all versions. That does not last like an override, because this worker would have no workflow to run. So
+      // what was in force is forgotten, and the election saves the definition again.
       if ((await withRetry(db, () => workflowFind(db, namespaceId, name))) === undefined) {
         await withRetry(db, () =>
           targetForget(db, scope, "workflow", targetOf({ workflow: name })),
@@ -89,7 +96,12 @@ export function workflowSection(
   };
 }
 
-/** @returns `edited` if it leaves a version that was saved after this definition, before any manifest had the workflow */
+/**
+ * Saves one elected definition. Safe to repeat.
+ *
+ * @returns `edited` if this is the workflow's first election, the definition is an earlier version, and a later version was left in place;
+ *   `lingering` if the saved version still has rules that only older workers declare
+ */
 async function save(
   context: WorkflowContext,
   manifest: Manifest,
@@ -98,25 +110,32 @@ async function save(
 ): Promise<"saved" | "edited" | "lingering"> {
   const { db, namespaceId, caller } = context;
   const { definition } = await readUsable(context, given);
+  // The present checks refuse the definition, but it is stored already, as from an earlier release. The stored versions stay.
   if (definition === undefined) return "saved";
   const name = { namespaceId, workflow: definition.name };
   const isFunction = definition.function !== undefined;
+  // No manifest has been in force for this workflow, so no override protects an operator's edit. If the code's definition is an earlier
+  // version, the latest one may be such an edit, and must not be replaced.
   const isNewOnly = isFirst && (await storedBefore(db, namespaceId, given)) !== undefined;
   const latest = await workflowFind(db, namespaceId, definition.name);
   const [inForce, declared] = [rulesOf(latest?.definition ?? definition), rulesOf(definition)];
-  // Old workers still run the function, and may wait for a signal. No worker runs a graph.
+  // A removed rule stays while old workers run the function, because their code may still wait for its signal. A graph needs no such delay:
+  // the server runs it, and its runs keep their rules.
   const lingering =
     isFunction && inForce.length > 0
       ? lingeringRules(inForce, declared, await rulesOfWorkers(db, name))
       : [];
   const whole =
     lingering.length === 0 ? definition : withRules(definition, [...declared, ...lingering]);
+  // This is read before the save. A live run gets a new rule some time after the save, and then catches up on the events after this number.
   const afterNumber = declared.length + inForce.length === 0 ? 0 : await lastEventNumber(db);
+  // A worker that may not change app events can still deploy the workflow. The stored rules that its code lacks then stay.
   const keepsRules = !isPermitted(caller, "app_events:change");
   if (isFunction && isRollback && !keepsRules) {
     const idsOf = (rules: readonly EventRule[]): Set<string> =>
       new Set(rules.map((rule) => ruleId(namespaceId, definition.name, rule)));
-    // Before the rules end, so that no event passes without leaving its key.
+    // The older code may be in force only while a newer worker restarts. Events keep recording their keys for a displaced rule, so its runs
+    // get them when the rule returns. This comes before the save, or an event in between would be lost to those runs.
     await rulesDisplace(db, [...idsOf(inForce).difference(idsOf(rulesOf(whole)))], afterNumber);
   }
   const templates = await templatesOf(context, manifest, definition.name);
@@ -128,6 +147,8 @@ async function save(
           version,
         });
   };
+  // Triggers are written after the workflow. Until then, those with old templates must keep starting the old version. After the save, the
+  // triggers that fit the new version are unbound. See `bindVersion` in engine/deployments/dispatch/section.ts.
   if (latest) await bind(latest.version);
   const { workflow, isNew } = await putWorkflow(db, context, whole, { isNewOnly, keepsRules });
   await bind();
@@ -142,19 +163,23 @@ async function save(
   return lingering.length > 0 ? "lingering" : "saved";
 }
 
+/**
+ * The manifest's templates for a workflow. A kind is absent if the manifest has no say in that section, so those triggers are left alone.
+ */
 async function templatesOf(
   { db, namespaceId }: WorkflowContext,
-  { id, parts }: Manifest,
+  { id, parts: sections }: Manifest,
   workflow: string,
 ): Promise<Templates> {
   const templates: Templates = {};
-  for (const kind of TRIGGER_KINDS.filter((one) => parts.includes(one)))
+  for (const kind of TRIGGER_KINDS.filter((one) => sections.includes(one)))
     templates[kind] = storedTemplates(
       await declaredIn(db, { namespaceId, kind, target: targetOf({ workflow }) }, id),
     );
   return templates;
 }
 
+/** Gives the first batches of live runs their new rules, and wakes the loop for the rest. */
 async function spreadFirst({ db, runs }: WorkflowContext, name: FunctionName): Promise<void> {
   // A bad run must not fail the deployment. The loop meets it again, and reports it.
   for (let count = 0; count < INLINE_BATCHES_MAX; count += 1)

@@ -1,4 +1,7 @@
-/** Begins the move of a pinned run to another code version. functions/domain/pins.ts carries it out. */
+/**
+ * Begins the move of a pinned run to another code version. It only records the request in the run's state. functions/domain/pins.ts then
+ * lets a worker of that version check the run's history, and changes the pin if the history fits.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { LIVE_STATES } from "../../../engine/jobs/domain/job.ts";
 import { missingVersionText } from "../../../engine/jobs/domain/code-versions.ts";
@@ -9,9 +12,9 @@ import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
 import { lockLive, type ChangedRun } from "../../decisions/transactions/change-runs.ts";
 
 export interface MoveRequest {
-  /** A repeat with it begins nothing. */
+  /** Identifies the move. A repeated request with the same id, as after a lost response, begins no second move. */
   readonly id: string;
-  /** Absent: any version. */
+  /** The version to which the run must be pinned. Absent: any version. */
   readonly from: string | undefined;
   readonly to: string;
   readonly by: string;
@@ -20,7 +23,7 @@ export interface MoveRequest {
 
 export type BegunMove =
   | { readonly kind: "begun"; readonly effects: Effects | undefined }
-  /** A worker runs the function, or checks another move. */
+  /** A worker is running the function, or another move is being checked. The caller can try again. */
   | { readonly kind: "busy" }
   | { readonly kind: "already there" };
 
@@ -39,6 +42,8 @@ export function beginMove(run: ChangedRun, request: MoveRequest): Promise<BegunM
     if (pin.version !== (from ?? pin.version))
       throw refusal(`The run is now pinned to ${JSON.stringify(pin.version)}.`);
     const queues = await codeVersionQueues(tx, namespaceId, row.workflow, to);
+    // The run stays in its queue if workers of the new version serve it. The next choices are the queue of the function's task, and then
+    // any queue of those workers. In a queue without such a worker, the run would never continue.
     const usual = [
       pin.queue,
       dependencies.knownTask(namespaceId, `function:${row.workflow}`)?.queue,
@@ -46,7 +51,8 @@ export function beginMove(run: ChangedRun, request: MoveRequest): Promise<BegunM
     const queue = usual.find((one) => one !== undefined && queues.includes(one)) ?? queues[0];
     if (queue === undefined) throw refusal(`${missingVersionText(to)} of ${row.workflow}.`);
     if (job !== undefined) {
-      // The lock keeps a waiting job from being leased before it gives way.
+      // The old version must add no records during the check, so a running job makes the run busy. A waiting job is stopped by the decision
+      // below, and this lock keeps a worker from leasing it before that.
       const [locked] = await jobLockMany(tx, [job.id], LIVE_STATES);
       if (locked?.state === "running" || own.move?.jobId === job.id) return { kind: "busy" };
     }

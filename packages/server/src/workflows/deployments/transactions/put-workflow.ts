@@ -1,4 +1,9 @@
-/** Saves definitions as versions of workflows. */
+/**
+ * Saves a definition as a version of a workflow, for elections and for direct calls.
+ *
+ * Programs send their definitions at every start. So most of this file decides when not to add a version: new runs start with the latest
+ * version, and the restart of an old program must not make its definition the latest again.
+ */
 import { checkWorkName } from "../../../base/names.ts";
 import { requirePrecondition, type Precondition } from "../../../base/precondition.ts";
 import type { Scope } from "../../../base/scope.ts";
@@ -21,17 +26,17 @@ import {
 } from "../../definitions/transactions/keep-program.ts";
 
 export interface PutWorkflowOptions extends Precondition {
+  /** Saves nothing if any earlier version has the same definition. */
   readonly isNewOnly?: boolean | undefined;
   /** Keeps the `cancelOn` and `signalOn` that the definition lacks. @default isNewOnly */
   readonly keepsRules?: boolean | undefined;
+  /** The version to write, instead of the next one. An existing definition with that number is replaced. */
   readonly version?: number | undefined;
 }
 
 /**
- * Keeps a definition as the next version, unless it is the latest one already.
+ * Saves a definition as the next version, unless it is the latest one already. Locks the workflow's name.
  *
- * @param options `isNewOnly`: changes nothing either when an earlier version says the same; `version`: in place of the next one,
- *   where another definition is replaced
  * @throws AppError invalid_workflow, permission_denied
  */
 export function putWorkflow(
@@ -55,8 +60,10 @@ export function putWorkflow(
       latest?.version.toString(),
     );
     const declared = rulesOf(definition);
-    // The code of an older worker lacks the rules of a newer one.
+    // The code of an older worker lacks the rules of a newer one. Saving it as it is would stop those events from cancelling or signalling
+    // new runs.
     const kept = keepsRules && latest ? rulesBeyond(rulesOf(latest.definition), declared) : [];
+    // An outdated definition does not get the kept rules. With them it could differ from every stored version, and be saved as new.
     const isOld =
       isNewOnly && kept.length > 0 && (await isOutdated(tx, namespaceId, definition, latest));
     const whole =
@@ -78,17 +85,19 @@ async function putVersion(
   }: PutWorkflowOptions & { readonly latest: WorkflowRow | undefined },
 ): ReturnType<typeof putWorkflow> {
   const { name } = definition;
+  // The same Conductor definition is stored as a translation into steps, which the children of its running executions still need.
   if (latest !== undefined && isOutlineOf(latest.definition, definition))
     return { workflow: latest, isNew: false };
   const isSameOrigin =
     definition.function === undefined &&
     JSON.stringify(latest?.definition.origin) === JSON.stringify(definition.origin);
-  // Clients register their definitions whenever they start.
+  // While a server of schema 0075 runs, `keepNewProgram` refuses Conductor's definitions. Clients register theirs at every start, so an
+  // unchanged one must succeed without being saved.
   if (latest !== undefined && isSameOrigin && (await mustWait(tx, definition))) {
     return { workflow: latest, isNew: false };
   }
   const text = JSON.stringify(definition);
-  // It keeps its program, and so the rules that it was stored under.
+  // An unchanged definition is not compiled again. It keeps its program, and so behaves as it did under the release that stored it.
   if (latest !== undefined && JSON.stringify(latest.definition) === text) {
     return { workflow: latest, isNew: false };
   }
@@ -102,7 +111,11 @@ async function putVersion(
   return { workflow, isNew: true };
 }
 
-/** Whether an earlier version has this definition. A pin or an event rule that was removed once can still come back. */
+/**
+ * Whether a definition is that of an earlier version, and so comes from old code. There are two exceptions: it states a `pin` that differs
+ * from the latest version's, or it has an event rule that the latest version lacks. Otherwise a pin or a rule that was removed once could
+ * never come back.
+ */
 async function isOutdated(
   tx: Db,
   namespaceId: number,
@@ -122,7 +135,7 @@ export async function storedBefore(
 ): Promise<WorkflowRow | undefined> {
   const { definition, problems } = readDefinition(given);
   const { name } = definition;
-  // Earlier releases took any text as the end of a wait.
+  // Earlier releases accepted any text in `wait.until`, so a stored definition can have that problem.
   const isReadable = problems.every(({ field }) => field.endsWith(".wait.until"));
   if (!isReadable || checkWorkName("name", name) !== undefined) return undefined;
   const isKnown = await workflowHad(db, namespaceId, name, JSON.stringify(definition));

@@ -1,6 +1,9 @@
 /**
- * Wakes the runs that new code may let go on: those that other code has paused, and those that wait in a removed step. During a
- * rolling deployment, old code can take the job of such a run, or begin that wait. So they are woken again when it has ended.
+ * Wakes the runs that new code may let continue: runs that were paused because other code did not fit their history, and runs that wait in
+ * a step which the new code has removed.
+ *
+ * During a rolling deployment, an old worker can lease the job of a woken run and pause it again, or begin the removed wait. So the runs
+ * are woken a second time when the rollout has ended.
  */
 import type { Among } from "../../../db/among.ts";
 import type { Database, Db } from "../../../db/db.ts";
@@ -15,7 +18,8 @@ import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 
 /** Called when a worker registers a function. */
 export async function wakeForNewCode(db: Db, rollout: Rollout): Promise<Effects> {
-  // Before the wake: the last old worker can take its job and leave.
+  // The rollout is recorded before the wake. Otherwise the last old worker could lease a woken run's job and leave in between, and no
+  // second wake would follow.
   await rolloutPut(db, rollout);
   return wakeRuns(db, rollout);
 }
