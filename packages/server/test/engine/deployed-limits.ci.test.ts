@@ -4,6 +4,7 @@ import { describe, it, type TestContext } from "node:test";
 
 import { Fatal, task } from "@baton/sdk";
 
+import { LANES_MAX } from "../../src/base/limits.ts";
 import { aNamespace } from "../deployments/a-namespace.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
@@ -58,6 +59,27 @@ describe("the limits of a deployment", () => {
 
     await deploy(code("2", [{ rate }]));
 
+    await rest();
+    assert.equal(started.length, 3);
+  });
+
+  it("reach the backlog later if its namespace has no room for another lane yet", async (t) => {
+    const { declare, deploy, client, code, fill, rest, started, namespace } = aBank(t);
+    await declare(code("1"));
+    await fill(20);
+    await baton.pool.query(
+      `insert into baton.lane (namespace_id, queue, task)
+       select id, 'default', 'filler-' || n from baton.namespace, generate_series(2, $2::integer) as n where name = $1`,
+      [namespace, LANES_MAX],
+    );
+
+    await assert.rejects(client.limits.set({ name: "daily", task: "pay", rate }), {
+      code: "resource_exhausted",
+    });
+    await baton.pool.query("delete from baton.lane where task like 'filler-%'");
+
+    await until(async () => (await baton.pool.query("select from baton.limit_change where not is_again")).rowCount === 0);
+    await deploy(code("1"));
     await rest();
     assert.equal(started.length, 3);
   });

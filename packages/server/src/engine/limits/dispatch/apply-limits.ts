@@ -51,14 +51,33 @@ const AWAITED_MAX = 10;
 
 type Announce = (effects: Effects) => void;
 
-/** One pass of the background loop: runs all backlog scans that are due, to their ends. */
+/**
+ * One pass of the background loop: runs all backlog scans that are due, to their ends.
+ *
+ * @throws AppError the first refusal of a scan, after the scans of all other namespaces
+ */
 export async function applyLimitsOnce(
   db: Database,
   lanes: Lanes,
   announce: Announce,
 ): Promise<void> {
-  const lock = (tx: Db) => store.limitChangeLock(tx, KNOWN_MS);
-  while (await applyBatch(db, lanes, announce, lock));
+  const refusals = new Map<number, AppError>();
+  for (let hasMore = true; hasMore; ) {
+    let namespaceId: number | undefined;
+    const lock = async (tx: Db): Promise<store.LimitChange | undefined> => {
+      const change = await store.limitChangeLock(tx, KNOWN_MS, [...refusals.keys()]);
+      namespaceId = change?.namespace_id;
+      return change;
+    };
+    hasMore = await applyBatch(db, lanes, announce, lock).catch((error: unknown) => {
+      if (!(error instanceof AppError) || namespaceId === undefined) throw error;
+      // Without this, the oldest scan would be refused in every pass, and the lanes of other namespaces would stay paused behind it.
+      refusals.set(namespaceId, error);
+      return true;
+    });
+  }
+  const [refusal] = refusals.values();
+  if (refusal !== undefined) throw refusal;
 }
 
 /**
@@ -332,10 +351,13 @@ async function move(
   namespaceId: number,
   changed: readonly ChangedJob[],
 ): Promise<readonly store.ChangedPermits[]> {
-  await lanes.ensureAll(
+  const refusals = await lanes.ensureAll(
     namespaceId,
     changed.map(({ name }) => name),
   );
+  // The namespace has no room for another lane. If the scan left these jobs out, they would start without their limits.
+  const refusal = refusals.find((one) => one !== undefined);
+  if (refusal !== undefined) throw refusal;
   const moved = changed.flatMap(({ id, permits, name }) => {
     const { queue, task, isLimited, wants: selector } = name;
     const lane = lanes.find(namespaceId, queue, task, isLimited, selector);

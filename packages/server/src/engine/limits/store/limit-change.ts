@@ -89,13 +89,14 @@ export async function limitChangeLockOf(
  *
  * @param againMs how long after the change the second scan is due
  */
-export async function limitChangeLock(tx: Db, againMs: number): Promise<LimitChange | undefined> {
+export async function limitChangeLock(tx: Db, againMs: number, skippedNamespaceIds: readonly number[]): Promise<LimitChange | undefined> {
   const [row] = await tx.query<LimitChange>(
     sql`
     select ${columns}
       from baton.limit_change
      where (not is_again or at <= baton.clock() - ${againMs}::integer * interval '1 ms')
        and (held_tasks = '{}' or baton.clock() not between at and at + ${PAUSED_MS_MIN}::integer * interval '1 ms')
+       and namespace_id <> all(${skippedNamespaceIds}::integer[])
      order by held_tasks = '{}', at
      limit 1
        for update skip locked`,
