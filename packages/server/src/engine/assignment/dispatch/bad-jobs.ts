@@ -1,4 +1,7 @@
-/** Queued jobs that cannot be leased, such as damaged rows. Leases leave them out: they would stop their lanes. */
+/**
+ * Finds and quarantines bad jobs: queued jobs whose lease fails, such as damaged rows. One statement leases many jobs, so a bad job at the
+ * front of a lane would fail every lease, and no job behind it would start. Leases skip the quarantined jobs.
+ */
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Among } from "../../../db/among.ts";
 import { jobLeaseProbe, jobsFirstReady } from "../../lease/store/job-lease.ts";
@@ -9,7 +12,7 @@ const ROLLED_BACK = new Error("the probe is rolled back");
 
 export class BadJobs {
   readonly #batches: DueBatches;
-  /** Of the latest lease that failed. */
+  /** The lanes of the latest lease that failed. */
   #laneIds: readonly number[] = [];
 
   constructor(dependencies: LoopDependencies) {
@@ -23,6 +26,7 @@ export class BadJobs {
       next,
       take: async (most, among) => {
         const ids = among.isOnly ? among.ids : (await next(most, among)).map(({ id }) => id);
+        // The probe only shows whether these jobs can be leased. It has no worker, so it must never commit.
         await db
           .transaction(async (tx) => {
             await jobLeaseProbe(tx, ids);
@@ -36,13 +40,13 @@ export class BadJobs {
     });
   }
 
-  /** The jobs that leases may take. Undefined: all. */
+  /** The jobs that leases may take: all except the quarantined ones. Undefined if none is quarantined. */
   get others(): Among | undefined {
     const { others } = this.#batches;
     return others.ids.length === 0 ? undefined : others;
   }
 
-  /** Looks for the cause of a failed lease. @returns whether it has set a job aside */
+  /** Probes the first jobs of the lanes of a failed lease. @returns whether it has quarantined a job */
   async findIn(laneIds: readonly number[]): Promise<boolean> {
     const before = this.#batches.others.ids.length;
     this.#laneIds = laneIds;
@@ -50,7 +54,7 @@ export class BadJobs {
     return this.#batches.others.ids.length > before;
   }
 
-  /** Lets jobs back into their lanes that can be leased again. */
+  /** Probes quarantined jobs again, and releases those that can be leased. */
   retry(): Promise<void> {
     return this.#batches.retry();
   }

@@ -1,4 +1,10 @@
-/** Leases ready jobs for groups of workers with free slots: one statement at a time for each group. */
+/**
+ * Leases ready jobs for the worker groups that have free slots, and delivers them. Each group has one lease at a time: what becomes ready
+ * or free meanwhile shares the next one.
+ *
+ * A lease reserves slots in memory, commits the jobs as running, and only then sends them. If it finds too few jobs, the lane is marked
+ * empty, and is not searched until the next wake-up or poll. So a wrong mark leaves jobs waiting beside idle workers.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { isOutage } from "../../../db/errors.ts";
@@ -32,7 +38,7 @@ import { BatchLeaser } from "../../batches/dispatch/batch-leaser.ts";
 import { PoisonJobLeaser } from "./poison-job-leaser.ts";
 import { UnfitJobs } from "./unfit-jobs.ts";
 
-/** Behind a lease that the database refused. */
+/** How long a group waits after a lease has failed. */
 const ERROR_WAIT_MS = 500;
 
 export interface LeaserOptions extends LoopDependencies {
@@ -48,14 +54,14 @@ export class Leaser {
   emptyCount = 0;
   failedCount = 0;
   readonly #options: LeaserOptions;
-  readonly #suspects: PoisonJobLeaser;
+  readonly #poisonJobs: PoisonJobLeaser;
   readonly #bad: BadJobs;
   readonly #unfit: UnfitJobs;
   readonly #batchLeaser: BatchLeaser;
   readonly #woken = new Set<WorkerGroup>();
   #isScheduled = false;
   #isStopped = false;
-  /** Lanes that are looked at from their heads when these looks have rested. */
+  /** Lanes that count as empty while reads from their heads are slow, with the timer that wakes each for its next such read. */
   readonly #restingHeads = new Map<Lane, NodeJS.Timeout>();
   readonly #running = new Set<Promise<void>>();
 
@@ -64,9 +70,9 @@ export class Leaser {
     this.#bad = new BadJobs(options);
     this.#unfit = new UnfitJobs(options);
     this.#batchLeaser = new BatchLeaser({ ...options, wake: (lane) => this.wakeLanes([lane]) });
-    this.#suspects = new PoisonJobLeaser({
+    this.#poisonJobs = new PoisonJobLeaser({
       ...options,
-      lease: (lane, crashCount, slots) => this.#leaseSuspects(lane, crashCount, slots),
+      lease: (lane, crashCount, slots) => this.#leasePoisonJobs(lane, crashCount, slots),
     });
     options.workers.onFree((group) => this.wake(group));
   }
@@ -77,35 +83,37 @@ export class Leaser {
     this.#woken.add(group);
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // After this turn of the event loop: several freed slots or new jobs make one statement.
+    // Deferred to the end of this event-loop tick, so that several freed slots or new jobs share one statement.
     setImmediate(() => this.#run());
   }
 
   /** Looks for jobs for every group that can run one of these lanes, which may have ready jobs now. */
   wakeLanes(lanes: Iterable<Lane>): void {
+    // A lane may be the view of one worker with a deadline. New jobs concern all workers, so the whole lane is woken.
     for (const { whole: lane } of lanes) {
       lane.markBacklog();
-      this.#suspects.wakeLane(lane);
+      this.#poisonJobs.wakeLane(lane);
       for (const group of this.#options.workers.groupsOf(lane)) this.wake(group);
     }
   }
 
-  /** Reads what is paused, and looks for jobs in the other lanes, suspects included. */
+  /** Reloads which lanes and workers are paused, and looks for jobs in the other lanes, poison jobs included. */
   async pollHolds(): Promise<void> {
     const { lanes, workers } = this.#options;
     await Promise.all([lanes.loadHeld(), workers.loadPaused()]);
-    this.#suspects.wake();
+    this.#poisonJobs.wake();
     this.wakeLanes([...lanes.all()].filter((lane) => lane.hasBacklog));
   }
 
-  /** Finds lanes with ready jobs that nobody told this server of. */
+  /** Finds lanes with ready jobs whose wake-up never reached this server. */
   async pollOnce(): Promise<void> {
     await this.#bad.retry();
     const large = [...this.#options.lanes.all()].filter((lane) => lane.slots > 1);
     const wakeUps = large.map((lane) => lane.wakeUps);
     const rows = await laneReady(this.#options.db);
     const lanes = await this.#options.lanes.resolve(rows.map((row) => row.lane_id));
-    // Workers keep slots for these: they must not when another server has leased the jobs.
+    // A worker keeps slots free while a lane of multi-slot jobs has a backlog. If another server has leased these jobs, no lease here would
+    // find that out until enough slots are free, and the kept slots would idle.
     large.forEach((lane, index) => {
       if (!lanes.includes(lane)) lane.markEmpty(wakeUps[index] ?? -1);
     });
@@ -118,7 +126,7 @@ export class Leaser {
     this.#woken.clear();
     for (const timer of this.#restingHeads.values()) clearTimeout(timer);
     this.#restingHeads.clear();
-    await Promise.all([...this.#running, this.#suspects.stop()]);
+    await Promise.all([...this.#running, this.#poisonJobs.stop()]);
     this.#batchLeaser.stop();
   }
 
@@ -132,13 +140,13 @@ export class Leaser {
       const running = this.#leaseUntilEmpty(group)
         .catch(async (error: unknown) => {
           this.#options.onError(error);
-          // What the database refuses now it refuses again at once.
+          // An immediate retry would fail in the same way.
           await sleep(ERROR_WAIT_MS);
         })
         .finally(() => {
           group.isLeasing = false;
           this.#running.delete(running);
-          // Woken in the moment between the last look and here.
+          // `wake` ignores a group that is leasing, so a wake-up since the loop's last check would be lost.
           if (group.canLease) this.wake(group);
         });
       this.#running.add(running);
@@ -147,64 +155,67 @@ export class Leaser {
 
   async #leaseUntilEmpty(group: WorkerGroup): Promise<void> {
     while (!this.#isStopped && group.canLease) {
-      const pass = this.#suspects.passForPermits;
+      // Poison jobs that wait for a limit go first. Otherwise ordinary jobs would take every permit that becomes free.
+      const pass = this.#poisonJobs.passForPermits;
       if (pass !== undefined) await pass;
-      const turn = group.nextLease(LEASE_LANES_MAX, LEASE_BATCH_MAX);
-      if (turn === undefined) return;
-      await this.#leaseOnce(group, turn);
-      if (group.deadline) await this.#unfit.passOver(turn.lanes, group.deadline);
+      const offer = group.nextLease(LEASE_LANES_MAX, LEASE_BATCH_MAX);
+      if (offer === undefined) return;
+      await this.#leaseOnce(group, offer);
+      if (group.deadline) await this.#unfit.passOver(offer.lanes, group.deadline);
     }
   }
 
-  async #leaseOnce(group: WorkerGroup, turn: LeaseOffer): Promise<void> {
+  async #leaseOnce(group: WorkerGroup, offer: LeaseOffer): Promise<void> {
     const { now } = this.#options;
-    const looked = this.#inTurn(group, turn.lanes);
-    const slots = turn.workers
-      .map((session) => reservedSlot(session, turn.slots))
-      .concat(turn.ahead.map(reservedAhead));
+    // The offer has reserved its slots. Every path below must deliver or unreserve them, or the workers lose that capacity.
+    const looked = this.#nextLanes(group, offer.lanes);
+    const slots = offer.workers
+      .map((session) => reservedSlot(session, offer.slots))
+      .concat(offer.ahead.map(reservedAhead));
     const [first] = looked;
     const declared = first && group.batches.get(first.task);
     if (first && declared) return this.#leaseBatches(first, declared, slots);
+    // Read before the statement: if a job is queued while it runs, the count changes, and the lane is not marked empty.
     const wakeUps = looked.map((lane) => lane.wakeUps);
     const startMs = now();
-    // A worker that polls stands for many clients, which cannot be kept apart.
+    // A polling worker represents many clients, so the server cannot isolate poison jobs there. It gets them like any other job.
     const crashes = slots.every(({ session }) => session.isPolling) ? "any" : undefined;
     const among = this.#bad.others;
     const fit = group.deadline?.fit(looked);
-    const looks = looked.map((lane): LaneQuota => ({
+    const searches = looked.map((lane): LaneQuota => ({
       laneId: lane.id,
-      // Jobs that waited for a limit return to their old places.
+      // A job that has waited for a limit returns to its old position, which may be before the end of the last lease.
       from: lane.isLimited ? LANE_HEAD : lane.leaseStart.next(startMs),
       most: slots.length,
       crashes,
       among,
       fit,
     }));
-    let shares;
+    let quotas;
     let leased;
     try {
-      shares = await this.#shares(looks, slots.length);
-      leased = await this.#lease(shares.rows, slots);
+      quotas = await this.#quotas(searches, slots.length);
+      leased = await this.#lease(quotas.rows, slots);
     } catch (error) {
       return this.#recover(error, looked, slots);
     }
     const { rows } = leased;
     this.#count(rows.length, now() - startMs);
     const byLane = Map.groupBy(rows, (row) => row.lane_id);
-    // The database measures by a clock that may be set: never more than what passed here.
-    const searchMs = Math.min(shares.searchMs + leased.searchMs, now() - startMs);
-    this.#notePlaces(looked, looks, byLane, Math.max(0, searchMs));
+    // The database's clock may be adjusted during the search, so its result is capped at the time that has passed here.
+    const searchMs = Math.min(quotas.searchMs + leased.searchMs, now() - startMs);
+    this.#notePositions(looked, searches, byLane, Math.max(0, searchMs));
     this.#deliver(rows, slots);
-    // Reserved during this lease, when its slots seemed taken.
-    if (slots.some(({ session }) => session.isReserved)) this.#suspects.wake();
-    // Whether the inputs of more would have been too much for one answer.
+    // A worker may have been reserved for poison jobs during this lease, while its slots seemed taken. They may be free again.
+    if (slots.some(({ session }) => session.isReserved)) this.#poisonJobs.wake();
+    // A lease also stops when the inputs reach the size of one response. Too few rows then do not mean that a lane is empty.
     const isCut = inputBytes(rows) >= BATCH_BYTES_MAX;
     if (rows.length < slots.length && !isCut) {
-      const emptied = lanesEmptied(shares.rows, byLane);
+      const emptied = lanesEmptied(quotas.rows, byLane);
       const { hasMoreLimited } = leased;
       looked.forEach((lane, index) => {
         if (!emptied.has(lane.id) || (lane.isLimited && hasMoreLimited)) return;
-        this.#foundTooFew(lane, looks[index]?.from ?? LANE_HEAD, wakeUps[index] ?? -1);
+        this.#foundTooFew(lane, searches[index]?.from ?? LANE_HEAD, wakeUps[index] ?? -1);
       });
     }
   }
@@ -222,10 +233,14 @@ export class Leaser {
     } catch (error) {
       return this.#recover(error, [lane], slots);
     }
-    if (slots.some(({ session }) => session.isReserved)) this.#suspects.wake();
+    if (slots.some(({ session }) => session.isReserved)) this.#poisonJobs.wake();
   }
 
-  /** Frees the slots of a lease that failed. @throws its error, unless a bad job was the cause */
+  /**
+   * Frees the slots of a lease that failed.
+   *
+   * @throws the lease's error, unless a bad job was found and quarantined, so that the next lease can succeed
+   */
   async #recover(
     error: unknown,
     lanes: readonly Lane[],
@@ -243,8 +258,8 @@ export class Leaser {
     this.#options.workers.assignSeconds.observe(tookMs / 1_000, jobCount);
   }
 
-  async #leaseSuspects(lane: Lane, crashes: number, slots: readonly ReservedSlot[]): Promise<void> {
-    const share = {
+  async #leasePoisonJobs(lane: Lane, crashes: number, slots: readonly ReservedSlot[]): Promise<void> {
+    const quota = {
       laneId: lane.id,
       from: LANE_HEAD,
       most: slots.length,
@@ -252,7 +267,7 @@ export class Leaser {
       among: this.#bad.others,
       fit: slots[0]?.session.deadline?.fit([lane]),
     };
-    const { rows } = await this.#lease([share], slots).catch(async (error: unknown) => {
+    const { rows } = await this.#lease([quota], slots).catch(async (error: unknown) => {
       this.#options.workers.unreserve(slots);
       if (!isOutage(error)) await this.#bad.findIn([lane.id]);
       throw error;
@@ -273,31 +288,33 @@ export class Leaser {
   }
 
   /**
-   * A lane that keys share takes turns with the others: places in its line tell nothing of theirs. So does a lane of batches.
+   * Chooses the lanes of the next lease. Usually all lanes compete by priority and queue position. A lane with fair shares has positions
+   * that cannot be compared with those of other lanes, and a lane of batches has its own leaser. So each of these is leased alone, in
+   * rotation with the rest.
    *
-   * @returns one such lane, or all others
+   * @returns one such lane, or all the other lanes
    */
-  #inTurn(group: WorkerGroup, lanes: readonly Lane[]): readonly Lane[] {
+  #nextLanes(group: WorkerGroup, lanes: readonly Lane[]): readonly Lane[] {
     const { limits } = this.#options.lanes;
-    const shared = lanes.filter(
+    const separate = lanes.filter(
       ({ isLimited, namespaceId, queue, task }) =>
         group.batches.has(task) || (isLimited && limits.of(namespaceId, queue, task).isShared),
     );
-    if (shared.length === 0) return lanes;
-    const others = lanes.filter((lane) => !shared.includes(lane));
-    const turns = shared.map((lane) => [lane]);
-    if (others.length > 0) turns.push(others);
+    if (separate.length === 0) return lanes;
+    const others = lanes.filter((lane) => !separate.includes(lane));
+    const choices = separate.map((lane) => [lane]);
+    if (others.length > 0) choices.push(others);
     group.turnCount += 1;
-    return turns[group.turnCount % turns.length] ?? lanes;
+    return choices[group.turnCount % choices.length] ?? lanes;
   }
 
-  /** Leases jobs of lanes with limits, and jobs of the others for the slots that are left. */
-  async #lease(shares: readonly LaneQuota[], slots: readonly ReservedSlot[]): Promise<Leased> {
+  /** Leases the jobs of lanes with limits first, and then jobs of the other lanes for the slots that are left. */
+  async #lease(quotas: readonly LaneQuota[], slots: readonly ReservedSlot[]): Promise<Leased> {
     const { db, lanes, announce } = this.#options;
     const workerIds = slots.map((slot) => slot.session.id);
-    const limited = shares.filter(({ laneId }) => lanes.byId(laneId)?.isLimited === true);
+    const limited = quotas.filter(({ laneId }) => lanes.byId(laneId)?.isLimited === true);
     if (limited.length === 0) {
-      return { ...(await jobLease(db, shares, workerIds, BATCH_BYTES_MAX)), hasMoreLimited: false };
+      return { ...(await jobLease(db, quotas, workerIds, BATCH_BYTES_MAX)), hasMoreLimited: false };
     }
     const slotCount = limited.reduce((sum, { most }) => sum + most, 0);
     const { rows, isEmptied, arePermitsScarce, effects } = await leaseLimited(
@@ -308,7 +325,7 @@ export class Leaser {
     for (const lane of limited.flatMap(({ laneId }) => lanes.byId(laneId) ?? []))
       lane.arePermitsScarce = arePermitsScarce ?? lane.arePermitsScarce;
     announce(effects);
-    const others = shares.filter((share) => !limited.includes(share));
+    const others = quotas.filter((quota) => !limited.includes(quota));
     const left = workerIds.slice(rows.length);
     const { rows: more, searchMs } =
       others.length === 0 || left.length === 0
@@ -318,12 +335,14 @@ export class Leaser {
   }
 
   /**
-   * Takes a lane for empty that gave less than was wanted, or has it looked at from further back. Where a look from the head
-   * is slow that comes later, and new jobs do not wait for it: else each of them would queue in a lane that is empty, and its
-   * lease would make reads from the head slower.
+   * Handles a lane that gave fewer jobs than its lease quota. Only a search from the head proves that the lane is empty, so the next search
+   * starts further back.
    *
-   * @param from where the look began
-   * @param wakeUps of the lane, before it
+   * While searches from the head are slow (ADR 10), the lane is marked empty without that proof, and a timer repeats the search later. New
+   * jobs can then go straight to free slots. Otherwise each would be queued first, and its lease would make the head slower still.
+   *
+   * @param from where the search began
+   * @param wakeUps the lane's count of wake-ups before the search
    */
   #foundTooFew(lane: Lane, from: LanePosition, wakeUps: number): void {
     if (from === LANE_HEAD) return lane.markEmpty(wakeUps);
@@ -339,30 +358,30 @@ export class Leaser {
     this.#restingHeads.set(lane, timer);
   }
 
-  /** How much to take from which lane, so that the jobs that come first of all are leased. */
-  async #shares(looks: readonly LaneQuota[], slotCount: number): Promise<TimedSearch<LaneQuota>> {
-    if (looks.length === 1) return { rows: looks, searchMs: 0 };
-    const { rows, searchMs } = await laneQuotas(this.#options.db, looks, slotCount);
+  /** The lease quota of each lane, so that the first jobs across all lanes are leased and no other rows are locked. */
+  async #quotas(searches: readonly LaneQuota[], slotCount: number): Promise<TimedSearch<LaneQuota>> {
+    if (searches.length === 1) return { rows: searches, searchMs: 0 };
+    const { rows, searchMs } = await laneQuotas(this.#options.db, searches, slotCount);
     const readyCount = rows.reduce((sum, row) => sum + row.count, 0);
-    if (readyCount < slotCount) return { rows: looks, searchMs };
-    // Enough for every slot: nothing of the other lanes comes first.
+    if (readyCount < slotCount) return { rows: searches, searchMs };
+    // There is a job for every slot. Lanes that have none of the first jobs are left out.
     const counts = new Map(rows.map((row) => [row.lane_id, row.count]));
-    const shares = looks.flatMap((look) => {
-      const most = counts.get(look.laneId);
-      return most === undefined ? [] : [{ ...look, most }];
+    const quotas = searches.flatMap((search) => {
+      const most = counts.get(search.laneId);
+      return most === undefined ? [] : [{ ...search, most }];
     });
-    return { rows: shares, searchMs };
+    return { rows: quotas, searchMs };
   }
 
-  /** @param looks in the order of `lanes` */
-  #notePlaces(
+  /** Records where the lease has ended in each lane, for the next search. @param searches in the order of `lanes` */
+  #notePositions(
     lanes: readonly Lane[],
-    looks: readonly LaneQuota[],
+    searches: readonly LaneQuota[],
     byLane: RowsByLane,
     searchMs: number,
   ): void {
     const { now } = this.#options;
-    looks.forEach(({ laneId, from, most }, index) => {
+    searches.forEach(({ laneId, from, most }, index) => {
       const start = lanes[index]?.leaseStart;
       if (from === LANE_HEAD)
         start?.lookedFromHead(searchMs, now(), leasedCount(byLane, laneId) >= most);
@@ -377,7 +396,7 @@ interface Leased extends TimedSearch<LeaseRow> {
   readonly hasMoreLimited: boolean;
 }
 
-/** For each slot a row that was leased for its worker, as far as there are. */
+/** Matches rows to slots by worker. By index alone, one job that was not leased would shift the others to the wrong workers. */
 function inSlots(
   rows: readonly LeaseRow[],
   slots: readonly ReservedSlot[],
@@ -397,10 +416,10 @@ function inputBytes(rows: readonly LeaseRow[]): number {
   return rows.reduce((sum, row) => sum + Buffer.byteLength(row.input), 0);
 }
 
-/** The lanes that gave less than their share. */
-function lanesEmptied(shares: readonly LaneQuota[], byLane: RowsByLane): ReadonlySet<number> {
+/** The lanes that gave fewer jobs than their lease quotas. */
+function lanesEmptied(quotas: readonly LaneQuota[], byLane: RowsByLane): ReadonlySet<number> {
   return new Set(
-    shares
+    quotas
       .filter(({ laneId, most }) => leasedCount(byLane, laneId) < most)
       .map(({ laneId }) => laneId),
   );

@@ -1,8 +1,9 @@
 /**
- * Leases suspects (engine/lease/domain/poison-jobs.ts), which ordinary leases pass over, and reserves workers for them: a reserved worker
- * gets no ordinary jobs. A worker is connected to one server, so servers need no agreement.
+ * Leases poison jobs (engine/lease/domain/poison-jobs.ts), which ordinary leases skip, and reserves workers for them. A reserved worker
+ * gets no ordinary jobs, so a job that crashes its worker takes few healthy jobs along. A worker is connected to one server, so servers
+ * need no agreement.
  *
- * Each pass decides anew which workers are reserved, so none stays reserved for a job that has gone elsewhere.
+ * Each pass decides again which workers are reserved, so none stays reserved for a job that has started elsewhere.
  */
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
@@ -22,14 +23,14 @@ export interface PoisonJobLeaserOptions {
   readonly workers: Workers;
   readonly now: () => number;
   readonly onError: (error: unknown) => void;
-  /** Leases and delivers suspects with this crash count, one for each slot at most. */
+  /** Leases and delivers poison jobs with this crash count, at most one for each slot. */
   readonly lease: (lane: Lane, crashCount: number, slots: readonly ReservedSlot[]) => Promise<void>;
 }
 
 /** What one pass has decided so far. */
 interface Plan {
   readonly reserved: Set<WorkerSession>;
-  /** Since when workers wait to start suspects. */
+  /** Reserved workers whose poison jobs have not started yet, with the time at which each began to wait. */
   readonly draining: Map<WorkerSession, number>;
 }
 
@@ -55,12 +56,12 @@ export class PoisonJobLeaser {
     this.#running ??= this.#run();
   }
 
-  /** Runs a pass if suspects of this lane wait for a limit: it may have let them go. */
+  /** Runs a pass if poison jobs of this lane wait for a limit, because the limit may have let them return to the queue. */
   wakeLane(lane: Lane): void {
     if (lane.isLimited && this.#waiting.some((row) => row.lane_id === lane.id)) this.wake();
   }
 
-  /** The pass under way, if suspects wait for a limit. Ordinary leases wait for it, or they would take every free permit. */
+  /** The current pass, if poison jobs wait for a limit. Ordinary leases wait for it, or they would take every free permit. */
   get passForPermits(): Promise<void> | undefined {
     return this.#waiting.some((row) => row.queued_count === 0) ? this.#pass : undefined;
   }
@@ -88,34 +89,37 @@ export class PoisonJobLeaser {
     const plan: Plan = { reserved, draining: new Map() };
     for (const row of this.#waiting) {
       const lane = lanes.byId(row.lane_id);
-      if (lane !== undefined) await this.#place(lane, row, plan);
+      if (lane !== undefined) await this.#assign(lane, row, plan);
     }
     this.#draining = plan.draining;
+    // Checked again, because a poison job that this pass has started may need its worker reserved.
     for (const session of workers.all()) {
       session.setReserved(reserved.has(session) || isGuarded(session, now()));
     }
   }
 
-  /** Reserved for suspects that it has no time for, a worker would run nothing. */
+  /** Whether such a job fits into a worker's deadline. Reserved for poison jobs that it has no time for, the worker would run nothing. */
   async #hasTime({ deadline }: WorkerSession, lane: Lane, crashes: number): Promise<boolean> {
-    const share = {
+    const quota = {
       laneId: lane.id,
       from: LANE_HEAD,
       most: 1,
       crashes,
       fit: deadline?.fit([lane]),
     };
-    return (await laneQuotas(this.#options.db, [share], 1)).rows.length > 0;
+    return (await laneQuotas(this.#options.db, [quota], 1)).rows.length > 0;
   }
 
-  /** Starts the suspects of one row where they can start, and reserves workers for the others. */
-  async #place(lane: Lane, row: PoisonJobRow, plan: Plan): Promise<void> {
+  /** Starts the poison jobs of one row where they can start, and reserves workers for the others. */
+  async #assign(lane: Lane, row: PoisonJobRow, plan: Plan): Promise<void> {
     const { workers, now, lease } = this.#options;
     const { crash_count: crashCount, queued_count: queuedCount } = row;
+    // Workers with the fewest ordinary jobs come first.
     const candidates = workers
       .groupsOf(lane)
       .flatMap((group) => group.workers.map((session) => ({ group, session })))
       .toSorted((a, b) => ordinarySlots(a.session) - ordinarySlots(b.session));
+    // At least 1: jobs that wait for a limit are not queued, but a worker may have to stay reserved for them.
     let leftCount = Math.max(1, queuedCount);
     for (const { group, session } of candidates) {
       if (leftCount <= 0) return;
@@ -124,19 +128,22 @@ export class PoisonJobLeaser {
       if (room <= 0 || !session.isAvailable || session.isPolling) continue;
       const sinceMs = this.#draining.get(session);
       const hasWaited = now() - (sinceMs ?? now()) >= drainMs(crashCount);
-      // A worker that was drained for a suspect waits a while for its limit. Otherwise new jobs would always get the permit first.
+      // The jobs wait for a limit. Only a worker that was already drained for them stays reserved, and only for a while. If it were
+      // released at once, new jobs would always get the permit first.
       if (queuedCount === 0 && (sinceMs === undefined || hasWaited)) continue;
       if (drainMs(crashCount) > 0 && !mayDrain(session, group, plan)) continue;
       const fitCount = Math.floor((session.capacity - session.loadCount) / lane.slots);
-      // A full worker idles no slot, and may be the first to have a free one.
+      // A full worker is reserved too, without counting against `leftCount`. That idles no slot, and it may be the first to have a free
+      // one.
       if (fitCount <= 0) {
         plan.reserved.add(session);
         session.setReserved(true);
         continue;
       }
       leftCount -= room;
+      // The jobs start when the worker's ordinary jobs have ended. After `drainMs` they start beside them, or a long job would block them.
       const canStart = queuedCount > 0 && (hasWaited || ordinarySlots(session) === 0);
-      const heldCount = session.suspects.size;
+      const countBefore = session.suspects.size;
       session.setReserved(true);
       if (canStart) {
         const slots = Array.from({ length: Math.min(room, fitCount) }, () => {
@@ -144,16 +151,16 @@ export class PoisonJobLeaser {
           return reservedSlot(session, lane.slots);
         });
         await lease(lane, crashCount, slots);
-        // The next pass lets ordinary jobs in again, where they may run beside these.
-        if (session.suspects.size > heldCount) this.#isWoken = true;
+        // The next pass releases the worker if ordinary jobs may run beside the new poison jobs.
+        if (session.suspects.size > countBefore) this.#isWoken = true;
       }
       plan.reserved.add(session);
-      if (session.suspects.size <= heldCount) plan.draining.set(session, sinceMs ?? now());
+      if (session.suspects.size <= countBefore) plan.draining.set(session, sinceMs ?? now());
     }
   }
 }
 
-/** Whether it runs a suspect that ordinary jobs are kept away from. */
+/** Whether the worker has started a poison job so recently that it must get no ordinary jobs. */
 function isGuarded(session: WorkerSession, nowMs: number): boolean {
   for (const { crashCount, startedAtMs = nowMs } of session.suspects) {
     if (nowMs - startedAtMs < reservedMs(crashCount)) return true;
@@ -161,21 +168,21 @@ function isGuarded(session: WorkerSession, nowMs: number): boolean {
   return false;
 }
 
-/** How many more suspects with this crash count it may hold. */
+/** How many more poison jobs with this crash count the worker may have. The highest crash count among them sets the bound. */
 function roomOf({ suspects, slots }: WorkerSession, crashCount: number): number {
   let highest = crashCount;
-  for (const held of suspects) highest = Math.max(highest, held.crashCount);
+  for (const leased of suspects) highest = Math.max(highest, leased.crashCount);
   return poisonJobsMax(highest, slots) - suspects.size;
 }
 
-/** Slots of jobs that are no suspects, and of leases under way. */
+/** The slots that are taken by ordinary jobs and by leases in progress. */
 function ordinarySlots(session: WorkerSession): number {
   let slots = session.loadCount;
   for (const { lane } of session.suspects) slots -= lane.slots;
   return slots;
 }
 
-/** Half of a group's workers stay free for ordinary jobs. */
+/** Whether another worker may be drained. Once half of a group idles for poison jobs, the rest is left to ordinary jobs. */
 function mayDrain(session: WorkerSession, { workers }: WorkerGroup, plan: Plan): boolean {
   const isIdling = (other: WorkerSession): boolean =>
     other !== session && plan.reserved.has(other) && other.loadCount < other.capacity;

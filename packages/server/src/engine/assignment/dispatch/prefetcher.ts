@@ -25,7 +25,7 @@ type Buffer = PrefetchBuffer<JobDelivery>;
 export class Prefetcher {
   readonly #options: PrefetcherOptions;
   readonly #woken = new Set<WorkerSession>();
-  /** Sessions with a timer. */
+  /** The sessions that have a timer for their oldest prefetched job. */
   readonly #timed = new Set<WorkerSession>();
   readonly #returning = new Set<Promise<void>>();
   #nextRun: PromiseWithResolvers<void> | undefined;
@@ -45,14 +45,14 @@ export class Prefetcher {
     await Promise.all(this.#returning);
   }
 
-  /** Waits until a closed session has returned everything, also the jobs of statements under way. */
+  /** Waits until a closed session has returned all its prefetched jobs, including those whose leases were still in progress. */
   async emptied(session: WorkerSession): Promise<void> {
     while ((session.prefetched?.reservedCount ?? 0) > 0)
       await (this.#nextRun ??= Promise.withResolvers()).promise;
     await this.idle();
   }
 
-  /** All outcomes of a message are answered by one message of jobs. */
+  /** Defers the work to a microtask, so that all outcomes of one message are answered by one message of jobs. */
   #wake(session: WorkerSession): void {
     if (this.#woken.size === 0) queueMicrotask(() => this.#run());
     this.#woken.add(session);
@@ -75,12 +75,13 @@ export class Prefetcher {
       if (session.takesJobs)
         this.#options.workers.send(session, session.takeStartable(this.#options.now()));
       this.#watch(session, prefetched);
-      // A lease of few jobs costs nearly as much as one of many.
+      // A lease of few jobs costs nearly as much as one of many. So with a backlog, the buffer is refilled only when it is half empty.
       if (session.group?.backlogCount === 0 || prefetched.count <= prefetched.window / 2)
         session.group?.offerPrefetch(session);
     }
   }
 
+  /** Recalls the buffer when its oldest job has waited too long. Otherwise a slow handler would keep jobs from idle workers. */
   #watch(session: WorkerSession, prefetched: Buffer): void {
     if (prefetched.entries.length === 0 || this.#timed.has(session)) return;
     const sinceMs = prefetched.entries.reduce(
@@ -96,43 +97,48 @@ export class Prefetcher {
     }, leftMs).unref();
   }
 
+  /** Undoes the leases of all jobs in a recalled buffer. */
   async #giveBack(session: WorkerSession, prefetched: Buffer): Promise<void> {
     const { db, owners, workers, announce } = this.#options;
     const jobs = prefetched.take(Infinity).map(({ job }) => job);
     const refs = jobs.map(({ id, attempt }) => ({ jobId: id, attempt }));
+    // The table shows these jobs as running until the commit. A reconciliation must not take them for undelivered and send them.
     for (const ref of refs) session.ending.add(ref);
     prefetched.isRecalled = false;
-    const resume = holdBack(session, prefetched);
+    const resume = pauseDeliveries(session, prefetched);
     try {
       announce(await undoLeases(db, owners, session.key, jobs));
     } catch (error) {
       if (session.isClosed) throw error;
-      // It may still commit, and a repeat could undo the next lease. The worker's next connection fences it, and reads the table.
+      // The undo may still commit, so the jobs cannot be sent. A retry could undo their next lease, which has the same fence. The worker's
+      // next connection makes a late undo do nothing, and reads from the table which jobs the worker has.
       if (isDatabaseTrouble(error)) workers.close(session, "connection_replaced");
-      // The worker returns what it has no slot for, by outcomes, which isolate a bad job.
+      // The database has refused the undo, so the jobs are still leased. The worker returns those that it has no slot for as outcomes, and
+      // the writer of outcomes isolates a bad job.
       else workers.send(session, jobs);
       throw error;
     } finally {
       session.ending.deleteAll(refs);
       resume();
+      // A newer connection of the worker makes the undo do nothing. If that connection is on this server, it gets the jobs.
       if (session.isClosed) workers.reconcile(session.id);
     }
   }
 }
 
-/** A return can wait for the lock of one run, which must not idle the whole worker. */
-const HOLD_BACK_MS_MAX = 1_000;
+/** How long a return keeps new jobs from its worker. It can wait for the lock of one run, which must not idle the whole worker. */
+const DELIVERY_PAUSE_MS_MAX = 1_000;
 
-/** Gives a worker no jobs that would overtake returning ones. @returns ends that */
-function holdBack(session: WorkerSession, prefetched: Buffer): () => void {
-  let isHeld = true;
+/** Stops deliveries to a worker, because new jobs would overtake the returning ones. @returns a function that resumes them */
+function pauseDeliveries(session: WorkerSession, prefetched: Buffer): () => void {
+  let isPaused = true;
   const resume = (): void => {
     clearTimeout(timer);
-    if (isHeld) prefetched.returningCount -= 1;
-    isHeld = false;
+    if (isPaused) prefetched.returningCount -= 1;
+    isPaused = false;
     session.group?.recount();
   };
-  const timer = setTimeout(resume, HOLD_BACK_MS_MAX);
+  const timer = setTimeout(resume, DELIVERY_PAUSE_MS_MAX);
   prefetched.returningCount += 1;
   session.group?.recount();
   return resume;

@@ -1,6 +1,7 @@
 /**
- * A free permit returns one waiting job to its line. If that job is too long for a worker with a deadline, the permit would stay unused
- * while shorter jobs wait behind it. So one of those returns too. An ordered key is not affected: its jobs wait for turns.
+ * A free permit returns one waiting job to the queue. If that job is too long for a worker with a deadline, the permit would stay unused
+ * while shorter jobs wait behind it. So one of the shorter jobs returns too. An ordered key is not affected: its jobs wait for their
+ * tickets.
  */
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import { unfitKeys } from "../../lease/store/time-fit.ts";
@@ -11,14 +12,17 @@ import type { WorkerDeadline } from "../../workers/dispatch/worker-deadline.ts";
 
 export class UnfitJobs {
   readonly #dependencies: LoopDependencies;
-  /** By view and key. Once for the same jobs: one that returns and still cannot start would go back and forth. */
+  /**
+   * By lane view and limit key, the version of the unfit jobs that were last bypassed. The same jobs are bypassed only once: a job that
+   * returns and still cannot start would otherwise move between waiting and queued for ever.
+   */
   readonly #passed = new WeakMap<Lane, ReadonlyMap<string, string>>();
 
   constructor(dependencies: LoopDependencies) {
     this.#dependencies = dependencies;
   }
 
-  /** @param views that a lease has just looked at */
+  /** Requeues jobs that fit, in the lanes where a lease found nothing more. @param views the lane views that a lease has just searched */
   async passOver(views: readonly Lane[], deadline: WorkerDeadline): Promise<void> {
     const { db, announce } = this.#dependencies;
     for (const view of views.filter(({ isLimited, hasBacklog }) => isLimited && !hasBacklog)) {

@@ -1,37 +1,40 @@
 /**
- * Where lease statements start to read a lane's index: behind the jobs that the statement before leased, whose entries stay
- * until the next vacuum. While a snapshot is held these can be millions. Why, and with which figures: ADR 10.
+ * Remembers where the next lease starts to search one lane in the ready index: after the last job that was leased. The entries of leased
+ * jobs stay in the index until the next vacuum. While a long transaction is open there can be millions, and every search from the start of
+ * the lane (its head) would read them all. ADR 10 has the measurements.
  *
- * Some jobs can stand before that place: one that another server queued with a higher priority, or one that is tried again at
- * once. A read from the start of the lane (its head) finds them. There is one when a statement found fewer jobs than it
- * wanted, and after a rest otherwise. Where such reads are slow, one from where statements ended some seconds ago decides
- * whether the lane is empty: jobs may be committed in another order than that of their places.
+ * A ready job can still be before that position: another server has queued it with a higher priority, or it is retried at once. Such a job
+ * would never start without a search from the head. There is one when a lease finds too few jobs, and otherwise after a rest.
+ *
+ * While searches from the head are slow, a look-back decides whether the lane is empty. It starts where leases ended a few seconds ago,
+ * because a job can commit after jobs with later positions have been leased.
  */
 import { LANE_HEAD, type LanePosition } from "../store/job-lease.ts";
 
-/** A read from the head that takes the database longer is slow. Statements of 1,000 rows take 20 to 40 ms on a busy machine. */
+/** A search from the head that takes longer than this is slow. Statements of 1,000 rows take 20 to 40 ms on a busy machine. */
 const SLOW_MS = 50;
-/** After a read from the head the next one waits for this many times its duration, */
+/** The rest between two searches from the head, as a multiple of their duration. */
 const REST_TIMES = 10;
-/** but no more than this. */
+/** The longest such rest. */
 const REST_MS_MAX = 30_000;
-/** Statements that queue jobs seldom take longer from when they draw a place to their commit. */
+/** A statement that queues jobs seldom takes longer than this from drawing a queue position to its commit. */
 const WRITE_MS_MAX = 2_000;
 
 export class LeaseStart {
+  /** The position of the last job that was leased. */
   #end: LanePosition = LANE_HEAD;
-  /** Where statements had ended at #markedAtMs, and WRITE_MS_MAX or longer before that. */
+  /** Where leases had ended at `#markedAtMs`. `#beforeMark` is the mark before it, which is at least WRITE_MS_MAX old. */
   #mark: LanePosition = LANE_HEAD;
   #beforeMark: LanePosition = LANE_HEAD;
   #markedAtMs = Number.NEGATIVE_INFINITY;
-  /** Whether the next look begins there, and where the last such look began. */
+  /** Whether the next search is a look-back, which begins at `#beforeMark`. `#lookedBackFrom` is where the last look-back began. */
   #looksBack = false;
   #lookedBackFrom: LanePosition | undefined;
   #headMs = 0;
   #isHeadSlow = false;
   #restsUntilMs = 0;
 
-  /** Where to begin now. */
+  /** The position at which the next search begins. */
   next(nowMs: number): LanePosition {
     if (nowMs >= this.#restsUntilMs) return LANE_HEAD;
     if (!this.#looksBack) return this.#end;
@@ -41,10 +44,11 @@ export class LeaseStart {
   }
 
   /**
-   * Notes a look from the head. One that took long alone may have waited for something else than the index.
+   * Records a search from the head. The shorter of the last two durations counts, because a single slow search may have waited for
+   * something other than the index.
    *
-   * @param tookMs inside the database: with the way there and back, a distant one would make every read seem slow
-   * @param hasMore whether the lane filled all slots, so that more may stand in it
+   * @param tookMs the time inside the database. With the round trip, every search in a distant database would seem slow
+   * @param hasMore whether the lane filled all slots, so that it may have more jobs
    */
   lookedFromHead(tookMs: number, nowMs: number, hasMore: boolean): void {
     const usualMs = Math.min(tookMs, this.#headMs);
@@ -55,10 +59,10 @@ export class LeaseStart {
   }
 
   /**
-   * Notes that a look found less than was wanted, which did not begin at the head.
+   * Records that a search found too few jobs, and did not begin at the head.
    *
-   * @returns how long the lane counts as empty, in milliseconds, until it is looked at from its head; 0: not before the next look,
-   *   which begins further back
+   * @returns for how many milliseconds the lane counts as empty, until the next search from the head. 0: it does not count as empty, and
+   * the next search begins further back
    */
   foundTooFew(from: LanePosition, nowMs: number): number {
     if (!this.#isHeadSlow) {
@@ -70,7 +74,7 @@ export class LeaseStart {
     return 0;
   }
 
-  /** Has the next look begin at the head: jobs may stand anywhere, or none stand behind the place. */
+  /** Makes the next search begin at the head. Call it when ready jobs may be before the remembered position. */
   lookFromHead(): void {
     this.#restsUntilMs = 0;
   }
@@ -85,7 +89,7 @@ export class LeaseStart {
     this.#end = { priority, position };
   }
 
-  /** Notes a job that was queued here, behind all others of its priority. */
+  /** Records a job that this server has queued. If its priority is higher than the remembered one, searches move back to find it. */
   queued(priority: number): void {
     this.#end = atLatest(this.#end, priority);
     this.#mark = atLatest(this.#mark, priority);
@@ -93,7 +97,7 @@ export class LeaseStart {
   }
 }
 
-/** The place, or the head of jobs of a priority where that comes first. */
-function atLatest(place: LanePosition, priority: number): LanePosition {
-  return priority > place.priority ? { priority, position: 0 } : place;
+/** The earlier of two positions: the given one, and the first position of this priority. */
+function atLatest(start: LanePosition, priority: number): LanePosition {
+  return priority > start.priority ? { priority, position: 0 } : start;
 }

@@ -1,13 +1,13 @@
-/** Keeps the batches of leases few, and what runs for long out of the index of ready jobs. Safe on every server at once. */
+/** Merges and deletes lease batches, and removes long-running jobs from the ready index. Safe on every server at once. */
 import { DELIVERY_MS_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { leaseBatchTidy } from "../../jobs/store/lease-batch.ts";
 
-/** Of one statement. The end of one of its jobs waits for it: 0.1 s when all of them last. */
+/** Jobs in one statement. The end of one of these jobs waits for the statement, which takes 0.1 s if all of them still run. */
 const JOBS_MAX = 5_000;
 const BATCHES_MAX = 100;
 
-/** One pass: looks through all batches that rested for long enough. */
+/** One pass: tidies all lease batches that are old enough. */
 export async function tidyLeasesOnce(db: Db): Promise<void> {
   while ((await leaseBatchTidy(db, DELIVERY_MS_MAX, BATCHES_MAX, JOBS_MAX)) > 0);
 }

@@ -1,6 +1,8 @@
 /**
- * Which jobs ran together. The lease of a batch writes one row, which an attempt finds by its `leased_at`. A column of attempts would
- * need an index on the finished jobs, which the end of every plain job would pay for.
+ * Records which jobs ran together in one call of a batch handler, so that a job's view can show the other items.
+ *
+ * The lease of a batch writes one row, which an attempt finds by its `leased_at`. A batch id on each attempt would need an index on the
+ * finished jobs, and the end of every plain job would pay for that index.
  */
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
 import type { AttemptBatchView } from "../domain/batch-view.ts";
@@ -44,7 +46,11 @@ export function batchesOfJob(db: Db, jobId: string): Promise<readonly AttemptBat
      order by own.attempt`);
 }
 
-/** Together with the partition of their attempts, which `expiryOf` precedes by a day. @returns how many of at most `limit` */
+/**
+ * Deletes old rows. They are kept a day longer than `expiryOf` says, because the partition of their attempts is dropped that much later.
+ *
+ * @returns how many rows were deleted, at most `limit`
+ */
 export async function batchHistoryPrune(db: Db, daysKept: number, limit: number): Promise<number> {
   const rows = await db.query(sql`
     delete from baton.batch_history

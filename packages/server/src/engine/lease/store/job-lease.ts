@@ -1,9 +1,9 @@
 /**
- * Statements that give jobs to workers and follow them.
+ * Statements that lease jobs to workers, and that read which jobs a worker has.
  *
  * The lease protocol. A job is leased by setting it running with the id of a worker and the next attempt number; the pair
- * (job id, attempt) is the fence of every later write, and a batch of leases (lease-batch.ts) tells who holds what. Rows carry
- * no expiry: the row names its worker, the worker's row names its server, and the server renews its own row each second.
+ * (job id, attempt) is the fence of every later write, and a lease batch (jobs/store/lease-batch.ts) lists the jobs of each worker. Rows
+ * carry no expiry: the job names its worker, the worker names its server, and the server renews its own row each second.
  *
  * A worker's lease is over when it has been detached for longer than its lease, or when its server has not renewed for that
  * long. A reaper measures that (engine/cluster/dispatch/lease-watch.ts), and counts no time in which it could not write to the database
@@ -32,7 +32,7 @@ import { isPoison } from "./poison-job.ts";
 import { fitsInto, type TimeFit } from "./time-fit.ts";
 import { hasCode } from "../../jobs/store/error-fingerprint.ts";
 
-/** What its worker is told of a job, without its input. */
+/** What a worker receives about a job, except the input. */
 interface JobRow {
   readonly id: string;
   readonly attempt: number;
@@ -67,57 +67,55 @@ export interface LeasedJob extends JobRow {
   readonly input: string;
 }
 
-const heldColumns = sql`${jobColumns}, ${runningBatch} as batch,
+const runningColumns = sql`${jobColumns}, ${runningBatch} as batch,
     job.worker_id, job.cancel_requested_at is not null as is_cancel_requested,
     case when job.lost_count > 0 and ${hasCode(sql`job.error`, BLOCKED)} then job.error end as blocked_error`;
 
-/** A place in the order in which a lane's jobs are leased. */
+/** A position in the order in which a lane's jobs are leased: highest priority first, then lowest `queue_position`. */
 export interface LanePosition {
   readonly priority: number;
   readonly position: number;
 }
 
-/** The place before all jobs. */
+/** The position before all jobs. */
 export const LANE_HEAD: LanePosition = { priority: PRIORITY_MAX, position: 0 };
 
-/** A lane to lease from. */
+/** A lease quota: a lane to lease from, where to start, and how many jobs to take. */
 export interface LaneQuota {
   readonly laneId: number;
-  /** Jobs before this place are not seen. */
+  /** The search starts here, and does not see earlier jobs. */
   readonly from: LanePosition;
-  /** Jobs to take from it, at most. */
+  /** The most jobs to take from this lane. */
   readonly most: number;
-  /** Only suspects with this crash count, or any job. The same in all shares of a statement. Absent: no suspects. */
+  /** A number: only poison jobs with this crash count. "any": all jobs. Absent: no poison jobs. The same in all quotas of a statement. */
   readonly crashes?: number | "any" | undefined;
-  /** The same in all shares of a statement. Absent: all jobs. */
+  /** Leaves out quarantined jobs. The same in all quotas of a statement. Absent: all jobs. */
   readonly among?: Among | undefined;
-  /** The same in all shares of a statement. Absent: the workers have no deadline. */
+  /** Leaves out jobs that a worker has no time for. The same in all quotas of a statement. Absent: the workers have no deadline. */
   readonly fit?: TimeFit | undefined;
 }
 
 /** Which of the ready jobs a lease may take. */
 export type JobChoice = Pick<LaneQuota, "among" | "fit">;
 
-/** What a statement found that looks for ready jobs, and what the search cost. */
+/** The rows that a search for ready jobs has found, and what the search cost. */
 export interface TimedSearch<Row> {
   readonly rows: readonly Row[];
-  /**
-   * How long the search took inside the database, in milliseconds: the distance to it is no part of that. By a clock that may
-   * be set meanwhile.
-   */
+  /** The duration of the search inside the database, in milliseconds, without the round trip. The clock may be adjusted meanwhile. */
   readonly searchMs: number;
 }
 
-/** A column of every search, evaluated once, when what it searches is found. */
+/** The column `search_ms`. As a subquery it is evaluated once, after the search has finished. */
 const searchCost = sql`(select date_part('epoch', clock_timestamp() - statement_timestamp()) * 1000) as search_ms`;
 
 /**
- * Of the `limit` jobs that come first in these lanes' shares, how many stand in each: so that a lease locks rows that it takes,
- * and no others. Held lanes have none.
+ * Counts how many of the first `limit` ready jobs of these lanes are in each lane. Locks nothing, and skips paused lanes.
+ *
+ * Without these counts, a lease would lock up to `limit` rows in every lane, and other servers would skip jobs that it does not take.
  */
 export async function laneQuotas(
   db: Db,
-  shares: readonly LaneQuota[],
+  quotas: readonly LaneQuota[],
   limit: number,
 ): Promise<TimedSearch<{ readonly lane_id: number; readonly count: number }>> {
   const rows = await db.query<
@@ -127,7 +125,7 @@ export async function laneQuotas(
     )
   >(
     sql`
-    with ${openLane(shares)},
+    with ${openLane(quotas)},
     counted as (
       select first.lane_id, count(*) as count
         from (select ready.lane_id
@@ -135,7 +133,7 @@ export async function laneQuotas(
                cross join lateral (
                        select job.lane_id, job.priority, job.queue_position
                          from baton.job
-                        where ${isReadyIn(shares)}
+                        where ${isReadyIn(quotas)}
                         order by - job.priority, job.queue_position
                         limit open_lane.most
                      ) as ready
@@ -146,7 +144,7 @@ export async function laneQuotas(
     )
     -- One row at least: what the search cost counts also when it found nothing.
     select counted.*, ${searchCost} from (select) as always left join counted on true`,
-    nameFor(shares, "lane_shares"),
+    nameFor(quotas, "lane_shares"),
   );
   return {
     rows: rows.filter((row) => row.lane_id !== null),
@@ -154,35 +152,35 @@ export async function laneQuotas(
   };
 }
 
-/** A leased job, whose it is, and its place. */
+/** A leased job, with its worker and its queue position. */
 export interface LeaseRow extends LeasedJob {
   readonly worker_id: number;
   readonly queue_position: number;
 }
 
 /**
- * Leases ready jobs, highest priority first, then in queue order, one for each entry of `workerIds`.
- * Rows that another server is leasing are passed over. Held lanes are left alone.
+ * Leases ready jobs, highest priority first, then in queue order, one for each entry of `workerIds`. It skips paused lanes, and rows that
+ * another server is leasing.
  *
- * @param shares where to look
- * @param workerIds one entry a free slot, best slot first
- * @param inputBytesMax ends with the job with which all inputs together reach it
- * @returns in their order. Fewer than there were, when one was given back by another server while the statement looked
+ * @param quotas where to search
+ * @param workerIds one entry for each free slot, best slot first
+ * @param inputBytesMax the job with which the inputs together reach this size is the last one, so a single large input is still leased
+ * @returns the jobs in queue order. A job is missing if another server gave it back while the statement searched
  */
 export async function jobLease(
   db: Db,
-  shares: readonly LaneQuota[],
+  quotas: readonly LaneQuota[],
   workerIds: readonly number[],
   inputBytesMax: number,
 ): Promise<TimedSearch<LeaseRow>> {
-  // All for one worker, as with few large ones, needs neither numbers nor a join: 3.6 ms of 14 for 1,000 rows.
+  // An optimisation: if all slots are of one worker, the rows need no numbering and no join. That saves 3.6 of 14 ms for 1,000 rows.
   const isForOne = workerIds.every((workerId) => workerId === workerIds[0]);
   const { assigned, workerId, matching } = isForOne
     ? toOneWorker(workerIds[0], inputBytesMax)
     : toWorkers(workerIds, inputBytesMax);
   const rows = await db.query<LeaseRow | { readonly id: null; readonly search_ms: number }>(
     sql`
-    with ${openLane(shares)},
+    with ${openLane(quotas)},
     -- Materialized: as an inlined subquery it could run again for each joined row, and lock more than its limit.
     candidate as materialized (
       select ready.place, ready.priority, ready.queue_position, ready.input_bytes
@@ -190,7 +188,7 @@ export async function jobLease(
        cross join lateral (
                select job.ctid as place, job.priority, job.queue_position, octet_length(job.input) as input_bytes
                  from baton.job
-                where ${isReadyIn(shares)}
+                where ${isReadyIn(quotas)}
                 order by - job.priority, job.queue_position
                 limit open_lane.most
                   for update skip locked
@@ -208,7 +206,7 @@ export async function jobLease(
       left join (select * from leased limit 0) as empty on true
     union all
     select leased.*, null from leased`,
-    nameFor(shares, isForOne ? "job_lease" : "job_lease_slots"),
+    nameFor(quotas, isForOne ? "job_lease" : "job_lease_slots"),
   );
   const leased: LeaseRow[] = [];
   let searchMs = 0;
@@ -216,15 +214,15 @@ export async function jobLease(
     if (row.id === null) searchMs = row.search_ms;
     else leased.push(row);
   }
-  // They come nearly in this order; PostgreSQL would sort whole rows.
+  // The rows arrive almost in order. Sorting here is cheaper, because PostgreSQL would sort whole rows with their inputs.
   leased.sort(byPosition);
   return { rows: leased, searchMs };
 }
 
 /**
- * Leases one job that waits to a worker, whatever its place in the queue, because an outcome for it has arrived already.
+ * Leases one job that is not running, whatever its queue position, because an outcome for it has arrived already.
  *
- * @returns undefined when it does not wait any more
+ * @returns undefined if the job has started or ended meanwhile
  */
 export async function jobTake(
   db: Db,
@@ -248,7 +246,7 @@ interface AssignedJob {
   readonly batch?: Membership;
 }
 
-/** Leases ready jobs that this transaction has locked. All or none have a batch. @returns them, in any order */
+/** Leases ready jobs that this transaction has locked. Either all of them have a batch, or none. @returns the jobs, in any order */
 export function lockedLease(tx: Db, jobs: readonly AssignedJob[]): Promise<readonly LeaseRow[]> {
   const areItems = jobs[0]?.batch !== undefined;
   return tx.query(
@@ -273,13 +271,13 @@ export function byPosition(a: LeaseRow, b: LeaseRow): number {
   return b.priority - a.priority || a.queue_position - b.queue_position;
 }
 
-/** How candidates get their workers. */
-interface LeaseParts {
-  /** Places of candidates, as many as one answer carries. */
+/** The SQL fragments that assign workers to the candidates of a lease. */
+interface LeaseFragments {
+  /** Selects the row addresses (`ctid`) of as many candidates as one response can carry. */
   readonly assigned: Statement;
-  /** Of the row called `job`. */
+  /** The expression for the worker of the row called `job`. */
   readonly workerId: Statement;
-  /** Ends where a condition follows. */
+  /** The start of the update's `from` and `where`. A condition must follow. */
   readonly matching: Statement;
 }
 
@@ -289,7 +287,7 @@ const numbered = (more: Statement): Statement => sql`
                 from candidate
               window line as (order by - priority, queue_position rows unbounded preceding)) as numbered`;
 
-function toOneWorker(workerId: number | undefined, inputBytesMax: number): LeaseParts {
+function toOneWorker(workerId: number | undefined, inputBytesMax: number): LeaseFragments {
   return {
     assigned: sql`
       select place
@@ -306,7 +304,7 @@ function toOneWorker(workerId: number | undefined, inputBytesMax: number): Lease
 }
 
 /** The nth job goes to the nth slot. */
-function toWorkers(workerIds: readonly number[], inputBytesMax: number): LeaseParts {
+function toWorkers(workerIds: readonly number[], inputBytesMax: number): LeaseFragments {
   const ofSlot = sql`(${bigintArray(workerIds)}::bigint[])[row_number() over line] as worker_id,`;
   return {
     assigned: sql`
@@ -318,15 +316,15 @@ function toWorkers(workerIds: readonly number[], inputBytesMax: number): LeasePa
   };
 }
 
-/** Those of these lanes that no pause holds. */
-export function openLane(shares: readonly LaneQuota[]): Statement {
+/** The CTE `open_lane`: the lanes of these quotas that are not paused. Reading the table stops a server whose cache misses a pause. */
+export function openLane(quotas: readonly LaneQuota[]): Statement {
   return sql`open_lane as (
       select lane.id, share.most, share.urgency, share.position
         from unnest(
-               ${integerArray(shares.map((share) => share.laneId))}::integer[],
-               ${integerArray(shares.map((share) => share.most))}::integer[],
-               ${integerArray(shares.map((share) => -share.from.priority))}::integer[],
-               ${bigintArray(shares.map((share) => share.from.position))}::bigint[]
+               ${integerArray(quotas.map((quota) => quota.laneId))}::integer[],
+               ${integerArray(quotas.map((quota) => quota.most))}::integer[],
+               ${integerArray(quotas.map((quota) => -quota.from.priority))}::integer[],
+               ${bigintArray(quotas.map((quota) => quota.from.position))}::bigint[]
              ) as share(lane_id, most, urgency, position)
         join baton.lane on lane.id = share.lane_id
        where not lane.is_held
@@ -334,8 +332,8 @@ export function openLane(shares: readonly LaneQuota[]): Statement {
 }
 
 /** The condition that a row called `job` can be leased from {@link openLane}. */
-export function isReadyIn(shares: readonly LaneQuota[]): Statement {
-  const { crashes, among, fit } = shares[0] ?? {};
+export function isReadyIn(quotas: readonly LaneQuota[]): Statement {
+  const { crashes, among, fit } = quotas[0] ?? {};
   const canStart = fit === undefined ? isReady : sql`${isReady} and ${fitsInto(fit)}`;
   const isTaken =
     among === undefined ? canStart : sql`${canStart} and ${isAmong(sql`job.id`, among)}`;
@@ -344,9 +342,11 @@ export function isReadyIn(shares: readonly LaneQuota[]): Statement {
   return sql`${isTaken} and ${isPoison} and job.crash_count = ${crashes}`;
 }
 
-/** The name of a prepared statement that contains {@link isReadyIn}. */
-export function nameFor(shares: readonly LaneQuota[], statement: string): string {
-  const { crashes, among, fit } = shares[0] ?? {};
+/**
+ * The name of a prepared statement that contains {@link isReadyIn}. Each variant of that condition is other SQL, and needs its own name.
+ */
+export function nameFor(quotas: readonly LaneQuota[], statement: string): string {
+  const { crashes, among, fit } = quotas[0] ?? {};
   const stem = fit === undefined ? statement : `${statement}_fit`;
   const name = among === undefined ? stem : `${stem}_among`;
   if (crashes === undefined) return name;
@@ -360,7 +360,7 @@ export function jobsFirstReady(
   most: number,
   among: Among,
 ): Promise<readonly DueItem[]> {
-  const shares = laneIds.map((laneId): LaneQuota => ({
+  const quotas = laneIds.map((laneId): LaneQuota => ({
     laneId,
     from: LANE_HEAD,
     most,
@@ -368,13 +368,13 @@ export function jobsFirstReady(
     among,
   }));
   return db.query(sql`
-    with ${openLane(shares)}
+    with ${openLane(quotas)}
     select ready.id, (select namespace_id from baton.lane where lane.id = open_lane.id) as namespace_id, 0 as due_in_ms
       from open_lane
      cross join lateral (
              select job.id, job.priority, job.queue_position
                from baton.job
-              where ${isReadyIn(shares)}
+              where ${isReadyIn(quotas)}
               order by - job.priority, job.queue_position
               limit open_lane.most
            ) as ready
@@ -400,7 +400,7 @@ const isReady = sql`job.lane_id = open_lane.id
                   and (least(job.start_by, job.finish_by) <= baton.clock()) is not true
                   and (- job.priority, job.queue_position) >= (open_lane.urgency::smallint, open_lane.position)`;
 
-/** The jobs that a worker holds, and how large their inputs are. */
+/** The jobs that are leased to these workers, with the sizes of their inputs. */
 export function jobLeasedBy(
   db: Db,
   workerIds: readonly number[],
@@ -408,27 +408,27 @@ export function jobLeasedBy(
   readonly (RunningJob & { readonly input_bytes: number; readonly leased_ago_ms: number })[]
 > {
   return db.query(sql`
-    select ${heldColumns}, octet_length(job.input) as input_bytes,
+    select ${runningColumns}, octet_length(job.input) as input_bytes,
            greatest(0, date_part('epoch', baton.clock() - job.leased_at) * 1000)::bigint as leased_ago_ms
       from baton.job
      where ${runsWith(sql`${bigintArray(workerIds)}::bigint[]`)}
      order by job.leased_at, job.id`);
 }
 
-/** Of these jobs, those that a worker holds. */
+/** Those of these jobs that are leased to this worker. */
 export function jobLeasedAmong(
   tx: Db,
   workerId: number,
   ids: readonly string[],
 ): Promise<readonly RunningJob[]> {
   return tx.query<RunningJob>(sql`
-    select ${heldColumns}
+    select ${runningColumns}
       from baton.job
      where job.id = any(${ids}::uuid[]) and job.worker_id = ${workerId}
      order by job.leased_at, job.id`);
 }
 
-/** The inputs of these attempts, as far as they still run. */
+/** The inputs of those of these attempts that still run. */
 export function jobInputs(
   db: Db,
   attempts: readonly AttemptKey[],
@@ -441,11 +441,11 @@ export function jobInputs(
      where ${runsUnder(sql`wanted`)}`);
 }
 
-/** The attempts that each of these workers has held for longer than `heldMs`; no row for a worker without any. */
+/** The attempts that have been leased to each of these workers for longer than `leasedMs`. A worker without any has no row. */
 export function jobLeasedLong(
   db: Db,
   workerIds: readonly number[],
-  heldMs: number,
+  leasedMs: number,
 ): Promise<
   readonly {
     readonly worker_id: number;
@@ -457,36 +457,37 @@ export function jobLeasedLong(
     sql`
     select worker_id, array_agg(id) as job_ids, array_agg(attempt) as attempts
       from baton.job
-     where ${runsLongWith(sql`${workerIds}::bigint[]`, heldMs)}
+     where ${runsLongWith(sql`${workerIds}::bigint[]`, leasedMs)}
      group by worker_id`,
     "job_held_long",
   );
 }
 
-/** Of these fences, the jobs that run. */
+/** The jobs that still run under these fences. */
 export function jobRunning(db: Db, fences: readonly AttemptKey[]): Promise<readonly RunningJob[]> {
   return db.query<RunningJob>(sql`
     with told as (${fenceRows(fences)})
-    select ${heldColumns}
+    select ${runningColumns}
       from told
      cross join baton.job
      where ${runsUnder(sql`told`)}`);
 }
 
 /**
- * Of these workers, the attempts that should stop and run for longer than `heldMs`: for cancels whose notice was lost.
+ * The attempts of these workers whose cancellation was requested, and that are older than `leasedMs`. A poll uses it in case the notice of
+ * a cancellation was lost.
  */
 export function jobCancelRequested(
   db: Db,
   workerIds: readonly number[],
-  heldMs: number,
+  leasedMs: number,
 ): Promise<
   readonly { readonly id: string; readonly attempt: number; readonly worker_id: number }[]
 > {
   return db.query(sql`
     select id, attempt, worker_id
       from baton.job
-     where ${runsLongWith(sql`${workerIds}::bigint[]`, heldMs)}
+     where ${runsLongWith(sql`${workerIds}::bigint[]`, leasedMs)}
        and cancel_requested_at is not null`);
 }
 

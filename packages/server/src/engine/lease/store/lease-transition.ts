@@ -1,6 +1,7 @@
 /**
- * The one change that leases a job, and its undo. Statements differ only in how they select their jobs. A copy that forgets a column
- * loses what the undo restores, so a house rule allows none.
+ * The one update that leases a job, and its undo. The statements that lease differ only in how they select their jobs. A house rule forbids
+ * copies: one that forgot `leased_start_by` would lose the queue timeout that the undo restores, and one that forgot the lease batch would
+ * leave its jobs with a dead worker for ever.
  */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -22,11 +23,11 @@ interface Selection {
   readonly workerId: Statement;
   /** The `from` and `where` of an update of rows called `job`. */
   readonly rows: Statement;
-  /** Of items: their `membershipText`. */
+  /** The `membershipText` of each job, if the jobs are the items of a batch handler. */
   readonly batch?: Statement | undefined;
 }
 
-/** The parts of a `with` that lease jobs. `leased` has the columns of a `LeaseRow`. */
+/** The CTEs that lease jobs, and write their lease batch and their event. `leased` has the columns of a `LeaseRow`. */
 export function leaseTransition({ workerId, rows, batch }: Selection): Statement {
   return sql`
     leased as (
@@ -45,8 +46,10 @@ export function leaseTransition({ workerId, rows, batch }: Selection): Statement
 }
 
 /**
- * The queue timeout that a row called `job` had before its lease. Some leases of older servers leave the column as an earlier attempt
- * has set it, and a job that has run must not expire by that.
+ * The queue timeout (`start_by`) that a row called `job` had before its lease, which saves it in `leased_start_by`.
+ *
+ * Some leases of older servers do not write that column, so it can be left over from an earlier attempt. A job that has run must not expire
+ * by that old value. So after the first attempt, it counts only if it is later than the lease and all earlier attempts were snoozes.
  */
 export const startByBeforeLease = sql`
   case when job.leased_start_by is null or job.attempt = 1 then job.leased_start_by
@@ -64,7 +67,7 @@ interface UnleasedJob {
   readonly is_cancelled: boolean;
 }
 
-/** Reverses the leases that a worker has under these fences. See outcomes/transactions/undo-leases.ts. */
+/** Undoes the leases that a worker has under these fences, including their attempt numbers. See outcomes/transactions/undo-leases.ts. */
 export function jobUnlease(
   tx: Db,
   workerId: number,

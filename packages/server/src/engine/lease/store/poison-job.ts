@@ -1,21 +1,21 @@
-/** Statements about jobs that were lost with their workers, see engine/lease/domain/poison-jobs.ts. */
+/** Statements about poison jobs, which were lost with their workers repeatedly. See engine/lease/domain/poison-jobs.ts. */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { AttemptRef, JobError } from "../../jobs/domain/job.ts";
 import { hasCode } from "../../jobs/store/error-fingerprint.ts";
 
-/** The condition that a row called `job` is a suspect. A literal, so that prepared statements use the index `job_suspect`. */
+/** The condition that a row called `job` is a poison job. The 2 is a literal, so that prepared statements use the index `job_suspect`. */
 export const isPoison: Statement = sql`job.crash_count >= 2`;
 
-/** The suspects of one lane that have the same number of crashes, and do not run. */
+/** The poison jobs of one lane that have the same crash count and are not running. */
 export interface PoisonJobRow {
   readonly lane_id: number;
   readonly crash_count: number;
-  /** The others wait for a key of a limit. */
+  /** How many of them are ready. The others wait for a limit key. */
   readonly queued_count: number;
 }
 
-/** Suspects that wait in lanes without a pause, those with the fewest crashes first. */
+/** The poison jobs that wait in lanes without a pause, those with the fewest crashes first. */
 export function poisonJobWaiting(db: Db): Promise<readonly PoisonJobRow[]> {
   return db.query(
     sql`
@@ -30,7 +30,7 @@ export function poisonJobWaiting(db: Db): Promise<readonly PoisonJobRow[]> {
   );
 }
 
-/** The crashes of those of these jobs that are suspects, by their ids. */
+/** The crash counts of the poison jobs among these jobs, by job id. */
 export async function poisonJobCrashes(
   db: Db,
   jobIds: readonly string[],
@@ -41,8 +41,9 @@ export async function poisonJobCrashes(
 }
 
 /**
- * Replaces the error `worker_lost` of attempts by the cause that their worker reports afterwards. Their jobs get it too, unless
- * they have ended or have another error by now.
+ * Replaces the error `worker_lost` of attempts by the cause that their worker reports afterwards. A worker with a blocked event loop can
+ * report that only after its jobs were taken back, and the user would otherwise never see the cause. The jobs get the error too, unless
+ * they have ended or have another error.
  */
 export async function attemptExplainLoss(
   db: Db,

@@ -1,4 +1,7 @@
-/** Statements about the time that jobs need, for workers with a deadline. */
+/**
+ * Statements about the time that jobs need. A worker with a deadline must get only jobs whose timeout fits into its remaining time, or it
+ * would be stopped in the middle of an attempt.
+ */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
@@ -15,10 +18,11 @@ export interface TimeFit {
 }
 
 /**
- * The condition that a row called `job` fits.
+ * The condition that a row called `job` fits into a worker's time. A job of a task fits by its attempt timeout, and never if it has none. A
+ * job of a function fits by the timeout of its next step (`nextStep`), plus the time for a replay.
  *
- * A function whose next step is too long gets another try with other code, or a shorter timeout could never be deployed. Only a worker
- * that has connected since then tries: two versions would otherwise pass it back and forth.
+ * A function whose next step was too long gets another try on a worker with another code version, or a shorter timeout could never be
+ * deployed. Only a worker that has connected since the job was created tries: two versions would otherwise pass it back and forth.
  */
 export function fitsInto({ leftMs, connectedForMs, timeouts, codeVersions }: TimeFit): Statement {
   const version = sql`(${JSON.stringify(codeVersions)}::jsonb->>job.lane_id::text)`;
@@ -33,7 +37,10 @@ export function fitsInto({ leftMs, connectedForMs, timeouts, codeVersions }: Tim
     end)`;
 }
 
-/** Keys that jobs wait for while others of the lane, which do not fit, stand in line for them. `version` changes with the latter. */
+/**
+ * The limit keys that have waiting jobs, while queued jobs of this lane that need these keys do not fit. See
+ * assignment/dispatch/unfit-jobs.ts. `wake` is the number of permits of the unfit jobs, and `version` changes when their rows change.
+ */
 export function unfitKeys(
   db: Db,
   laneId: number,
@@ -54,7 +61,10 @@ export function unfitKeys(
   );
 }
 
-/** Lets a worker with little time take the job of a function again. A job that is locked is starting or ending. */
+/**
+ * Forgets the next step of a function's job, so that a worker with little time can take it again. A locked job is skipped, because it is
+ * starting or ending.
+ */
 export async function nextStepForget(tx: Db, jobId: string): Promise<void> {
   await tx.query(sql`
     update baton.job
@@ -62,7 +72,7 @@ export async function nextStepForget(tx: Db, jobId: string): Promise<void> {
      where id = (select id from baton.job where id = ${jobId}::uuid and options ? 'nextStep' for no key update skip locked)`);
 }
 
-/** By job. A function that was not handed over has none. */
+/** The time that each of these jobs needs, by job id. A function has no entry until a worker has handed it over for lack of time. */
 export async function jobNeeds(
   db: Db,
   jobIds: readonly string[],

@@ -1,4 +1,9 @@
-/** Writes the ends of attempts in batches, and tells which of them were refused. */
+/**
+ * Writes the ends of attempts in batches, and returns those that are stale.
+ *
+ * The worker has done the work, so a reported outcome is never dropped: its write is retried until it succeeds. A batch that fails is
+ * halved until the bad end is alone, so that it cannot block the outcomes of other jobs.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { isolate } from "../../../db/isolate.ts";
@@ -32,12 +37,12 @@ export interface EndWriterOptions {
 /** Ends that are written together, and the call that waits for them. */
 interface EndCall {
   readonly ends: readonly AttemptEnd[];
-  /** Called with those that were refused. */
+  /** Called with the attempts whose outcomes were refused as stale. */
   readonly resolve: (stale: readonly AttemptRef[]) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** A broken fast path would fail for every batch. */
+/** The least time between two logs of a fallback. A broken fast path fails for every batch, and would flood the log. */
 const FALLBACK_LOG_MS = 30_000;
 
 export class EndWriter {
@@ -47,7 +52,7 @@ export class EndWriter {
   readonly batches = new BatchMeasure();
   readonly #options: EndWriterOptions;
   readonly #plain: Batcher<EndCall>;
-  /** Jobs with owners or limits, apart: their ends take longer, and must not hold up plain jobs when they have to be repeated. */
+  /** A separate batcher for jobs with owners or limits. Their ends take longer, and must not delay plain jobs when they are retried. */
   readonly #owned: Batcher<EndCall>;
 
   constructor(options: EndWriterOptions) {
@@ -57,7 +62,7 @@ export class EndWriter {
       writesMax: 2,
       batchRowsMax: OUTCOME_BATCH_MAX,
       batchBytesMax: BATCH_BYTES_MAX,
-      // What was reported is accepted. Workers wait for room before they report more.
+      // No bound here, because a reported outcome must be accepted. Callers apply backpressure with `room()` instead.
       pendingRowsMax: Number.POSITIVE_INFINITY,
       pendingBytesMax: Number.POSITIVE_INFINITY,
       what: "outcomes",
@@ -88,22 +93,26 @@ export class EndWriter {
     return writes.length === 1 && first ? first : Promise.all(writes).then((stale) => stale.flat());
   }
 
-  /** Returns those outcomes that are not recorded: the attempt never ran, or it has another outcome. */
-  async unrecorded<Told extends AttemptRef>(
-    told: readonly Told[],
-    outcomeOf: (one: Told) => Outcome,
-  ): Promise<readonly Told[]> {
-    if (told.length === 0) return told;
+  /**
+   * Returns the outcomes that are not recorded: the attempt never ran, or it has another outcome. The others are repeats, such as those of
+   * a worker that has reconnected before its acknowledgement, and count as accepted.
+   */
+  async unrecorded<Reported extends AttemptRef>(
+    reported: readonly Reported[],
+    outcomeOf: (one: Reported) => Outcome,
+  ): Promise<readonly Reported[]> {
+    if (reported.length === 0) return reported;
     const { db, onError } = this.#options;
-    const asked = told.map((one) => ({
+    const asked = reported.map((one) => ({
       id: one.jobId,
       attempt: one.attempt,
       outcome: outcomeOf(one),
     }));
     const rows = await withEndlessRetry(db, () => attemptRecorded(db, asked), onError);
+    // The worker forgets an acknowledged outcome. If the first write is not on the standbys yet, a failover would lose it.
     if (rows.length > 0) await withEndlessRetry(db, () => requireReplicated(db), onError);
     const recorded = new Set(rows.map((row) => `${fenceOf(row.id, row.attempt)} ${row.outcome}`));
-    return told.filter(
+    return reported.filter(
       (one) => !recorded.has(`${fenceOf(one.jobId, one.attempt)} ${outcomeOf(one)}`),
     );
   }
@@ -127,26 +136,27 @@ export class EndWriter {
     ends: readonly AttemptEnd[],
     lingerMs: number,
   ): readonly Promise<readonly AttemptRef[]>[] {
-    const parts = ends.length === 1 ? [ends] : partsOf(ends, OUTCOME_BATCH_MAX, resultBytes);
-    return parts.map((part) => {
-      const bytes = part.reduce((sum, end) => sum + resultBytes(end), 0);
+    const chunks = ends.length === 1 ? [ends] : partsOf(ends, OUTCOME_BATCH_MAX, resultBytes);
+    return chunks.map((chunk) => {
+      const bytes = chunk.reduce((sum, end) => sum + resultBytes(end), 0);
       return new Promise((resolve, reject) => {
-        batcher.add({ ends: part, resolve, reject }, part.length, bytes, lingerMs);
+        batcher.add({ ends: chunk, resolve, reject }, chunk.length, bytes, lingerMs);
       });
     });
   }
 
   async #writeBatch(calls: readonly EndCall[]): Promise<void> {
     try {
-      const aside: Aside = new Map();
+      const quarantined: Quarantined = new Map();
       const stale = new Set(
-        await this.#endAll(NO_ENDS.concat(...calls.map((call) => call.ends)), aside),
+        await this.#endAll(NO_ENDS.concat(...calls.map((call) => call.ends)), quarantined),
       );
       for (const { ends, resolve, reject } of calls) {
         const refused = stale.size === 0 ? NONE : ends.filter((end) => stale.has(end)).map(refOf);
-        if (aside.size === 0) resolve(refused);
+        // Only a call with a quarantined end waits for that end's later write. The other calls are answered at once.
+        if (quarantined.size === 0) resolve(refused);
         else {
-          const later = ends.flatMap((end) => aside.get(end) ?? []);
+          const later = ends.flatMap((end) => quarantined.get(end) ?? []);
           Promise.all(later).then((more) => resolve([...refused, ...more.flat()]), reject);
         }
       }
@@ -156,21 +166,22 @@ export class EndWriter {
   }
 
   /** Ends attempts; of several outcomes of one attempt the first counts. @returns the refused ones */
-  async #endAll(ends: readonly AttemptEnd[], aside: Aside): Promise<readonly AttemptEnd[]> {
+  async #endAll(ends: readonly AttemptEnd[], quarantined: Quarantined): Promise<readonly AttemptEnd[]> {
     const { first, later } = firstOfEachFence(ends);
     const unmatched = new Set<string>();
-    // One statement each, so that one that must be repeated does not repeat the others.
+    // One statement for each kind of end, so that retrying one statement does not repeat the others.
     for (const group of Map.groupBy(first, kindOf).values()) {
       const fences = await isolate(
         group,
         (some) => this.#end(some),
-        (end, error) => this.#endBad(end, error, aside),
+        (end, error) => this.#endBad(end, error, quarantined),
       );
       for (const fence of fences.flat()) unmatched.add(fence);
     }
     if (unmatched.size === 0 && later.length === 0) return [];
-    const told = first.filter(({ jobId, attempt }) => unmatched.has(fenceOf(jobId, attempt)));
-    return this.unrecorded([...told, ...later], (end) => end.outcome);
+    // A fence that matched nothing is not always stale: an earlier write, whose response was lost, may have recorded this very outcome.
+    const reported = first.filter(({ jobId, attempt }) => unmatched.has(fenceOf(jobId, attempt)));
+    return this.unrecorded([...reported, ...later], (end) => end.outcome);
   }
 
   /** @returns the fences that matched no running job */
@@ -193,19 +204,22 @@ export class EndWriter {
     this.#options.onError(new Error("a batch of outcomes fell back to the slow path", { cause }));
   };
 
-  /** An outcome that does not fit into the database ends with an error that does. Any other is set aside. */
-  async #endBad(end: AttemptEnd, error: unknown, aside: Aside): Promise<readonly string[]> {
-    const setAside = (): readonly string[] => {
+  /**
+   * Handles an end that has failed alone. If the database cannot store its data, the job dies with `invalid_result`, because a retry would
+   * fail in the same way. Any other end is quarantined, and written later.
+   */
+  async #endBad(end: AttemptEnd, error: unknown, quarantined: Quarantined): Promise<readonly string[]> {
+    const quarantine = (): readonly string[] => {
       const written = this.#writeLater(end, error);
-      // Its call hears of the failure, unless it has failed before.
+      // The caller awaits this promise, unless its batch has failed first. The rejection must not be unhandled in that case.
       written.catch(() => undefined);
-      aside.set(end, written);
+      quarantined.set(end, written);
       return [];
     };
-    return isDataError(error) ? this.#end([unstorable(end, error)]).catch(setAside) : setAside();
+    return isDataError(error) ? this.#end([unstorable(end, error)]).catch(quarantine) : quarantine();
   }
 
-  /** Its worker gets no acknowledgement meanwhile, and keeps the outcome. */
+  /** Quarantines an end, and writes it again after a backoff. Its worker gets no acknowledgement meanwhile, and keeps the outcome. */
   async #writeLater(end: AttemptEnd, error: unknown): Promise<readonly AttemptRef[]> {
     const { db, onError } = this.#options;
     onError(error);
@@ -218,8 +232,8 @@ export class EndWriter {
   }
 }
 
-/** Ends that failed alone, with their later writes. */
-type Aside = Map<AttemptEnd, Promise<readonly AttemptRef[]>>;
+/** The ends that have failed alone, each with the promise of its later write. */
+type Quarantined = Map<AttemptEnd, Promise<readonly AttemptRef[]>>;
 
 const NO_ENDS: readonly AttemptEnd[] = [];
 const NONE: readonly AttemptRef[] = [];
@@ -228,6 +242,7 @@ function refOf({ jobId, attempt }: AttemptRef): AttemptRef {
   return { jobId, attempt };
 }
 
+/** Whether a job's end needs a transaction, in which its owner reacts or its permits are given back. */
 function isAttended({ owner, permits }: AttemptEnd): boolean {
   return (owner ?? permits) !== undefined;
 }
@@ -240,7 +255,10 @@ function resultBytes(end: AttemptEnd): number {
   return end.kind === "finish" ? (end.result?.length ?? 0) : 0;
 }
 
-/** Splits ends: a worker that reconnects may repeat an outcome, or contradict it. */
+/**
+ * Separates the first end of each fence from later ones. A worker that reconnects may repeat an outcome, or contradict it, and the
+ * statements need distinct fences.
+ */
 function firstOfEachFence(
   ends: readonly AttemptEnd[],
 ): Record<"first" | "later", readonly AttemptEnd[]> {
@@ -269,7 +287,7 @@ function unstorable(end: AttemptEnd, cause: unknown): AttemptEnd {
     jobId: end.jobId,
     attempt: end.attempt,
     durationMs: end.durationMs,
-    // Of an attempt that did not succeed the failure is counted already.
+    // A success becomes a failure here, and is counted. Any other end already has its counts.
     failureCount: hasSucceeded ? end.failureCount + 1 : end.failureCount,
     lostCount: end.lostCount,
     state: "dead",

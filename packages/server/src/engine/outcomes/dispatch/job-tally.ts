@@ -1,4 +1,7 @@
-/** Counts what became of jobs, in plain numbers that a scrape of the metrics reads. */
+/**
+ * Counts the jobs and attempts that this server has written, in memory. Totals by task serve the metrics. Counts by lane (flows) are taken
+ * by diagnosis/dispatch/flow-writer.ts, which stores them for the history of queues.
+ */
 import { Histogram } from "@baton/sdk/metrics";
 
 import { OTHER, TASKS_COUNTED_MAX } from "../../../base/limits.ts";
@@ -9,7 +12,7 @@ import type { Lanes } from "../../queues/dispatch/lanes.ts";
 /** Upper bounds in seconds: from handlers that compute to those that run for an hour. */
 const DURATION_BOUNDS = [0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 30, 60, 300, 1_800, 3_600];
 
-/** Of one task since the start of this server. */
+/** The totals of one task since the start of this server. */
 export class TaskTally {
   submitted = 0;
   readonly ended: Record<FinalState, number> = { succeeded: 0, dead: 0, cancelled: 0 };
@@ -20,7 +23,7 @@ export class TaskTally {
   readonly failedSeconds = new Histogram(DURATION_BOUNDS);
 }
 
-/** Of one lane since its last `takeFlows`. */
+/** The counts of one lane since the last `takeFlows`. */
 interface Flow extends Record<FinalState, number> {
   readonly laneId: number;
   submitted: number;
@@ -52,13 +55,15 @@ export class JobTally {
     this.#lanes = lanes;
   }
 
-  /** By the name of the task; those that came late share one. */
+  /**
+   * The totals by task name. Beyond TASKS_COUNTED_MAX names, further tasks share the name OTHER, which bounds the number of time series.
+   */
   get byTask(): ReadonlyMap<string, TaskTally> {
     return this.#byTask;
   }
 
   count(arrivals: readonly Arrival[], endings: readonly Ending[]): void {
-    // Jobs of one task mostly come together.
+    // An optimisation: jobs of one lane mostly come together, so the last lookup is reused.
     let laneId = -1;
     let found: { readonly tally: TaskTally; readonly flow: Flow } | undefined;
     const countsOf = (of: number) => {
@@ -85,14 +90,14 @@ export class JobTally {
     }
   }
 
-  /** What was counted of each lane since the last call. */
+  /** Returns and resets the counts of each lane. */
   takeFlows(): readonly Readonly<Flow>[] {
     const flows = [...this.#flows.values()];
     this.#flows = new Map();
     return flows;
   }
 
-  /** Takes back what could not be written. */
+  /** Adds flows back whose write has failed, so that the next write includes them. */
   returnFlows(flows: readonly Readonly<Flow>[]): void {
     for (const returned of flows) {
       const flow = this.#flow(returned.laneId);

@@ -1,4 +1,10 @@
-/** Decides what follows from the outcomes of attempts. */
+/**
+ * Accepts the outcomes of attempts from workers. It frees their slots at once, decides what follows (domain/outcome.ts), and has the end
+ * writer commit that. The worker gets its acknowledgement only after the commit, and keeps the outcome until then.
+ *
+ * Usually the session knows the attempt, and nothing is read. Otherwise the job's row decides, so that a repeated or late outcome cannot
+ * end another worker's attempt.
+ */
 import type { BatchMeasure } from "../../../base/batch-measure.ts";
 import { asUnavailable, isDatabaseTrouble } from "../../../db/errors.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
@@ -26,15 +32,15 @@ import type { LeasedAttempt, WorkerSession } from "../../workers/dispatch/worker
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { EndWriter, type EndWriterOptions } from "./end-writer.ts";
 
-/** An outcome as it came from a worker, or from the server in its place. */
+/** An outcome as a worker has reported it, or as the server reports it on the worker's behalf. */
 export interface AttemptOutcome extends AttemptRef, ReportedOutcome {
   /** JSON text; only of succeeded attempts. */
   readonly result?: string | undefined;
-  /** The handler did not end within its grace period, and the worker has ended the attempt in its place. */
+  /** The handler did not end within its grace period, and the worker has ended the attempt without it. */
   readonly isAbandoned?: boolean | undefined;
-  /** Of snoozed ones: the keys of its limits let no other job start meanwhile. */
+  /** For a snooze: the job's limit keys let no other job start until the snooze ends. */
   readonly closesLimits?: boolean | undefined;
-  /** Of snoozed ones: the limit of its task, by its name there, in which the job keeps its place meanwhile. */
+  /** For a snooze: the name of the task's limit in which the job keeps a reservation until it runs again. */
   readonly keptLimit?: string | undefined;
   /** Set on a failed outcome if the worker's validator has refused the input, so that the handler was never called. */
   readonly isInputRefused?: boolean | undefined;
@@ -81,7 +87,7 @@ export class Outcomes {
   /**
    * Records outcomes that a worker reported. Resolves when all of them are durable or refused.
    *
-   * @returns the refused ones: the lease was another's, or the attempt had ended otherwise
+   * @returns the refused attempts: they are leased to another worker, or have ended with another outcome
    * @throws AppError unavailable when the server stops without its database
    */
   async report(
@@ -94,32 +100,34 @@ export class Outcomes {
     const ends: AttemptEnd[] = [];
     const unstarted: LeasedAttempt[] = [];
     for (const outcome of outcomes) {
-      const held = session.find(outcome.jobId, outcome.attempt);
-      if (held === undefined) {
+      const leased = session.find(outcome.jobId, outcome.attempt);
+      if (leased === undefined) {
         unknown.push(outcome);
         continue;
       }
-      // Its slot would go to a prefetched job of the same key before the commit closes that.
-      if (outcome.closesLimits === true && held.permits !== undefined) session.recall();
-      this.#options.workers.letGo(session, held, nowMs);
+      // The outcome closes its limit keys only when it commits. Until then, its free slot would go to a prefetched job of the same key.
+      if (outcome.closesLimits === true && leased.permits !== undefined) session.recall();
+      this.#options.workers.letGo(session, leased, nowMs);
       if (outcome.kind === "lost" && outcome.error?.code === BLOCKED) {
-        // Only the job's row says whether it has blocked a worker before.
+        // A job that blocks a worker for the second time ends. Only its row says whether it has done so before, so the row is read.
         unknown.push(outcome);
-        session.ending.deleteAll([held]);
+        session.ending.deleteAll([leased]);
         continue;
       }
-      // Any other worker could get the same fence again, and would ignore it as a duplicate.
+      // Undoing a lease makes the job's next lease reuse the fence. A worker that could still get the job again would ignore it as a
+      // duplicate. So a lease is undone only for a worker that gets no further jobs.
       if (outcome.isUnstarted === true && session.hasLastJob) {
-        unstarted.push(held);
+        unstarted.push(leased);
         continue;
       }
-      ended.push(held);
-      const end = this.#decide(session, held, outcome, held.lane.id);
+      ended.push(leased);
+      const end = this.#decide(session, leased, outcome, leased.lane.id);
       ends.push(end);
-      if (held.batch === undefined) continue;
-      if (end.outcome === "succeeded") held.lane.outage.succeeded();
+      // The outcomes of batches let the lane tell an outage from a bad item. See queues/domain/batch-outage.ts.
+      if (leased.batch === undefined) continue;
+      if (end.outcome === "succeeded") leased.lane.outage.succeeded();
       else if (end.kind === "reschedule" && end.batchSizeMax !== undefined)
-        held.lane.outage.failed(held.batch.id, end.delayMs, nowMs);
+        leased.lane.outage.failed(leased.batch.id, end.delayMs, nowMs);
     }
     let stale;
     try {
@@ -129,35 +137,43 @@ export class Outcomes {
       session.lingeringCount = 0;
     }
     const { spans, now } = this.#options;
-    ended.forEach((held, index) => {
+    ended.forEach((leased, index) => {
       const end = spans === undefined ? undefined : ends[index];
-      if (end !== undefined) spans?.ended(held, end.outcome, now() - nowMs);
+      if (end !== undefined) spans?.ended(leased, end.outcome, now() - nowMs);
     });
     if (unstarted.length > 0) await this.#undo(session, unstarted);
-    // Behind the others: what contradicts one of them is compared with the recorded outcome.
+    // Written after the known outcomes: a second outcome of one of those attempts must be compared with the recorded one.
     const refused = unknown.length === 0 ? NONE : await this.#reportUnknown(session, unknown);
     this.refusedCount += stale.length + refused.length;
     return refused.length === 0 ? stale : [...stale, ...refused];
   }
 
-  /** How long outcomes wait to share their commit: only if more follow within moments, and the delay holds nothing up. */
+  /**
+   * How long outcomes wait for others to share their commit. This is only an optimisation for workers with automatic prefetch (ADR 14), and
+   * applies only if more outcomes follow within moments and nothing waits for these.
+   */
   #lingerMs(session: WorkerSession, ends: readonly AttemptEnd[]): number {
     const { prefetched } = session;
+    // A worker stops sending when too many messages are unacknowledged, so every twentieth is written at once.
     session.lingeringCount = (session.lingeringCount + 1) % LINGERING_MESSAGES_MAX;
     if (prefetched === undefined || session.lingeringCount === 0) return 0;
-    const holdsOthersUp = ({ outcome, permits, laneId }: AttemptEnd): boolean =>
+    const delaysOthers = ({ outcome, permits, laneId }: AttemptEnd): boolean =>
       outcome !== "succeeded" ||
       (permits !== undefined && this.#options.lanes.byId(laneId)?.arePermitsScarce !== false);
-    if (ends.some(holdsOthersUp)) return 0;
+    if (ends.some(delaysOthers)) return 0;
     const isAwaited =
       ends.some(({ owner, permits }) => owner ?? permits) ||
       this.#options.areResultsAwaited?.() === true;
     if (!isAwaited && prefetched.window > 0) return UNAWAITED_LINGER_MS;
-    // What would start next has to wait behind the prefetched jobs anyway.
+    // A run, a limit or a client may wait for the commit. With prefetched jobs, the job that would follow has to wait behind them anyway.
     return prefetched.entries.length > 0 ? LINGER_MS : 0;
   }
 
-  /** @throws AppError unavailable when the commit is in doubt: that ends the stream, and the worker's next connection settles it */
+  /**
+   * Undoes the leases of attempts that a draining worker has not started, so that they use no attempt number.
+   *
+   * @throws AppError unavailable when the commit is in doubt: that ends the stream, and the worker's next connection settles it
+   */
   async #undo(session: WorkerSession, attempts: readonly LeasedAttempt[]): Promise<void> {
     const { db, owners, announce } = this.#options;
     const jobs = attempts.map(({ jobId, attempt, owner }) => ({ id: jobId, attempt, owner }));
@@ -167,12 +183,12 @@ export class Outcomes {
       if (isDatabaseTrouble(error)) throw asUnavailable(error);
       // One damaged row fails the undo of all. The writer halves its batches, so the others return, at the price of an attempt number.
       await this.#writer.write(
-        attempts.map((held) =>
+        attempts.map((leased) =>
           this.#decide(
             session,
-            held,
-            { ...refOf(held), ...GIVEN_BACK, isUnstarted: true },
-            held.lane.id,
+            leased,
+            { ...refOf(leased), ...GIVEN_BACK, isUnstarted: true },
+            leased.lane.id,
           ),
         ),
       );
@@ -180,13 +196,13 @@ export class Outcomes {
     session.ending.deleteAll(attempts);
   }
 
-  /** Ends an attempt in its worker's place. */
-  end(session: WorkerSession, held: LeasedAttempt, reported: ReportedOutcome): void {
-    this.#options.workers.letGo(session, held, this.#options.now());
-    const { jobId, attempt } = held;
+  /** Ends an attempt on its worker's behalf, without waiting for the commit. */
+  end(session: WorkerSession, leased: LeasedAttempt, reported: ReportedOutcome): void {
+    this.#options.workers.letGo(session, leased, this.#options.now());
+    const { jobId, attempt } = leased;
     this.#writer
-      .write([this.#decide(session, held, { jobId, attempt, ...reported }, held.lane.id)])
-      .finally(() => session.ending.deleteAll([held]))
+      .write([this.#decide(session, leased, { jobId, attempt, ...reported }, leased.lane.id)])
+      .finally(() => session.ending.deleteAll([leased]))
       .catch(this.#options.onError);
   }
 
@@ -200,7 +216,9 @@ export class Outcomes {
     return this.#writer.idle();
   }
 
-  /** Outcomes of attempts that this session does not hold: repeats, late ones, or made up. */
+  /**
+   * Decides from the jobs' rows about outcomes that the session does not know: repeated, late or invalid ones. @returns the refused ones
+   */
   async #reportUnknown(
     session: WorkerSession,
     outcomes: readonly AttemptOutcome[],
@@ -243,9 +261,9 @@ export class Outcomes {
       }
     }
     const stale = await this.#writer.write(ends);
-    // The server that gave them out still counts them as running.
+    // A polling worker has reported here, and the server that delivered the job still counts it as running.
     if (elsewhere.length > 0) this.#options.announce({ stops: elsewhere });
-    // A blocked worker can say so only after its lease has expired.
+    // A worker with a blocked event loop can report that only after its lease has expired. The cause is added to the lost attempt.
     const losses = over.filter(isBlocked);
     if (losses.length > 0)
       await withPatientRetry(db, () => attemptExplainLoss(db, session.id, losses));
@@ -253,13 +271,16 @@ export class Outcomes {
     return [...stale, ...[...foreign, ...refused].map(refOf)];
   }
 
-  /** Workers that poll may report to any server: the fence alone says what they mean. */
+  /**
+   * Whether a session may end the attempt of another worker. A polling client can report to any server, where it has another session, so
+   * the fence alone identifies the attempt. The namespace must still match.
+   */
   #isShared(session: WorkerSession, laneId: number): boolean {
     const lane = this.#options.lanes.byId(laneId);
     return session.isPolling && lane?.namespaceId === session.namespaceId;
   }
 
-  /** What follows from an outcome. @param known of the attempt, as its session holds it or as its row says */
+  /** Decides what follows from an outcome. @param known the attempt, from the session or from the job's row */
   #decide(
     session: WorkerSession,
     known: LeasedAttempt | (EndedAttempt & Pick<LeasedAttempt, "options" | "owner" | "permits">),
@@ -269,7 +290,7 @@ export class Outcomes {
     const { jobId, attempt, result, durationMs } = outcome;
     const { owner, permits, failureCount, lostCount } = known;
     if (outcome.kind === "succeeded") {
-      // Nothing depends on what came before: whatever succeeds is over.
+      // A success ends the job whatever its counts, deadline or cancellation, so no retry policy is read.
       return {
         kind: "finish",
         state: "succeeded",
@@ -306,6 +327,7 @@ export class Outcomes {
     };
   }
 
+  /** Whether the job, this worker or the task says `idempotent: false`. Any of them suffices: see jobs/domain/at-most-once.ts. */
   #isAtMostOnce(session: WorkerSession, options: JobOptions | undefined, laneId: number): boolean {
     const { lanes } = this.#options;
     const task = lanes.byId(laneId)?.task ?? "";
@@ -327,16 +349,16 @@ function refOf({ jobId, attempt }: AttemptRef): AttemptRef {
   return { jobId, attempt };
 }
 
-function endedOf(held: LeasedAttempt, { lanes, now }: OutcomesOptions): EndedAttempt {
+function endedOf(leased: LeasedAttempt, { lanes, now }: OutcomesOptions): EndedAttempt {
   return {
-    attempt: held.attempt,
-    failureCount: held.failureCount,
-    lostCount: held.lostCount,
-    maxAttempts: held.maxAttempts,
-    isCancelRequested: held.isCancelRequested,
-    deadlineInMs: held.deadlineAtMs === undefined ? undefined : held.deadlineAtMs - now(),
-    retry: retryOf(held.options, held.lane, lanes),
-    batch: held.batch,
+    attempt: leased.attempt,
+    failureCount: leased.failureCount,
+    lostCount: leased.lostCount,
+    maxAttempts: leased.maxAttempts,
+    isCancelRequested: leased.isCancelRequested,
+    deadlineInMs: leased.deadlineAtMs === undefined ? undefined : leased.deadlineAtMs - now(),
+    retry: retryOf(leased.options, leased.lane, lanes),
+    batch: leased.batch,
   };
 }
 

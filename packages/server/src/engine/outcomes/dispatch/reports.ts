@@ -1,4 +1,7 @@
-/** What handlers say while they run: progress and log lines, written in batches. Losing some to a crash is accepted. */
+/**
+ * Writes the progress and the log lines of running handlers, in batches. They are not acknowledged, and a crash of the server may lose
+ * some. A report that cannot be written is dropped, so that it does not block those of other jobs.
+ */
 import { Batcher } from "../../../base/batcher.ts";
 import { BATCH_BYTES_MAX, LOG_PENDING_BYTES_MAX, LOG_PENDING_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
@@ -17,7 +20,7 @@ export interface ReportsOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** A line, or a call that waits until all lines before are written. */
+/** A log line, or a mark for a call that waits until all earlier lines are written. */
 type LogEntry =
   | { readonly kind: "line"; readonly line: NewLogLine }
   | { readonly kind: "mark"; readonly reached: () => void };
@@ -25,7 +28,7 @@ type LogEntry =
 export class Reports {
   readonly #options: ReportsOptions;
   readonly #logs: Batcher<LogEntry>;
-  /** The latest of each attempt. */
+  /** The latest unwritten progress of each attempt, by fence. */
   #progress = new Map<string, ProgressReport>();
   #writing: Promise<void> | undefined;
 
@@ -52,7 +55,9 @@ export class Reports {
     if (reports.length > 0) this.#writing ??= this.#writeProgress();
   }
 
-  /** Takes lines. Resolves at once, or after all waiting lines are written when there are many. */
+  /**
+   * Accepts log lines. Resolves at once, or, if the batcher is half full, after the waiting lines are written. That is the backpressure.
+   */
   async logs(lines: readonly NewLogLine[]): Promise<void> {
     for (const line of lines) {
       if (this.#isHalfFull()) await this.#logs.idle();
@@ -65,7 +70,10 @@ export class Reports {
     return pendingRows >= LOG_PENDING_MAX / 2 || pendingBytes >= LOG_PENDING_BYTES_MAX / 2;
   }
 
-  /** Resolves when the lines taken so far are written; `undefined` when they are already. */
+  /**
+   * Resolves when the lines accepted so far are written; `undefined` if they are already. An outcome waits for this, so that a finished job
+   * has its whole log.
+   */
   logsWritten(): Promise<void> | undefined {
     if (this.#logs.isIdle) return undefined;
     return new Promise((reached) => this.#logs.add({ kind: "mark", reached }, 1));
@@ -78,6 +86,7 @@ export class Reports {
   }
 
   async #writeProgress(): Promise<void> {
+    // Waits for one event-loop tick, so that reports that arrive together share a statement.
     await new Promise((resolve) => setImmediate(resolve));
     while (this.#progress.size > 0) {
       const reports = [...this.#progress.values()];

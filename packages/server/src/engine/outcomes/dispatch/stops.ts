@@ -1,4 +1,9 @@
-/** Tells workers to stop attempts whose time is up or that were cancelled, and ends those that do not. */
+/**
+ * Stops attempts that have timed out, have passed their job's deadline or were cancelled. One timer serves all attempts of this server.
+ *
+ * A stop has two stages. First the worker is told to abort the handler. If no outcome arrives within the grace period, the server ends the
+ * attempt itself. Otherwise a handler that ignores the abort would keep its job running for ever.
+ */
 import { OVERDUE_MS_MAX, TRANSFER_MS_MAX } from "@baton/sdk/internal";
 
 import {
@@ -29,15 +34,15 @@ export interface StopsOptions {
   readonly lanes: Lanes;
   readonly workers: Workers;
   readonly outcomes: Outcomes;
-  /** Of attempts whose job and task have none; 0 is no limit. @default ATTEMPT_TIMEOUT_MS_DEFAULT */
+  /** The timeout of attempts whose job and task set none; 0 is no limit. @default ATTEMPT_TIMEOUT_MS_DEFAULT */
   readonly usualAttemptTimeoutMs?: (() => number) | undefined;
-  /** Told of the lanes in which a pass has ended attempts whose workers did not. */
+  /** Called with the lanes in which a pass has ended attempts because their workers did not. */
   readonly onAbandoned?: (laneIds: readonly number[]) => void;
   readonly now: () => number;
   readonly onError: (error: unknown) => void;
 }
 
-/** A pass costs a look at every held attempt; due ones that lie closer share a pass. */
+/** The least time between two passes. Each pass checks every attempt, so attempts that are due close together share one. */
 const PASS_MS_MIN = 20;
 
 export class Stops {
@@ -45,17 +50,17 @@ export class Stops {
   #timer: NodeJS.Timeout | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #isStopped = false;
-  /** Reads heartbeats that reached other servers. */
+  /** The read, if one is in progress, of the heartbeats that polling workers have sent to other servers. */
   #asking: Promise<void> | undefined;
 
   constructor(options: StopsOptions) {
     this.#options = options;
-    options.workers.onHeld((held) => this.watch(held));
+    options.workers.onHeld((leased) => this.watch(leased));
   }
 
-  /** Takes note of an attempt that is held, started, heard of or told to stop from now on. */
-  watch(held: LeasedAttempt): void {
-    this.#wakeAt(this.#dueAtMs(held));
+  /** Resets the timer if this attempt is due before it fires. Call it when the attempt may have become due earlier. */
+  watch(leased: LeasedAttempt): void {
+    this.#wakeAt(this.#dueAtMs(leased));
   }
 
   /**
@@ -65,10 +70,11 @@ export class Stops {
    */
   cancel({ jobId, attempt, workerId, message }: StopNotice): boolean {
     const session = this.#options.workers.byId(workerId);
-    const held = session?.find(jobId, attempt);
-    if (session !== undefined && held !== undefined) {
-      held.isCancelRequested = true;
-      if (held.stop === undefined) this.#stop(session, held, "cancelled", message);
+    const leased = session?.find(jobId, attempt);
+    // An attempt that the session does not have may be in its prefetch buffer. The recall then ends the cancelled job before it starts.
+    if (session !== undefined && leased !== undefined) {
+      leased.isCancelRequested = true;
+      if (leased.stop === undefined) this.#stop(session, leased, "cancelled", message);
     } else session?.recall();
     return session !== undefined;
   }
@@ -83,7 +89,7 @@ export class Stops {
     await this.#asking;
   }
 
-  /** Looks at every held attempt and acts on those that are due. */
+  /** Checks every attempt of this server's workers, and acts on those that are due. */
   passOnce(): void {
     const nowMs = this.#options.now();
     this.#timerAtMs = Number.POSITIVE_INFINITY;
@@ -91,32 +97,34 @@ export class Stops {
     const abandoned = new Set<number>();
     const silent = new Map<LeasedAttempt, WorkerSession>();
     for (const session of this.#options.workers.all()) {
-      for (const held of session.held.values()) {
-        const dueAtMs = this.#dueAtMs(held);
+      for (const leased of session.held.values()) {
+        const dueAtMs = this.#dueAtMs(leased);
         if (dueAtMs > nowMs) {
           nextMs = Math.min(nextMs, dueAtMs);
           continue;
         }
         const isForSilence =
-          held.stop !== undefined || this.#dueReason(held) === "heartbeat_timed_out";
-        // The handler's heartbeat or outcome may be waiting in the stream.
+          leased.stop !== undefined || this.#dueReason(leased) === "heartbeat_timed_out";
+        // The server is behind in reading the stream, where the handler's heartbeat or outcome may be waiting. Acting on the silence would
+        // fail a healthy attempt.
         if (isForSilence && session.mayHaveUnread(nowMs)) {
           nextMs = Math.min(nextMs, nowMs + CATCH_UP_MS);
           continue;
         }
-        if (held.stop === undefined) {
-          const reason = this.#dueReason(held);
+        if (leased.stop === undefined) {
+          const reason = this.#dueReason(leased);
           if (reason === "heartbeat_timed_out" && session.isPolling) {
-            silent.set(held, session);
+            silent.set(leased, session);
             continue;
           }
-          this.#stop(session, held, reason, DUE_MESSAGES[reason]);
-          nextMs = Math.min(nextMs, this.#dueAtMs(held));
+          this.#stop(session, leased, reason, DUE_MESSAGES[reason]);
+          nextMs = Math.min(nextMs, this.#dueAtMs(leased));
         } else {
-          session.sink.stop([held], "stale_lease", 0, "The server ended the attempt.");
-          this.#options.outcomes.end(session, held, outcomeOfStop(held.stop.reason));
-          // A worker that polls cannot be told to stop.
-          if (!session.isPolling) abandoned.add(held.lane.id);
+          // The grace period is over, and no outcome has arrived.
+          session.sink.stop([leased], "stale_lease", 0, "The server ended the attempt.");
+          this.#options.outcomes.end(session, leased, outcomeOfStop(leased.stop.reason));
+          // A polling worker cannot be told to stop, so its handler has not ignored a stop.
+          if (!session.isPolling) abandoned.add(leased.lane.id);
         }
       }
     }
@@ -131,7 +139,7 @@ export class Stops {
       });
   }
 
-  /** Workers that poll send heartbeats to any server: stops only the attempts of which no other one has heard. */
+  /** Stops silent attempts of polling workers. Their heartbeats can go to any server, so those in the table are read first. */
   async #stopSilent(
     silent: ReadonlyMap<LeasedAttempt, WorkerSession>,
     askedAtMs: number,
@@ -140,53 +148,55 @@ export class Stops {
     const fences = [...silent.keys()].map(({ jobId, attempt }) => ({ id: jobId, attempt }));
     const rows = await withPatientRetry(db, () => jobHeard(db, fences));
     const heard = new Map(rows.map((row) => [fenceOf(row.id, row.attempt), now() - row.ago_ms]));
-    for (const [held, session] of silent) {
-      const { jobId, attempt, heardAtMs } = held;
-      held.heardAtMs = Math.max(heardAtMs, heard.get(fenceOf(jobId, attempt)) ?? heardAtMs);
-      const isRunning = session.find(jobId, attempt) === held && held.stop === undefined;
-      if (this.#isStopped || !isRunning || this.#dueAtMs(held) > askedAtMs) continue;
-      const reason = this.#dueReason(held);
-      this.#stop(session, held, reason, DUE_MESSAGES[reason]);
+    for (const [leased, session] of silent) {
+      const { jobId, attempt, heardAtMs } = leased;
+      leased.heardAtMs = Math.max(heardAtMs, heard.get(fenceOf(jobId, attempt)) ?? heardAtMs);
+      // The attempt may have ended or been stopped during the read. It must have been due before the read, which misses later heartbeats.
+      const isRunning = session.find(jobId, attempt) === leased && leased.stop === undefined;
+      if (this.#isStopped || !isRunning || this.#dueAtMs(leased) > askedAtMs) continue;
+      const reason = this.#dueReason(leased);
+      this.#stop(session, leased, reason, DUE_MESSAGES[reason]);
     }
   }
 
-  #stop(session: WorkerSession, held: LeasedAttempt, reason: StopReason, message: string): void {
+  #stop(session: WorkerSession, leased: LeasedAttempt, reason: StopReason, message: string): void {
     const graceMs =
-      held.options?.cancelGraceMs ??
-      this.#options.lanes.task(held.lane.namespaceId, held.lane.task)?.cancelGraceMs ??
+      leased.options?.cancelGraceMs ??
+      this.#options.lanes.task(leased.lane.namespaceId, leased.lane.task)?.cancelGraceMs ??
       CANCEL_GRACE_MS_DEFAULT;
-    held.stop = { reason, endsAtMs: this.#options.now() + graceMs + STOP_SLACK_MS };
-    const holdsPermits = this.#options.lanes.limits.areCounted(held.lane.namespaceId, held.permits);
-    session.sink.stop([holdsPermits ? { ...held, holdsPermits } : held], reason, graceMs, message);
-    this.#wakeAt(held.stop.endsAtMs);
+    leased.stop = { reason, endsAtMs: this.#options.now() + graceMs + STOP_SLACK_MS };
+    const holdsPermits = this.#options.lanes.limits.areCounted(leased.lane.namespaceId, leased.permits);
+    session.sink.stop([holdsPermits ? { ...leased, holdsPermits } : leased], reason, graceMs, message);
+    this.#wakeAt(leased.stop.endsAtMs);
   }
 
-  /** When the next thing happens to an attempt. */
   get #usualTimeoutMs(): number {
     return this.#options.usualAttemptTimeoutMs?.() ?? ATTEMPT_TIMEOUT_MS_DEFAULT;
   }
 
-  #dueAtMs(held: LeasedAttempt): number {
-    if (held.stop !== undefined) {
-      const overdueMs = held.isOverdue === true ? OVERDUE_MS_MAX : 0;
-      return held.stop.endsAtMs + overdueMs + (held.transfer ? TRANSFER_MS_MAX : 0);
+  /** When an attempt must be told to stop or, if it was told already, when the server ends it. */
+  #dueAtMs(leased: LeasedAttempt): number {
+    if (leased.stop !== undefined) {
+      // An overdue handler still runs and keeps its permits. Ending its attempt would let another job of the same limit start beside it.
+      const overdueMs = leased.isOverdue === true ? OVERDUE_MS_MAX : 0;
+      return leased.stop.endsAtMs + overdueMs + (leased.transfer ? TRANSFER_MS_MAX : 0);
     }
-    if (held.isCancelRequested) return Number.NEGATIVE_INFINITY;
-    const task = this.#options.lanes.task(held.lane.namespaceId, held.lane.task);
+    if (leased.isCancelRequested) return Number.NEGATIVE_INFINITY;
+    const task = this.#options.lanes.task(leased.lane.namespaceId, leased.lane.task);
     return Math.min(
-      held.deadlineAtMs ?? Number.POSITIVE_INFINITY,
-      timesOutAtMs(held, task, this.#usualTimeoutMs),
-      fallsSilentAtMs(held, task),
+      leased.deadlineAtMs ?? Number.POSITIVE_INFINITY,
+      timesOutAtMs(leased, task, this.#usualTimeoutMs),
+      fallsSilentAtMs(leased, task),
     );
   }
 
-  /** What happens to an attempt that is due and was not told to stop. */
-  #dueReason(held: LeasedAttempt): StopReason {
-    if (held.isCancelRequested) return "cancelled";
-    const dueAtMs = this.#dueAtMs(held);
-    if (dueAtMs === held.deadlineAtMs) return "deadline_exceeded";
-    const task = this.#options.lanes.task(held.lane.namespaceId, held.lane.task);
-    return dueAtMs === timesOutAtMs(held, task, this.#usualTimeoutMs)
+  /** Why an attempt is due that has not been told to stop yet. */
+  #dueReason(leased: LeasedAttempt): StopReason {
+    if (leased.isCancelRequested) return "cancelled";
+    const dueAtMs = this.#dueAtMs(leased);
+    if (dueAtMs === leased.deadlineAtMs) return "deadline_exceeded";
+    const task = this.#options.lanes.task(leased.lane.namespaceId, leased.lane.task);
+    return dueAtMs === timesOutAtMs(leased, task, this.#usualTimeoutMs)
       ? "timed_out"
       : "heartbeat_timed_out";
   }
@@ -198,7 +208,8 @@ export class Stops {
     const waitMs = Math.min(TIMER_MS_MAX, Math.max(PASS_MS_MIN, atMs - this.#options.now()));
     const expectedAtMs = performance.now() + waitMs;
     this.#timer = setTimeout(() => {
-      // This process was frozen or blocked, and timers run before sockets are read. The workers' messages must be read first.
+      // The timer is late, so this process was frozen or blocked. Timers run before sockets are read, and the workers' heartbeats and
+      // outcomes must be read first, or healthy attempts would time out.
       if (performance.now() - expectedAtMs > CATCH_UP_MS) {
         this.#timerAtMs = Number.POSITIVE_INFINITY;
         return this.#wakeAt(this.#options.now() + CATCH_UP_MS);
@@ -212,7 +223,10 @@ export class Stops {
   }
 }
 
-/** The time of a transfer is not the handler's. */
+/**
+ * Postpones the start of a timeout until a transfer of stored values has ended, for at most TRANSFER_MS_MAX. That is not the handler's
+ * time.
+ */
 function afterTransfer(atMs: number, transfer: LeasedAttempt["transfer"]): number {
   if (transfer === undefined) return atMs;
   return Math.max(atMs, transfer.sinceMs + (transfer.isUnderWay ? TRANSFER_MS_MAX : 0));
@@ -248,7 +262,7 @@ const DUE_MESSAGES: Readonly<Record<StopReason, string>> = {
   stale_lease: "The lease expired.",
 };
 
-/** How an attempt ends that the server ends in its worker's place. */
+/** The outcome of an attempt that the server ends on its worker's behalf. */
 export function outcomeOfStop(reason: StopReason): ReportedOutcome {
   if (reason === "cancelled") return { kind: "cancelled" };
   return { kind: "timed_out", error: { code: reason, message: DUE_MESSAGES[reason] } };

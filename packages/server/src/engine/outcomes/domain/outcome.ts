@@ -1,4 +1,7 @@
-/** What follows from the outcome of an attempt. Pure: the caller brings the policy and the random number. */
+/**
+ * Decides from the outcome of an attempt whether its job ends or runs again, and when. Pure: the caller brings the retry policy and the
+ * random number.
+ */
 import { ATTEMPTS_MAX, LOST_ATTEMPTS_MAX } from "../../../base/limits.ts";
 import { doubtOf, isRefusal } from "../../jobs/domain/at-most-once.ts";
 import { jitterOf, type Membership } from "../../jobs/domain/batch-membership.ts";
@@ -9,9 +12,9 @@ import { HARMLESS_LOSSES, LEASE_LOST } from "../../lease/domain/poison-jobs.ts";
 /** What is known of the attempt that ended. */
 export interface EndedAttempt {
   readonly attempt: number;
-  /** Before this attempt. */
+  /** The job's failures before this attempt. */
   readonly failureCount: number;
-  /** Before this attempt. */
+  /** The job's lost attempts before this one. */
   readonly lostCount: number;
   readonly maxAttempts: number;
   readonly isCancelRequested: boolean;
@@ -24,7 +27,7 @@ export interface EndedAttempt {
   readonly isAtMostOnce?: boolean | undefined;
 }
 
-/** What the worker, or the server in its place, says of the attempt. */
+/** The outcome of the attempt, from the worker or from the server on its behalf. */
 export interface ReportedOutcome {
   readonly kind: Outcome;
   readonly error?: JobError | undefined;
@@ -42,7 +45,7 @@ export type Decision =
   | {
       readonly kind: "finish";
       readonly state: FinalState;
-      /** Of a job in doubt: the error of its attempt. */
+      /** For a job that ends in doubt: the original error of its attempt. */
       readonly cause?: JobError | undefined;
       readonly outcome: Outcome;
       readonly failureCount: number;
@@ -54,6 +57,7 @@ export type Decision =
       readonly outcome: Outcome;
       /** 0: queued at once. */
       readonly delayMs: number;
+      /** Set when a batch is halved: the largest batch in which the job may run next. */
       readonly batchSizeMax?: number;
       readonly isUnstarted?: true;
       readonly failureCount: number;
@@ -74,6 +78,7 @@ export function decideOutcome(
   reported: ReportedOutcome,
   random: number,
 ): Decision {
+  // Checked first: an at-most-once job that may have had its effect must not run again, or it could charge a card twice.
   if (ended.isAtMostOnce === true && leavesDoubt(reported)) return endInDoubt(ended, reported);
   const { failureCount, lostCount } = ended;
   const { error } = reported;
@@ -91,6 +96,7 @@ export function decideOutcome(
     if (ended.deadlineInMs !== undefined && delayMs >= ended.deadlineInMs) {
       return finish("dead", counts, because(DEADLINE_ERROR, error));
     }
+    // Snoozes count against no other bound, so this one stops a job that snoozes for ever.
     if (ended.attempt >= ATTEMPTS_MAX) {
       return finish("dead", counts, because(ATTEMPTS_ERROR, error));
     }
@@ -106,6 +112,8 @@ export function decideOutcome(
   };
 
   const { batch } = ended;
+  // A whole batch has failed, and the bad item is unknown. Its items return in batches of half the size, and no failure is counted.
+  // Otherwise one bad item would use up the attempts of all the others.
   if (batch !== undefined && batch.size > 1 && mayBeOfOtherItem(reported)) {
     const backoffMs = Math.min(
       retryDelayMs(ended.retry, failureCount + 1, jitterOf(batch)),
@@ -133,6 +141,7 @@ export function decideOutcome(
     case "lost":
       // The worker was alive and could not get its lease confirmed, which no job causes.
       if (error?.code === LEASE_LOST) return again(0);
+      // The job has blocked a worker before, and is lost again. It ends with that error, before it takes down further workers.
       if (ended.blockedError !== undefined && !HARMLESS_LOSSES.includes(error?.code ?? "")) {
         const state = ended.isCancelRequested ? "cancelled" : "dead";
         return finish(state, { lostCount: lostCount + 1 }, ended.blockedError);
@@ -159,14 +168,15 @@ export function decideOutcome(
 }
 
 /**
- * The longest backoff that leaves a healthy item time for all further halvings. A power of two, because the deadlines of the items differ a
- * little, and with delays of their own they would return one by one.
+ * The longest backoff that leaves a healthy item time for all further halvings before its deadline. It is rounded down to a power of two,
+ * because the deadlines of the items differ a little. With different delays they would return one by one, not as a batch.
  */
 function halvingMsMax({ size }: Membership, deadlineInMs = Infinity): number {
-  const shareMs = deadlineInMs / (4 * Math.ceil(Math.log2(size)));
-  return shareMs < 1 ? 0 : 2 ** Math.floor(Math.log2(shareMs));
+  const budgetMs = deadlineInMs / (4 * Math.ceil(Math.log2(size)));
+  return budgetMs < 1 ? 0 : 2 ** Math.floor(Math.log2(budgetMs));
 }
 
+/** Whether the attempt may have had its effect, although it did not succeed. */
 function leavesDoubt(reported: ReportedOutcome): boolean {
   switch (reported.kind) {
     case "succeeded":
@@ -198,13 +208,13 @@ function endInDoubt(ended: EndedAttempt, { kind, error }: ReportedOutcome): Deci
   };
 }
 
-/** Whether another item of the batch can have caused it. Then the batch is halved, and nothing is counted. */
+/** Whether another item of the batch may have caused this outcome. Then the batch is halved, and nothing is counted. */
 function mayBeOfOtherItem({ kind, error, isShared }: ReportedOutcome): boolean {
   if (kind === "lost") return !HARMLESS_LOSSES.includes(error?.code ?? "");
   return kind === "timed_out" || (kind === "retry" && isShared === true);
 }
 
-/** Why the job is over, with the error of its last attempt behind. */
+/** Appends the error of the last attempt to the reason why the job has ended. */
 function because(reason: JobError, error: JobError | undefined): JobError {
   if (error === undefined) return reason;
   return {
@@ -231,5 +241,5 @@ const LOST_ERROR: JobError = {
   message: `${LOST_ATTEMPTS_MAX} attempts were lost together with their worker. Does the job make its worker crash? The task option isolate confines a crash to the attempt.`,
 };
 
-/** An attempt that no handler got to see ends as if its worker had given it back: it counts for nothing. */
+/** The outcome of an attempt that no handler has seen: a snooze without a delay, which counts neither as a failure nor as a loss. */
 export const GIVEN_BACK: ReportedOutcome = { kind: "snoozed", delayMs: 0 };

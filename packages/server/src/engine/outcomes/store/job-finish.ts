@@ -48,12 +48,16 @@ export interface RescheduledAttempt extends Omit<FinishedAttempt, "state" | "res
 }
 
 /**
- * Which jobs a statement may end. Plain ones have no owner and no permits. Limited ones end in a transaction that gives their permits
- * back, and owned ones, which may have limits too, in one in which their owner reacts. Those without limits are unlimited.
+ * Which jobs a statement may end. It skips the others, so that a caller cannot end a job without its owner's reaction or its permits.
+ *
+ * - `plain`: jobs without an owner and without permits. They need no transaction.
+ * - `limited`: jobs without an owner. The transaction gives their permits back.
+ * - `unlimited`: jobs without permits. Their owners react in the transaction.
+ * - `owned`: all jobs. The transaction does both.
  */
 export type Ownership = "plain" | "limited" | "owned" | "unlimited";
 
-/** What differs between the two: a condition, and the columns to keep, which are null in plain jobs. */
+/** For each ownership: the condition that selects its jobs, and the extra columns to copy, which are null in plain jobs. */
 const OWNERSHIP = {
   plain: { condition: sql`and ${isPlain}`, returned: sql``, kept: sql`` },
   limited: {
@@ -73,7 +77,7 @@ const OWNERSHIP = {
   },
 } as const satisfies Record<Ownership, unknown>;
 
-/** The fences that matched nothing; they are looked for only when there are some. */
+/** Selects the fences that matched nothing. Comparing the counts first is an optimisation for the usual case that all have matched. */
 const unmatched = sql`
     select ended.id, ended.attempt
       from ended
@@ -184,7 +188,10 @@ export function jobFinish(
     ${unmatched}`);
 }
 
-/** Nobody looks for a charge among the cancelled jobs. A run accounts for the doubts of its steps. */
+/**
+ * Records an incident for each job that was cancelled while its effect is in doubt: an operator would not look for a charge among the
+ * cancelled jobs. The jobs of runs are left out, because a run accounts for its steps in doubt.
+ */
 function withCancelledInDoubt(attempts: readonly FinishedAttempt[]): Statement {
   const doubted = attempts.filter(({ state, error }) => state === "cancelled" && isDoubt(error));
   if (doubted.length === 0) return sql``;
@@ -207,7 +214,7 @@ export interface EndedRow extends AttemptKey, OwnerColumns {
 }
 
 /**
- * Ends live jobs that no worker holds: cancelled, or dead with an error.
+ * Ends jobs that are not running: as cancelled, or as dead with the error of their deadline or queue timeout.
  *
  * @param jobIds locked by this transaction, and the owners of these jobs before them
  */
@@ -258,7 +265,7 @@ export function jobEnd(
  * Locks the jobs that run under these fences.
  *
  * @param fences of jobs whose owners are locked by this transaction
- * @returns those that do, with the permits that they have
+ * @returns the fences that match a running job, with its current permits
  */
 export function jobLockRunning(
   tx: Db,
@@ -279,7 +286,7 @@ export function jobLockRunning(
   );
 }
 
-/** Of these fences, those of running jobs that are not plain. Locks nothing. */
+/** Those of these fences whose jobs run and have an owner or permits. Locks nothing. */
 export function attemptOwned(
   db: Db,
   fences: readonly AttemptKey[],
@@ -301,11 +308,11 @@ export interface RescheduleResult extends AttemptKey {
 }
 
 /**
- * Ends attempts whose jobs will be tried again, and keeps the attempts. Jobs whose cancellation was requested meanwhile are
- * left alone.
+ * Ends attempts whose jobs will be tried again, and records them in `baton.attempt`. A job that was cancelled or superseded meanwhile is
+ * left running, and the caller must end it.
  *
  * @param attempts distinct fences
- * @param takesPermits whether those of jobs with permits are ended too: the transaction gives these back
+ * @param takesPermits whether jobs with permits are included. The transaction must then give the permits back
  * @returns every attempt given, with its lane when the job was moved
  */
 export function jobReschedule(
@@ -357,6 +364,7 @@ export function jobReschedule(
       left join moved using (id, attempt)`);
 }
 
+/** The update of {@link jobReschedule}. It leaves `queue_position` alone, so a job that is retried at once keeps its position. */
 const moveBack: Statement = sql`
       update baton.job
          set state = case when held.delay_ms > 0 then 'scheduled' else 'queued' end::baton.job_state,

@@ -28,7 +28,7 @@ export async function jobProgress(db: Db, reports: readonly ProgressReport[]): P
      where ${runsUnder(sql`report`)}`);
 }
 
-/** Keeps a heartbeat for the server that holds the attempt. Changes nothing when the attempt is over. */
+/** Stores a polling worker's heartbeat for the server that has delivered the attempt. Changes nothing if the attempt has ended. */
 export async function jobHear(db: Db, namespaceId: number, fence: AttemptKey): Promise<void> {
   await db.query(sql`
     with told as (${fenceRows([fence])})
@@ -39,7 +39,7 @@ export async function jobHear(db: Db, namespaceId: number, fence: AttemptKey): P
        and lane.id = job.lane_id and lane.namespace_id = ${namespaceId}`);
 }
 
-/** The time since {@link jobHear}, of those running attempts that have such a heartbeat. */
+/** The time since {@link jobHear}, for those of these attempts that have such a heartbeat. One of an earlier attempt does not count. */
 export function jobHeard(
   db: Db,
   fences: readonly AttemptKey[],

@@ -1,4 +1,4 @@
-/** Looks at whether the clock has brought anything about that a reaper must act on. */
+/** Reads the leases of servers and detached workers, which the reaper watches until they expire. */
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { detachedWorker } from "../../workers/store/worker.ts";
@@ -15,7 +15,7 @@ export interface RunningLease {
   readonly clock_ms: number;
 }
 
-/** Leases read by one look, the shortest first. The others are read when those are over. */
+/** The most leases that one query reads, the shortest first. The others are read when these have ended. */
 const LEASES_MAX = 10_000;
 
 /**

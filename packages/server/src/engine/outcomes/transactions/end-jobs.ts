@@ -1,7 +1,11 @@
 /**
- * The one way out: everything that ends a job or an attempt goes through here. Plain jobs end by a single statement, on
- * the pool or in a transaction. Jobs with an owner end in a transaction in which their owner reacts, and jobs with limits in
- * one that gives their permits to the next jobs; the statements for plain jobs leave both alone.
+ * Ends attempts and jobs. Every end goes through this file, so that no job ends without its owner's reaction or keeps its permits.
+ *
+ * A plain job has neither an owner nor permits, and ends by a single statement. Any other job is attended, and ends in a transaction. There
+ * its owner (a run or a schedule) reacts, and its permits go to the next jobs. If these were separate commits, a crash between them would
+ * leave a run waiting for a step that has ended, or a limit full for ever. The statements for plain jobs skip attended ones.
+ *
+ * Locks are taken in this order: worker, owners, jobs, everything else.
  */
 import type { Database, Db } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
@@ -45,13 +49,13 @@ import { passTickets } from "../../ordering/transactions/tickets.ts";
 /** How an attempt ends, as it was decided. */
 export type AttemptEnd = Pick<EndedJob, "isAtMostOnce" | "cause"> & {
   readonly owner?: Owner | undefined;
-  /** What it takes of limits. Where that is missing, the table tells it. */
+  /** The permits that the job takes from limits. If they are missing here, they are read from its row. */
   readonly permits?: Permits | undefined;
   /** The keys of its limits let no other job start for so long: an API said "try again later". */
   readonly closesLimitsMs?: number | undefined;
   /** See limits/store/reservation.ts. */
   readonly keptLimit?: string | undefined;
-  /** Of its job. */
+  /** The lane of the job. */
   readonly laneId: number;
 } & (
     | ({ readonly kind: "finish" } & FinishedAttempt)
@@ -84,11 +88,11 @@ export function endedAttempt(row: RunningJob, retry: RetryPolicy): EndedAttempt 
 }
 
 /**
- * Ends attempts, and those jobs that are not tried again. May be repeated when its answer was lost: the fences of what was
- * committed match nothing any more.
+ * Ends attempts, and the jobs that are not tried again. Safe to retry after a lost response: the fences of what was committed match nothing
+ * any more.
  *
- * @param attempts distinct fences. Where the owner of a job is missing, the table tells it
- * @param onFallback told when the fast path for owned jobs fails for another reason than a stale fence. They end all the same
+ * @param attempts distinct fences. A missing owner is read from the job's row
+ * @param onFallback called when the fast path for owned jobs fails for another reason than a stale fence. They end by the slow path
  */
 export function endAttempts(
   database: Database,
@@ -113,7 +117,7 @@ export function endAttempts(
 }
 
 /**
- * The same within a transaction that has locked no jobs yet.
+ * Like {@link endAttempts}, within a transaction that has locked no jobs yet.
  *
  * @param attempts with the owners that their rows name
  */
@@ -127,7 +131,7 @@ export async function endAttemptsIn(
 }
 
 /**
- * Ends jobs that no worker holds.
+ * Ends jobs that are not running, lets their owners react, and passes on their tickets.
  *
  * @param jobIds locked by this transaction, after the owners of these jobs
  * @returns the ids of those that ended
@@ -160,12 +164,14 @@ export async function endIdleJobs(
   return { endedIds, effects: mergeEffects(effects) };
 }
 
+/** Writes the ends that need no transaction, and passes the attended ones to `endAttendedOnes`. */
 async function endEach(
   db: Db,
   attempts: readonly AttemptEnd[],
   endAttendedOnes: (attended: readonly AttemptEnd[]) => Promise<EndedAttempts>,
 ): Promise<EndedAttempts> {
   const changedJobIds = attempts.map((end) => end.jobId);
+  // A retry does not end the job, so its owner need not react. Without permits, it is a single statement.
   const reschedules = attempts.filter(isReschedule).filter((end) => end.permits === undefined);
   const moved = reschedules.length === 0 ? NOTHING_MOVED : await reschedule(db, reschedules);
   const plain: Finish[] = [];
@@ -182,6 +188,8 @@ async function endEach(
   if (unmatched.length === 0 && attended.length === 0) {
     return { unmatched, effects: { ...moved.effects, changedJobIds, endings } };
   }
+  // A fence also matches nothing if the job has an owner or permits that the caller did not know of, such as those of a new limit. Such an
+  // outcome is not stale, and must be written as attended.
   const found =
     unmatched.length === 0 ? [] : await findAttended(db, [...reschedules, ...plain], unmatched);
   attended.push(...found);
@@ -196,7 +204,7 @@ async function endEach(
 /** Ends jobs that have limits and no owner. */
 async function endLimited(tx: Transaction, ends: readonly Finish[]): Promise<EndedAttempts> {
   const [running, unmatched] = await Promise.all([
-    // They may take more than when they started: their limits can change.
+    // The permits are read from the rows before these are deleted. Limits can change, so a job may have more than when it started.
     jobLockRunning(tx, ends.map(keyOf)),
     finish(tx, ends, "limited"),
   ]);
@@ -207,10 +215,10 @@ async function endLimited(tx: Transaction, ends: readonly Finish[]): Promise<End
 }
 
 /**
- * Ends jobs that have an owner and no limits, in two round trips: locks and ends, then what the owners write and the commit. The
- * owners decide while PostgreSQL still ends the jobs.
+ * The fast path: ends jobs that have an owner and no limits in two round trips. The first locks the owners and ends the jobs, and the
+ * second has the owners' writes and the commit. The owners decide while PostgreSQL still ends the jobs.
  *
- * @returns `stale` when one of the attempts had ended: nothing is written, and {@link endAttended} does it in parts
+ * @returns `stale` if one of the attempts had ended before. Nothing is written then, and {@link endAttended} ends the others
  * @throws when an owner fails
  */
 function endOwnedAtOnce(
@@ -218,18 +226,19 @@ function endOwnedAtOnce(
   owners: JobOwners,
   ends: readonly OwnedFinish[],
 ): Promise<Effects | "stale"> {
-  // Everyone locks jobs in the order of their ids.
+  // All transactions lock jobs in the order of their ids, so that they cannot deadlock.
   const inOrder = ends.toSorted((a, b) => (a.jobId < b.jobId ? -1 : 1));
   let isStale = false;
   const ending = database.transaction(async (tx) => {
     const locking = lockToReact(tx, owners, ownersOf(ends));
     const finishing = finish(tx, inOrder, "unlimited").then((unmatched) => {
       isStale = unmatched.length > 0;
-      // Rolls back.
+      // The owners are already reacting to all these outcomes, including the stale one. Throwing rolls that back.
       if (isStale) throw new Error("not all of these attempts run");
     });
+    // `finishing` is awaited below. Until then, its rejection must not count as unhandled.
     finishing.catch(() => undefined);
-    // Owners cache what they read, so they must read nothing that a stale outcome has caused.
+    // Owners cache what they read, and a cache survives a rollback. So their reads wait until it is certain that no outcome is stale.
     const guarded = readingAfter(tx, finishing);
     const reactions = await locking;
     const effects: Effects[] = [{ endings: ends }];
@@ -249,7 +258,7 @@ function endOwnedAtOnce(
 /**
  * Ends attempts together with the reaction of the owners of their jobs, and gives their permits back.
  *
- * @param locking the owners, unless they are locked
+ * @param locking the statement that locks the owners, already sent. Absent: they are locked
  */
 async function endAttended(
   tx: Transaction,
@@ -266,10 +275,10 @@ async function endAttended(
   const finished = [...matched.filter(isFinish), ...moved.cancelled];
   const endings = [...moved.endings, ...finished];
   const isLimited = running.some(({ permits }) => permits !== null);
-  // Before the owners react, which may go on past a dead job or repeat it.
+  // The tickets are updated before the owners react, because an owner may continue past a dead job or repeat it.
   if (isLimited) await ticketEnd(tx.unawaited(), endings, true);
   const [, reaction] = await Promise.all([
-    // Sent first: what the owners write can be rolled back without it.
+    // Sent first, so that the owners' writes can be rolled back without undoing the end of the jobs.
     finish(tx, finished, "owned"),
     reactToEnds(tx, owners, finished.filter(hasOwner)),
   ]);
@@ -299,9 +308,9 @@ async function finish(
 
 interface Moved {
   readonly unmatched: readonly AttemptKey[];
-  /** A cancellation of these jobs was requested after it was decided to try them again: they end. */
+  /** Jobs that were to be retried, but whose rows say that they are cancelled or superseded. They must end as cancelled. */
   readonly cancelled: readonly Finish[];
-  /** The others. */
+  /** The jobs that were queued or scheduled again. */
   readonly endings: readonly Reschedule[];
   readonly effects: Effects;
 }
@@ -331,13 +340,13 @@ async function reschedule(
       queuedLaneIds:
         delays.length === ends.length ? [] : [...new Set(rows.flatMap((row) => row.lane_id ?? []))],
       dueInMs: delays.length === 0 ? undefined : Math.min(...delays),
-      // All servers must reserve workers for suspects.
-      ...(ends.some(mayBeSuspect) && { isHoldChanged: true }),
+      // This makes every server run its poison job leaser. Ordinary leases skip poison jobs, which would otherwise wait for a poll.
+      ...(ends.some(mayBePoison) && { isHoldChanged: true }),
     },
   };
 }
 
-/** Of ends that matched nothing, those of running jobs that are not plain. */
+/** Of the ends whose fences matched nothing, those whose jobs do run and have an owner or permits. Each gets the owner from its row. */
 async function findAttended(
   db: Db,
   ends: readonly AttemptEnd[],
@@ -359,7 +368,7 @@ function isOwnedAlone(end: AttemptEnd): end is OwnedFinish {
   return isFinish(end) && end.permits === undefined && hasOwner(end);
 }
 
-function mayBeSuspect({ outcome, lostCount }: Reschedule): boolean {
+function mayBePoison({ outcome, lostCount }: Reschedule): boolean {
   return outcome === "lost" && lostCount >= POISON_CRASHES;
 }
 

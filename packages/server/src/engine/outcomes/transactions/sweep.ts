@@ -1,4 +1,7 @@
-/** What the clock brings about: due jobs, expired jobs, lost workers. Safe to run on every server at the same time. */
+/**
+ * Transactions that end work without an outcome from a worker. They expire jobs that have waited too long, and take back the jobs of
+ * workers that are lost or have left. Safe to run on every server at the same time.
+ */
 import { ALL, type Among } from "../../../db/among.ts";
 import { isolate } from "../../../db/isolate.ts";
 import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
@@ -25,7 +28,7 @@ import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/
 import { endAttemptsIn, endedAttempt, endIdleJobs, type AttemptEnd } from "./end-jobs.ts";
 import { lockOwners, type JobOwners } from "../../jobs/transactions/job-owner.ts";
 
-/** An attempt that ended without a word of its handler. */
+/** The outcome of an attempt whose worker's lease has expired. */
 const LOST: ReportedOutcome = {
   kind: "lost",
   error: { code: "worker_lost", message: "The worker's lease expired without a heartbeat." },
@@ -39,6 +42,7 @@ export function expireJobs(
   among: Among = ALL,
 ): Promise<{ readonly endedIds: readonly string[]; readonly effects: Effects }> {
   return database.transaction(async (tx) => {
+    // Owners must be locked before their jobs. So the jobs are first read without a lock, and checked again when they are locked.
     const expired = await jobExpired(tx, limit, among);
     if (expired.length === 0) return { endedIds: [], effects: NO_EFFECTS };
     await lockOwners(tx, owners, expired.map(ownerOf));
@@ -79,8 +83,8 @@ export function reapWorker(
 }
 
 /**
- * Takes back the jobs of one worker that is gone and was leased some all the same, by a statement that was under way
- * when it went. They may be over by now: then only what is left of their leases goes.
+ * Takes back the jobs of one worker that is gone, but got jobs from a lease that was in progress when it went. If these jobs have ended,
+ * only the worker's lease batches are deleted.
  */
 export function reapGoneWorker(
   database: Database,
@@ -89,15 +93,16 @@ export function reapGoneWorker(
 ): Promise<ReapReport> {
   return database.transaction(async (tx) => {
     const gone = await workerGoneWithLeases(tx, 1, among);
-    // A lost worker also keeps the jobs that `takeBack` has set aside, and those it did start.
+    // A lost worker may also have jobs that it did start, and that `takeBack` has quarantined. An at-most-once job among them must end in
+    // doubt instead of running again.
     const mayHaveBegun = gone[0] && (await workerWasLost(tx, gone[0].id));
     return takeBack(tx, owners, gone, { ...GIVEN_BACK, mayHaveBegun, isUnstarted: !mayHaveBegun });
   });
 }
 
 /**
- * Marks a worker gone that took its leave in good order, and takes back at once what the table says it holds: it was on
- * its way when the worker closed its stream, so nobody has started it.
+ * Marks a worker gone that has left in order, and takes back at once the jobs that are still leased to it. They were on their way when the
+ * worker closed its stream, so no handler has started them.
  */
 export function releaseWorker(
   database: Database,
@@ -137,11 +142,12 @@ async function takeBack(
     owners,
     ends.map(({ owner }) => owner),
   );
+  // Each try has a savepoint, so that one job that cannot end does not keep the worker's other jobs from being taken back.
   const effects = await isolate(
     ends,
-    async (some) => (await tx.savepoint((part) => endAttemptsIn(part, owners, some))).effects,
+    async (some) => (await tx.savepoint((savepoint) => endAttemptsIn(savepoint, owners, some))).effects,
     async ({ jobId }, error) => {
-      // It stays with its worker, where `reapGoneWorker` finds it.
+      // The job stays with its worker. `endsOf` has deleted its lease batch, without which `reapGoneWorker` would never find it.
       await leaseBatchRestore(tx, jobId);
       await quarantineNote(tx, {
         loop: "reap_gone_workers",
@@ -156,11 +162,12 @@ async function takeBack(
   return {
     workers,
     jobIds: ends.map((end) => end.jobId),
-    // They keep their places, which may lie before those where this server leases.
+    // The jobs keep their queue positions, which may be before the point where the next lease would start its search.
     effects: { ...others, requeuedLaneIds },
   };
 }
 
+/** Deletes a worker's lease batches, and decides for each of its running jobs what follows from this outcome. */
 async function endsOf(
   tx: Transaction,
   workerId: number,

@@ -9,10 +9,10 @@ import { lockOwners, type JobOwners } from "../../jobs/transactions/job-owner.ts
 import { givePermitsBack } from "../../limits/transactions/permits.ts";
 
 /**
- * Puts jobs that no handler has seen back into their places, as if they had not been leased. Those that were cancelled
- * meanwhile end. Changes nothing if the worker has a newer connection, whose server may have sent them.
+ * Returns jobs that no handler has seen to their queue positions, as if they had not been leased. Those that were cancelled meanwhile end.
+ * Changes nothing if the worker has a newer connection, whose server may have sent the jobs.
  *
- * Must not be repeated: the next lease of a job has the same fence.
+ * Never retry it after a lost response. The next lease of a job has the same fence, so a retry could requeue a job that is running.
  */
 export function undoLeases(
   database: Database,

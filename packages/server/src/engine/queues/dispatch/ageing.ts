@@ -1,24 +1,27 @@
 /**
- * Lets jobs of low priority start though others of higher priority keep coming: those that have waited for long get some of the places
- * in their line. Where all jobs have one priority, it costs the leader one look at the index of ready jobs.
+ * Keeps jobs of low priority from starving while jobs of higher priority keep arriving. An old job is lifted: it gets the highest priority
+ * among the competing jobs, and every twentieth position among those. Only the leader finds anything to do. If all jobs have one priority,
+ * a pass costs it one look at the ready index.
  */
 import type { Database } from "../../../db/db.ts";
 import { jobLift, levelsMixed, levelsMixedWaiting } from "../store/ageing.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 
-/** A job that has waited this long counts as held up. */
+/** A job can be lifted this long after it was created. */
 const AGE_MS = 60_000;
-/** One start in this number goes to such jobs. */
+/** Lifted jobs get one in this many positions. */
 const EVERY = 20;
-/** Jobs of a namespace that are lifted at once. */
+/** The most jobs that one pass lifts for one namespace or limit key. */
 const LIFTED_MAX = 500;
-/** Lifted jobs of a namespace that are remembered. */
+/** The most lifted jobs that are remembered for one namespace or limit key. */
 const KEPT_MAX = 2_000;
-/** Keys of limits, with their lanes and priorities, that are looked at. */
+/** The most combinations of limit key, lane and priority that one pass reads. */
 const LEVELS_MAX = 10_000;
 
 export class Ageing {
-  /** The jobs that were lifted last, newest first, by what they compete for. */
+  /**
+   * The ids of recently lifted jobs, newest first, by namespace or limit key. A lane gets no further lifts while one of them waits there.
+   */
   #lifted: ReadonlyMap<string, readonly string[]> = new Map();
 
   /** One pass. @returns how many jobs were lifted */
@@ -40,7 +43,7 @@ export class Ageing {
         liftedIds: before,
       });
       count += jobs.length;
-      // The earlier ones, too: some may wait in lanes that no worker looks at.
+      // Earlier lifts are remembered too. Some of these jobs may be in lanes without a worker, where every pass would otherwise lift more.
       lifted.set(levels.name, [...jobs.map(({ id }) => id), ...before].slice(0, KEPT_MAX));
       if (jobs.length > 0) {
         announce({ requeuedLaneIds: [...new Set(jobs.map((job) => job.lane_id))] });

@@ -1,3 +1,9 @@
+/**
+ * One lane as this server sees it. Besides the lane's row, it has the backlog flag: whether the table may have ready jobs.
+ *
+ * The leaser searches only lanes with a backlog, and new jobs go straight to free slots only in lanes without one. A flag that is wrongly
+ * set costs one empty search. A flag that is wrongly cleared leaves jobs waiting until the next poll, and lets new jobs overtake them.
+ */
 import { Outage } from "../domain/batch-outage.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
 import { readSelector, type WorkerSelector } from "../../jobs/domain/worker-selector.ts";
@@ -9,7 +15,7 @@ export interface BacklogCounter {
   backlogChanged(by: 1 | -1): void;
 }
 
-/** A queue's jobs of one task. */
+/** The jobs of one queue and task that have the same worker selector, and either all have limits or none. */
 export class Lane {
   readonly id: number;
   readonly namespaceId: number;
@@ -22,21 +28,21 @@ export class Lane {
   readonly isLimited: boolean;
   /** Whether its jobs run a durable function, see docs/protocol.md. */
   readonly isFunction: boolean;
-  /** Those who count the lanes that have a backlog. */
+  /** The worker groups that can run this lane. Each counts its lanes with a backlog. */
   readonly counters = new Set<BacklogCounter>();
   readonly leaseStart = new LeaseStart();
   readonly outage: Outage;
-  /** Itself, unless it is a view. */
+  /** The lane that this one is a view of, or else the lane itself. See {@link openView}. */
   readonly whole: Lane;
   /** Whether a rate limit covers its queue and task now. */
   readonly hasRate: () => boolean;
   /** Whether the last lease found that its limits, and not the slots, bound how many of its jobs run. */
   arePermitsScarce = false;
-  /** Whether ready jobs may stand in the table. Only a lease that found fewer than it wanted clears it. */
+  /** Whether the table may have ready jobs. It is cleared only after a search has found too few. */
   #mayHaveReady = true;
-  #isHeld = false;
+  #isPaused = false;
   #readyCount = Number.POSITIVE_INFINITY;
-  /** Grows with each wake-up, so that a lease that began before does not clear the flag. */
+  /** Grows with each wake-up. A search that began before the wake-up may have missed the new job, and must not clear the flag. */
   #wakeUps = 0;
   readonly #row: LaneRow;
   #views: readonly Lane[] = [];
@@ -56,10 +62,13 @@ export class Lane {
     this.isFunction = row.task.startsWith(FUNCTION_TASK_PREFIX);
   }
 
-  /** The lane for a worker that takes only some of its jobs. If its leases marked the lane itself as empty, others would miss the rest. */
+  /**
+   * Creates a view of the lane with its own backlog flag, for a worker with a deadline. That worker's leases skip the jobs that do not fit.
+   * If they marked the lane itself as empty, other workers would miss these jobs.
+   */
   openView(): Lane {
     const view = new Lane(this.#row, this.hasRate, this);
-    view.setHeld(this.#isHeld);
+    view.setHeld(this.#isPaused);
     this.#views = [...this.#views, view];
     return view;
   }
@@ -69,12 +78,12 @@ export class Lane {
   }
 
   get isHeld(): boolean {
-    return this.#isHeld;
+    return this.#isPaused;
   }
 
-  /** Whether jobs may stand in the table that could be leased now. */
+  /** Whether the table may have jobs that can be leased: the lane may have ready jobs, and is not paused. */
   get hasBacklog(): boolean {
-    return this.#mayHaveReady && !this.#isHeld;
+    return this.#mayHaveReady && !this.#isPaused;
   }
 
   get wakeUps(): number {
@@ -82,44 +91,44 @@ export class Lane {
   }
 
   /**
-   * How many ready jobs were submitted here and not leased here since a lease found the lane empty: a hint, as others do so
-   * too, and as jobs are queued otherwise. Infinite until a lease did.
+   * An estimate of the ready jobs: those that this server has queued and not leased since the lane was last empty. It misses retries and
+   * the work of other servers. Infinite until the lane has been found empty once.
    */
   get readyCount(): number {
     return this.#readyCount;
   }
 
-  /** Counts jobs that were queued here, or leased. */
+  /** Adds the jobs that this server has queued to the estimate, or subtracts those that it has leased. */
   countReady(by: number): void {
     this.#readyCount = Math.max(0, this.#readyCount + by);
   }
 
-  /** Notes that a ready job may stand in the table. */
+  /** Records a wake-up: the table may have a ready job. */
   markBacklog(): void {
     this.#wakeUps += 1;
-    this.#set(true, this.#isHeld);
+    this.#set(true, this.#isPaused);
     for (const view of this.#views) view.markBacklog();
   }
 
-  /** Notes that a lease that began at `wakeUps` found the lane empty. */
+  /** Records that a search found the lane empty, unless a wake-up came meanwhile. @param wakeUps the count before the search */
   markEmpty(wakeUps: number): void {
     if (wakeUps !== this.#wakeUps) return;
     this.#readyCount = 0;
-    this.#set(false, this.#isHeld);
+    this.#set(false, this.#isPaused);
   }
 
   /** Notes whether a pause keeps its jobs from starting. */
-  setHeld(isHeld: boolean): void {
-    // While it was held a lease found nothing there, whatever stands in it.
-    if (this.#isHeld && !isHeld) this.markBacklog();
-    this.#set(this.#mayHaveReady, isHeld);
-    for (const view of this.#views) view.setHeld(isHeld);
+  setHeld(isPaused: boolean): void {
+    // Leases find nothing in a paused lane, and may have marked it empty although it has jobs.
+    if (this.#isPaused && !isPaused) this.markBacklog();
+    this.#set(this.#mayHaveReady, isPaused);
+    for (const view of this.#views) view.setHeld(isPaused);
   }
 
-  #set(mayHaveReady: boolean, isHeld: boolean): void {
+  #set(mayHaveReady: boolean, isPaused: boolean): void {
     const had = this.hasBacklog;
     this.#mayHaveReady = mayHaveReady;
-    this.#isHeld = isHeld;
+    this.#isPaused = isPaused;
     if (had === this.hasBacklog) return;
     for (const counter of this.counters) counter.backlogChanged(had ? -1 : 1);
   }

@@ -1,4 +1,8 @@
-/** What this server knows of lanes, queues, tasks and limits. The database decides; this is a cache that the hot path reads. */
+/**
+ * This server's cache of lanes, task definitions and limits, which lets a submit or a lease avoid reading them. The database decides: an
+ * unknown lane or task is read when it is first used, and `load` regularly catches up with changes whose announcement was lost. New lanes
+ * are created through this class too.
+ */
 import { Batcher } from "../../../base/batcher.ts";
 import { AppError } from "../../../base/errors.ts";
 import { BULK_JOBS_MAX, INTAKE_PENDING_MAX, LANES_MAX, TASKS_MAX } from "../../../base/limits.ts";
@@ -31,9 +35,9 @@ interface MakeCall {
 
 /** What this server knows of one namespace. */
 interface KnownNames {
-  /** By queue and task, and by what its jobs want of workers behind that. */
+  /** The lanes without limits, by queue and then by task and worker selector ({@link withSelector}). */
   readonly lanes: Map<string, Map<string, Lane>>;
-  /** Those of jobs with limits. */
+  /** The lanes of jobs with limits, by the same keys. */
   readonly limited: Map<string, Map<string, Lane>>;
   readonly tasks: Map<string, TaskDefinition>;
 }
@@ -43,15 +47,15 @@ export class Lanes {
   /** Whether {@link requireAtMostOnce} has passed since the last load. */
   hasAtMostOnce = false;
   readonly #db: Database;
-  /** Makes lanes: transactions wait for these, and may hold all connections of the other one meanwhile. */
+  /** The pool that creates lanes. Transactions that wait for a new lane may use all connections of `#db`, and would wait for ever. */
   readonly #dbToMake: Database;
   readonly #byId = new Map<number, Lane>();
   readonly #namespaces = new Map<number, KnownNames>();
-  /** One transaction at a time: those who ask for the same new lanes in one moment make them once. */
+  /** Creates lanes in one transaction at a time, so that concurrent calls for the same new lane create it once. */
   readonly #making: Batcher<MakeCall>;
   readonly #laneListeners: ((lane: Lane) => void)[] = [];
 
-  /** @param dbToMake where new lanes are made, on connections that no waiting transaction holds */
+  /** @param dbToMake the pool that creates lanes. No transaction that waits for a lane may use it */
   constructor(db: Database, dbToMake = db) {
     this.#db = db;
     this.limits = new JobLimits(db);
@@ -64,24 +68,25 @@ export class Lanes {
       what: "calls with new queues or tasks",
       writesMax: 1,
       write: (calls) => this.#make(calls),
-      // Each call is told itself.
+      // `#makeIn` rejects each call with its own error.
       onError: () => undefined,
     });
   }
 
   /**
-   * Reads lanes, tasks and limits; again later to learn what other servers changed. What does not fit is read when it is first used.
+   * Reads lanes, tasks and limits. It runs at the start, and regularly to learn what other servers have changed. Lanes and tasks beyond the
+   * bounds of one read are read when they are first used.
    */
   async load(): Promise<void> {
     this.hasAtMostOnce = false;
-    const [lanes, held, tasks] = await Promise.all([
+    const [lanes, paused, tasks] = await Promise.all([
       store.laneList(this.#db, LANES_MAX),
       lanePaused(this.#db),
       store.taskRecent(this.#db, TASKS_MAX),
       this.limits.load(),
     ]);
     for (const row of lanes) this.#know(row);
-    this.#setHeld(held);
+    this.#setPaused(paused);
     for (const { namespaceId, task } of tasks) this.#names(namespaceId).tasks.set(task.name, task);
   }
 
@@ -92,9 +97,9 @@ export class Lanes {
     throw upgradeUnfinished("use idempotent: false");
   }
 
-  /** Reads which lanes are held. Jobs of those that no longer are can be leased from now on. */
+  /** Reloads which lanes are paused. The jobs of resumed lanes can be leased again. */
   async loadHeld(): Promise<void> {
-    this.#setHeld(await lanePaused(this.#db));
+    this.#setPaused(await lanePaused(this.#db));
   }
 
   /** Calls `listener` for each lane that becomes known from now on. */
@@ -110,16 +115,16 @@ export class Lanes {
     return this.#byId.get(id);
   }
 
-  /** A lane that is known already; the hot path's way. */
+  /** Finds a lane in the cache, without reading the database. */
   find(
     namespaceId: number,
     queue: string,
     task: string,
     isLimited = false,
-    wants = ANYWHERE,
+    selector = ANYWHERE,
   ): Lane | undefined {
     const { lanes, limited } = this.#namespaces.get(namespaceId) ?? NOTHING_KNOWN;
-    return (isLimited ? limited : lanes).get(queue)?.get(withWants(task, wants));
+    return (isLimited ? limited : lanes).get(queue)?.get(withSelector(task, selector));
   }
 
   /** The lanes of these ids, read when they are new here. */
@@ -141,19 +146,19 @@ export class Lanes {
     queue: string,
     task: string,
     isLimited = false,
-    wants = ANYWHERE,
+    selector = ANYWHERE,
   ): Promise<Lane> {
-    const [refusal] = await this.ensureAll(namespaceId, [{ queue, task, isLimited, wants }]);
+    const [refusal] = await this.ensureAll(namespaceId, [{ queue, task, isLimited, wants: selector }]);
     if (refusal !== undefined) throw refusal;
-    const lane = this.find(namespaceId, queue, task, isLimited, wants);
+    const lane = this.find(namespaceId, queue, task, isLimited, selector);
     if (lane === undefined) throw new Error(`lane ${queue}/${task} vanished after it was made`);
     return lane;
   }
 
   /**
-   * Makes those of these lanes that are new: all of them, or none when one of them has no room.
+   * Creates those of these lanes that are new: all of them, or none if one would exceed the namespace's bound of queues or lanes.
    *
-   * @returns for each name, in order, why it has no room; when none has a reason, all lanes are known here
+   * @returns for each name, in order, the error that refuses it. If there is none, all lanes are in the cache
    * @throws AppError resource_exhausted when too many calls wait, unavailable
    */
   async ensureAll(
@@ -168,7 +173,7 @@ export class Lanes {
     return names.map((name) => refusals.get(laneKey(name)));
   }
 
-  /** The same, without making any. @throws AppError unavailable */
+  /** The errors that {@link ensureAll} would return, without creating anything. @throws AppError unavailable */
   async refusals(
     namespaceId: number,
     names: readonly store.LaneName[],
@@ -190,7 +195,7 @@ export class Lanes {
     return this.#namespaces.get(namespaceId)?.tasks.get(name);
   }
 
-  /** Those that this server knows. */
+  /** The task definitions of a namespace that are in the cache. */
   tasks(namespaceId: number): readonly TaskDefinition[] {
     return [...(this.#namespaces.get(namespaceId)?.tasks.values() ?? [])];
   }
@@ -198,7 +203,7 @@ export class Lanes {
   /**
    * Reads the definitions of those tasks that are not known here; {@link task} gives them.
    *
-   * @returns why tasks are not to be had, by name
+   * @returns the error `task_not_found` for each task that does not exist, by name
    * @throws AppError unavailable
    */
   async requireTasks(
@@ -215,12 +220,13 @@ export class Lanes {
     );
   }
 
-  /** Reads these definitions anew. */
+  /** Reads these definitions again, and forgets those that were deleted. */
   async refreshTasks(namespaceId: number, names: readonly string[]): Promise<void> {
     const { tasks } = this.#names(namespaceId);
     const before = names.flatMap((name) => tasks.get(name) ?? []);
     const rows = await store.taskList(this.#db, namespaceId, TASKS_MAX, names);
-    // Only these: a later read may have found a task that this one has missed.
+    // Only entries that are unchanged since before the read are removed. A concurrent, later read may have found a task that this one
+    // missed.
     for (const known of before) if (tasks.get(known.name) === known) tasks.delete(known.name);
     for (const row of rows) tasks.set(row.name, row);
   }
@@ -249,12 +255,13 @@ export class Lanes {
 
   #unknown(namespaceId: number, names: readonly store.LaneName[]): readonly store.LaneName[] {
     const unknown = names.filter(
-      ({ queue, task, isLimited, wants }) =>
-        this.find(namespaceId, queue, task, isLimited, wants) === undefined,
+      ({ queue, task, isLimited, wants: selector }) =>
+        this.find(namespaceId, queue, task, isLimited, selector) === undefined,
     );
     return [...new Map(unknown.map((name) => [laneKey(name), name])).values()];
   }
 
+  /** Adds a lane to the cache. A known lane keeps its object, because worker groups refer to it and it has the backlog flag. */
   #know(row: store.LaneRow): Lane {
     const former = this.#byId.get(row.id);
     if (former !== undefined) return former;
@@ -264,14 +271,14 @@ export class Lanes {
     this.#byId.set(lane.id, lane);
     const lanes = lane.isLimited ? known.limited : known.lanes;
     const tasks = lanes.get(lane.queue) ?? new Map<string, Lane>();
-    lanes.set(lane.queue, tasks.set(withWants(lane.task, row.wants), lane));
+    lanes.set(lane.queue, tasks.set(withSelector(lane.task, row.wants), lane));
     for (const listener of this.#laneListeners) listener(lane);
     return lane;
   }
 
-  #setHeld(rows: Awaited<ReturnType<typeof lanePaused>>): void {
-    const held = new Set(rows.map(({ id }) => id));
-    for (const lane of this.#byId.values()) lane.setHeld(held.has(lane.id));
+  #setPaused(rows: Awaited<ReturnType<typeof lanePaused>>): void {
+    const paused = new Set(rows.map(({ id }) => id));
+    for (const lane of this.#byId.values()) lane.setHeld(paused.has(lane.id));
   }
 
   #names(namespaceId: number): KnownNames {
@@ -284,9 +291,9 @@ export class Lanes {
   }
 }
 
-/** Names have no line breaks. */
-function withWants(task: string, wants = ANYWHERE): string {
-  return wants === ANYWHERE ? task : `${task}\n${wants}`;
+/** The key of a lane within its queue. Names have no line breaks, so keys cannot collide. */
+function withSelector(task: string, selector = ANYWHERE): string {
+  return selector === ANYWHERE ? task : `${task}\n${selector}`;
 }
 const NOTHING_KNOWN: Pick<KnownNames, "lanes" | "limited"> = {
   lanes: new Map(),

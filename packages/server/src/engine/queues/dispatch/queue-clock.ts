@@ -1,10 +1,10 @@
-/** Pairs of a place in line and when it was the latest one, with this much time between them at least. */
+/** The least time between two samples. A sample is the latest queue position at an instant. */
 const SAMPLE_INTERVAL_MS = 5_000;
 const SAMPLES_MAX = 1_000;
 
 /**
- * Tells for how long jobs have been in line. Their rows say only when they were submitted, which for delayed jobs and
- * retries was long before. But places in line are given out in ascending order, so samples of the latest one date them all.
+ * Estimates how long jobs have been ready. Their rows say only when they were submitted, which for delayed jobs and retries was long
+ * before. But queue positions are drawn in ascending order, so samples of the latest position can date all of them.
  */
 export class QueueClock {
   #samples: { readonly position: number; readonly atMs: number }[] = [];
@@ -14,7 +14,7 @@ export class QueueClock {
     const last = this.#samples.at(-1);
     if (last !== undefined && nowMs - last.atMs < SAMPLE_INTERVAL_MS) return;
     this.#samples.push({ position, atMs: nowMs });
-    // Every second one of the older half goes: the longer ago, the less it matters when exactly.
+    // Drops every second sample of the older half: the older a position is, the less its exact age matters.
     if (this.#samples.length > SAMPLES_MAX) {
       this.#samples = this.#samples.filter(
         (_, index) => index > SAMPLES_MAX / 2 || index % 2 === 0,
@@ -22,7 +22,7 @@ export class QueueClock {
     }
   }
 
-  /** How long ago a place was given out at most; infinite when that was before the first sample. */
+  /** An upper bound of the time since a position was drawn. Infinite if that was before the first sample. */
   mostAgoMs(position: number, nowMs: number): number {
     const before = this.#samples.findLast((sample) => sample.position < position);
     return before === undefined ? Number.POSITIVE_INFINITY : nowMs - before.atMs;

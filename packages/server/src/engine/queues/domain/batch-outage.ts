@@ -6,7 +6,7 @@
 /** One bad item fails two batches in a row: the whole, and one half. */
 const FAILURES_MIN = 3;
 const PAUSE_MS_MAX = 5_000;
-/** All items may be bad, and then they must get to their ends. */
+/** The pauses after which an outage counts as over. All items may be bad, and then they must still reach their ends. */
 const PAUSES_MAX = 60;
 
 export class Outage {
@@ -16,7 +16,7 @@ export class Outage {
   #sinceMs = 0;
   #triedAtMs = 0;
 
-  /** @param backoffMs of its halves */
+  /** Records a batch that has failed as a whole. @param backoffMs the delay before its halves may start */
   failed(batchId: string, backoffMs: number, nowMs: number): void {
     this.#pauseMs = Math.min(PAUSE_MS_MAX, Math.max(this.#pauseMs, backoffMs));
     if (this.#failedIds.size === FAILURES_MIN) return;
@@ -29,12 +29,12 @@ export class Outage {
     this.#pauseMs = 0;
   }
 
-  /** A half starts. */
+  /** Records that a half has started. */
   tried(nowMs: number): void {
     this.#triedAtMs = nowMs;
   }
 
-  /** When the next half may start. One that cannot wait out the whole outage does not wait at all: it needs its time for halving. */
+  /** When the next half may start. A half whose deadline cannot outlast the outage does not wait at all: it needs its time for halving. */
   nextAtMs(patientUntilMs: number): number {
     const endsAtMs = this.#sinceMs + PAUSES_MAX * this.#pauseMs;
     if (this.#failedIds.size < FAILURES_MIN || patientUntilMs < endsAtMs) return -Infinity;

@@ -1,4 +1,4 @@
-/** Operations that show and resume queues. */
+/** Operations that show, pause and resume queues. */
 import { cutText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
 import { COUNT_MAX } from "../../../base/limits.ts";
@@ -73,7 +73,7 @@ export const QUEUES = {
     ...CHANGES,
     run: async (context: EngineContext, name: string) => {
       const { db, namespaceId, announce } = context;
-      // PostgreSQL takes no NUL in a text, not even to find nothing.
+      // An invalid name is not looked up, because PostgreSQL fails a query whose text parameter has a NUL.
       if (checkName("queue", name) !== undefined) throw queueNotFound(name);
       announce(
         (await withRetry(db, () => endPause(db, namespaceId, { kind: "queue", name }))).effects,

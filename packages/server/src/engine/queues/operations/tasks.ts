@@ -23,6 +23,7 @@ export const TASKS = {
     object: "none",
     payloads: "none",
     run: ({ reads, namespaceId }: EngineContext, names?: readonly string[]) => {
+      // Invalid names match no task, and PostgreSQL would fail the query for one with a NUL.
       const valid = names?.filter((name) => checkWorkName("name", name) === undefined);
       return read(reads, () => laneStore.taskList(reads, namespaceId, TASKS_MAX, valid));
     },
@@ -54,6 +55,7 @@ export const TASKS = {
       const definition = {
         ...given,
         ...(options?.keepsLimits && { limits: known?.limits }),
+        // Only a worker's manifest declares a batch, so a caller cannot change or remove it.
         batch: known?.batch,
       };
       const isNewOnly = options?.isNewOnly === true;
@@ -61,6 +63,7 @@ export const TASKS = {
       await withRetry(db, () => laneStore.taskPut(db, namespaceId, [definition], isNewOnly));
       await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
       announce({ changedTasks: [{ namespaceId, names: [name] }] });
+      // Code can declare this task too. The fields that the caller has stated are recorded as an override of that declaration.
       const stated = Object.entries(given).filter(
         ([field, value]) =>
           field !== "name" && value !== undefined && JSON.stringify(value) !== "[]",

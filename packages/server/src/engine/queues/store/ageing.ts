@@ -1,18 +1,18 @@
-/** Statements that let jobs go on that others of higher priority keep waiting. */
+/** Statements that lift old jobs which jobs of higher priority keep waiting. See dispatch/ageing.ts. A level is a lane and a priority. */
 import { integerArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 
 /** Jobs with different priorities that compete: ready ones of a namespace, or those that wait for one key of a limit. */
 export interface MixedLevels {
-  /** Of the namespace, or the key. */
+  /** The id of the namespace, or the limit key. */
   readonly name: string;
-  /** What they wait for. null: they are ready. */
+  /** The limit key that the jobs wait for. null: they are ready. */
   readonly key: string | null;
   /** The lane and the priority whose jobs come first. */
   readonly top_lane_id: number;
   readonly top_priority: number;
-  /** The others, in pairs. */
+  /** The levels with lower priorities, as parallel arrays. */
   readonly lane_ids: readonly number[];
   readonly priorities: readonly number[];
 }
@@ -20,7 +20,7 @@ export interface MixedLevels {
 /**
  * Finds namespaces whose ready jobs have different priorities, by one probe for each lane and priority.
  *
- * @param serverId nothing is found unless it leads: one server does this for all
+ * @param serverId the calling server. Nothing is found unless it is the leader, so that only one server lifts jobs
  */
 export function levelsMixed(db: Db, serverId: number): Promise<readonly MixedLevels[]> {
   return db.query<MixedLevels>(
@@ -60,7 +60,7 @@ export function levelsMixed(db: Db, serverId: number): Promise<readonly MixedLev
   );
 }
 
-/** Finds keys of limits for which jobs with different priorities wait. @param most keys, lanes and priorities that are looked at */
+/** Finds the limit keys for which jobs with different priorities wait, as the leader only. @param most the most levels to read */
 export function levelsMixedWaiting(
   db: Db,
   serverId: number,
@@ -103,10 +103,11 @@ export function levelsMixedWaiting(
 }
 
 /**
- * Gives old jobs the priority of those that come first, and every nth place in their line.
+ * Lifts old jobs: gives them the top priority, and every nth queue position among the jobs of the top level.
  *
- * @param options `liftedIds`: none of a lane is lifted while one of these is still ready there
- * @returns the jobs
+ * @param options `liftedIds` are the jobs of earlier lifts. No job of a lane is lifted while one of these still waits there, or each pass
+ * would put more old jobs ahead of the urgent ones
+ * @returns the lifted jobs
  */
 export function jobLift(
   db: Db,

@@ -1,4 +1,9 @@
-/** Statements that move jobs to another lane. */
+/**
+ * Statements that find jobs and move them to another lane. Deployments use them to route a job to another version of the code, and
+ * app/operations/pull-queue.ts to move jobs between the pull queue and the queue of their task.
+ *
+ * A moved job keeps its priority and queue position. Ready jobs are locked with `skip locked`, so a move never waits for a lease.
+ */
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { queryViews, sql } from "../../../db/sql.ts";
@@ -12,7 +17,7 @@ export interface QueueLane {
   readonly isLimited: boolean;
 }
 
-/** Lanes of a queue that have ready jobs and no pause. @param isUnserved only those that want nothing and have no worker */
+/** The lanes of a queue that have ready jobs and no pause. @param isUnserved only lanes without a worker selector and without a worker */
 export function laneWithJobs(
   db: Db,
   namespaceId: number,
@@ -61,7 +66,7 @@ export async function jobTaggedLock(
   return rows.map(({ id }) => id);
 }
 
-/** @param heartbeatTimeoutMs of the jobs from now on. Undefined: that of their task */
+/** Moves jobs that this transaction has locked to a lane. @param heartbeatTimeoutMs their new timeout. Undefined: that of their task */
 export function jobMove(
   tx: Db,
   ids: readonly string[],
@@ -111,6 +116,7 @@ export interface JobInput {
   readonly inputContentType?: string | undefined;
 }
 
+/** The input of an attempt. Undefined if it no longer runs. */
 export async function runningInput(
   db: Db,
   { jobId, attempt }: AttemptRef,

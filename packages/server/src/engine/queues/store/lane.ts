@@ -1,4 +1,4 @@
-/** Statements about queues, tasks and lanes. */
+/** Statements that create, list and count queues and lanes, and that store the definitions of tasks. */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
@@ -17,7 +17,7 @@ export interface LaneRow {
   readonly namespaceId: number;
   readonly queue: string;
   readonly task: string;
-  /** What its jobs want of workers, see engine/jobs/domain/worker-selector.ts. */
+  /** The worker selector of its jobs, as text. See engine/jobs/domain/worker-selector.ts. */
   readonly wants: string;
   /** Whether it is for jobs with limits. */
   readonly isLimited: boolean;
@@ -28,7 +28,7 @@ export interface LaneRow {
 const laneColumns = sql`lane.id, lane.namespace_id as "namespaceId", lane.queue, lane.task, lane.is_limited as "isLimited",
          lane.wants, lane.is_held as "isHeld"`;
 
-/** Lanes of all namespaces: where there are more, the newest of the newest namespaces. */
+/** The lanes of all namespaces. If there are more than `limit`, those with the highest ids: the newest of the newest namespaces. */
 export function laneList(db: Db, limit: number): Promise<readonly LaneRow[]> {
   return db.query<LaneRow>(sql`
     select ${laneColumns} from baton.lane order by id desc limit ${limit}`);
@@ -37,7 +37,7 @@ export function laneList(db: Db, limit: number): Promise<readonly LaneRow[]> {
 /** The name of a lane. */
 export type LaneName = Pick<LaneRow, "queue" | "task"> &
   Partial<Pick<LaneRow, "isLimited">> & {
-    /** Absent: nothing. */
+    /** The worker selector. Absent: any worker. */
     readonly wants?: string | undefined;
   };
 
@@ -49,7 +49,7 @@ const named = (names: readonly LaneName[]): Statement => sql`unnest(
              ${names.map((name) => name.wants ?? ANYWHERE)}::text[]
            ) as name(queue, task, is_limited, wants)`;
 
-/** Those of these lanes that there are. */
+/** Those of these lanes that exist. */
 export function laneFind(
   db: Db,
   namespaceId: number,
@@ -69,7 +69,10 @@ export function laneGet(db: Db, ids: readonly number[]): Promise<readonly LaneRo
     select ${laneColumns} from baton.lane where id = any(${ids}::integer[])`);
 }
 
-/** Makes lanes of queues that exist; those that there are stay as they are. */
+/**
+ * Creates lanes in existing queues, and leaves existing lanes alone. A new lane starts paused if a pause covers it, or its jobs would run
+ * in spite of the pause.
+ */
 export async function laneCreate(
   db: Db,
   namespaceId: number,
@@ -84,7 +87,7 @@ export async function laneCreate(
     on conflict do nothing`);
 }
 
-/** Those of these queues that there are. */
+/** Those of these queues that exist. */
 export async function queueFind(
   db: Db,
   namespaceId: number,
@@ -95,7 +98,7 @@ export async function queueFind(
   return rows.map((row) => row.name);
 }
 
-/** Makes queues; those that there are stay as they are. */
+/** Creates queues, and leaves existing ones alone. */
 export async function queueCreate(
   db: Db,
   namespaceId: number,
@@ -222,6 +225,7 @@ export async function taskPut(
   definitions: readonly TaskDefinition[],
   isNewOnly = false,
 ): Promise<void> {
+  // Sorted, so that two workers that define the same tasks lock the rows in the same order, and cannot deadlock.
   const sorted = [...definitions].sort((a, b) => (a.name < b.name ? -1 : 1));
   await db.query(sql`
     insert into baton.task (namespace_id, name, definition)
@@ -236,7 +240,7 @@ export async function taskPut(
      where not ${isNewOnly}::boolean and task.definition::text <> excluded.definition::text`);
 }
 
-/** @returns false if it has a worker or an unfinished job */
+/** Deletes the definition of a task. @returns false, and deletes nothing, if the task has a worker or an unfinished job */
 export async function taskDeleteUnused(
   db: Db,
   namespaceId: number,
@@ -279,7 +283,10 @@ export async function taskRecent(db: Db, limit: number): Promise<readonly TaskOf
   return rows.map((row) => ({ namespaceId: row.namespace_id, task: toTask(row) }));
 }
 
-/** Those of these lanes whose task is not idempotent, or was not for a worker that has gone. */
+/**
+ * Those of these lanes whose task has `idempotent: false`: by its definition, or by the declaration of this worker. That counts although
+ * the worker is gone, because its code ran the attempts. See jobs/domain/at-most-once.ts.
+ */
 export async function lanesAtMostOnce(
   db: Db,
   laneIds: readonly number[],
@@ -301,6 +308,7 @@ export interface TaskOfNamespace {
 }
 
 function toTask(row: TaskRow): TaskDefinition {
+  // While any worker declares the task as not idempotent, that overrides the stored definition, which other code may have replaced.
   const declared = row.is_at_most_once && { idempotent: false };
   return { name: row.name, ...row.definition, ...declared, updatedAt: row.updated_at };
 }

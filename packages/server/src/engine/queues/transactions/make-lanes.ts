@@ -1,4 +1,7 @@
-/** Brings queues and lanes into the tables, as long as there is room. */
+/**
+ * Creates queues and lanes, up to the bounds of a namespace (QUEUES_MAX, LANES_MAX). Counting and inserting happen under the lock of the
+ * namespace, or two servers could each take the last free entry. Changes of pauses take the same lock, so a new lane cannot miss a pause.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { LANES_MAX, QUEUES_MAX } from "../../../base/limits.ts";
 import type { Database, Db } from "../../../db/db.ts";
@@ -7,19 +10,19 @@ import * as store from "../store/lane.ts";
 import type { LaneName, LaneRow } from "../store/lane.ts";
 import { namespaceLock } from "../../jobs/store/namespace.ts";
 
-/** Why lanes of one call have no room, by {@link laneKey}; empty when all have. */
+/** The errors for the lanes of one call that exceed a bound, by {@link laneKey}. Empty if none does. */
 export type LaneRefusals = ReadonlyMap<string, AppError>;
 
 /** Names a lane in maps. Names have no line breaks. */
-export function laneKey({ queue, task, isLimited = false, wants = ANYWHERE }: LaneName): string {
-  return `${queue}\n${task}\n${isLimited ? "limited" : ""}\n${wants}`;
+export function laneKey({ queue, task, isLimited = false, wants: selector = ANYWHERE }: LaneName): string {
+  return `${queue}\n${task}\n${isLimited ? "limited" : ""}\n${selector}`;
 }
 
 /**
- * Makes the lanes of some calls that are new, with their queues, in one transaction. Of a call of which one lane has no
- * room none is made; the calls before have the first choice.
+ * Creates the new lanes of several calls, with their queues, in one transaction. If one lane of a call exceeds a bound, none of that call's
+ * lanes is created. Earlier calls are served first.
  *
- * @returns all lanes of these names that there are now, and the refusals of each call
+ * @returns all lanes of these names that exist afterwards, and the refusals of each call
  */
 export async function makeLanes(
   database: Database,
@@ -27,7 +30,7 @@ export async function makeLanes(
   calls: readonly (readonly LaneName[])[],
 ): Promise<{ readonly rows: readonly LaneRow[]; readonly refusals: readonly LaneRefusals[] }> {
   const names = distinct(calls.flat());
-  // Another server made them, as a rule; that needs no turn.
+  // An optimisation: usually another server has created the lanes, and no lock is needed.
   const found = await store.laneFind(database, namespaceId, names);
   if (found.length === names.length) return { rows: found, refusals: calls.map(() => new Map()) };
   return database.transaction(async (tx) => {
@@ -60,6 +63,7 @@ export async function makeQueue(
   if (await isThere(database)) return;
   await database.transaction(async (tx) => {
     await namespaceLock(tx, namespaceId);
+    // Checked again under the lock. Otherwise a queue that was just created as the last allowed one would be refused.
     if (await isThere(tx)) return;
     const { queues } = await store.nameCounts(tx, namespaceId);
     if (queues >= QUEUES_MAX) throw noRoomForQueue(name);
@@ -73,7 +77,7 @@ interface Room {
   readonly refusals: readonly LaneRefusals[];
 }
 
-/** What is new in some calls and has room, and what has none. Only what is new counts. */
+/** Decides which queues and lanes to create, and which calls to refuse. Existing ones are never refused, even at the bound. */
 async function room(
   db: Db,
   namespaceId: number,
@@ -114,7 +118,7 @@ interface Known {
   readonly queuesLeft: number;
 }
 
-/** What is new in one call, and what of that has no room. */
+/** The queues and lanes that are new in one call, and the errors for those that exceed a bound. */
 function newOf(
   call: readonly LaneName[],
   known: Known,

@@ -1,10 +1,15 @@
-/** Acts on what writes caused: the one place that knows who must hear of what. */
+/**
+ * Acts on the effects of committed writes: wakes the leaser, timers and watchers, stops attempts, and notifies the other servers. It is the
+ * one place that knows which listener needs which effect.
+ *
+ * Announce only after the commit. A listener that is woken earlier finds nothing, and the work then waits for the next poll.
+ */
 import type { Effects, StopNotice, TaskNames } from "../../jobs/transactions/effects.ts";
 import { JobTally } from "../../outcomes/dispatch/job-tally.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 
-/** Who hears of effects. */
+/** The components that act on effects. */
 export interface Listeners {
   /** Leases ready jobs for workers with free slots. */
   readonly leaser: { wakeLanes(lanes: Iterable<Lane>): void; pollHolds(): Promise<void> };
@@ -26,7 +31,7 @@ export interface Listeners {
 }
 
 export class Announcer {
-  /** Of what this server wrote. */
+  /** Counts the jobs and attempts that this server has written, for metrics. */
   readonly tally: JobTally;
   readonly #lanes: Lanes;
   readonly #onError: (error: unknown) => void;
@@ -38,7 +43,7 @@ export class Announcer {
     this.#onError = onError;
   }
 
-  /** Names the listeners, who may announce effects of their own. Before that nothing can be announced. */
+  /** Sets the listeners. They are created after the announcer, because they announce effects too. Until this call, announcing throws. */
   connect(listeners: Listeners): void {
     this.#listeners = listeners;
   }
@@ -59,7 +64,7 @@ export class Announcer {
     }
   };
 
-  /** Acts on effects that another server announced. */
+  /** Acts on effects that another server has announced. They are not sent on, and not counted again. */
   hear(effects: Effects): void {
     const { changedTasks = NO_TASKS } = effects;
     for (const { namespaceId, names } of changedTasks) {
@@ -67,11 +72,11 @@ export class Announcer {
     }
     if (effects.isLimitChanged === true) this.#lanes.limits.load().catch(this.#onError);
     this.#announceHere(effects);
-    // Whatever that server did, it wrote events.
+    // The other server does not send the ids of changed jobs, but it has written their events.
     this.#connected().watchers.hintEvents();
   }
 
-  /** @returns stops of workers that are not connected here */
+  /** Wakes the listeners of this server. @returns the stop notices for workers that are not connected here */
   #announceHere(effects: Effects): readonly StopNotice[] {
     const { leaser, prefetcher, dueService, watchers, stops, idleness } = this.#connected();
     if (hasAny(effects)) idleness?.wake();
@@ -80,10 +85,12 @@ export class Announcer {
       this.#withLanes(queuedLaneIds, (lanes) => leaser.wakeLanes(lanes));
     if (requeuedLaneIds.length > 0) {
       this.#withLanes(requeuedLaneIds, (lanes) => {
+        // Requeued jobs keep their old positions, which may be before the point where the next lease would start its search.
         for (const lane of lanes) lane.leaseStart.lookFromHead();
         leaser.wakeLanes(lanes);
       });
     }
+    // Prefetched jobs are leased already, and would start in spite of a new pause or a lower limit.
     if (effects.isHoldChanged === true || effects.isLimitChanged === true) prefetcher.recallAll();
     if (effects.isHoldChanged === true) leaser.pollHolds().catch(this.#onError);
     if (dueInMs !== undefined) dueService.wake(dueInMs);
@@ -93,7 +100,7 @@ export class Announcer {
     return (effects.stops ?? []).filter((stop) => !stops.cancel(stop));
   }
 
-  /** Lanes that another server made are read first. */
+  /** Calls `act` with these lanes. If another server has created one of them, it is read first, and `act` runs later. */
   #withLanes(laneIds: readonly number[], act: (lanes: readonly Lane[]) => void): void {
     const known = laneIds.flatMap((id) => this.#lanes.byId(id) ?? []);
     if (known.length === laneIds.length) act(known);
@@ -106,7 +113,7 @@ export class Announcer {
   }
 }
 
-/** Passes announce empty effects too. */
+/** Whether anything has happened. Background passes announce empty effects too, which must not keep an idle server awake. */
 function hasAny(effects: Effects): boolean {
   return Object.values(effects).some((one) =>
     Array.isArray(one) ? one.length > 0 : one === 0 || one,

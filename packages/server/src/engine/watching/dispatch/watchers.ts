@@ -1,6 +1,10 @@
 /**
- * Tells watchers what changed. One job is watched by looking at it again after each hint; hints come from this server's
- * own writes and, for those of others, from the event table. A filter is watched by following the event table.
+ * Streams changes to clients that watch a job, a run or a filter of events.
+ *
+ * A watch of one job reads the job again after each hint. Hints come from this server's own writes, and from the tail: one loop that
+ * follows the event table for all watchers, and so sees the writes of other servers. Hints can be lost or late, so every watch also polls.
+ *
+ * A watch of a filter reads the event table with its own cursor, from which a client can resume without a gap (ADR 7).
  */
 import { AppError, jobNotFound } from "../../../base/errors.ts";
 import { WATCHERS_PER_SERVER_MAX } from "../../../base/limits.ts";
@@ -26,19 +30,19 @@ import {
 } from "../../diagnosis/dispatch/wait-reason-reader.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 
-/** Least time between two views of one thing. */
+/** The least time between two views of {@link Watchers.watch}. */
 const WATCH_PAUSE_MS = 100;
 const WATCHED_LATELY_MS = 1_000;
 /** Events read by one statement. */
 const PAGE_EVENTS = 200;
-/** Below the idle timeouts of load balancers. */
+/** How often a watch of events sends its position. It is below the idle timeouts of load balancers. */
 const POSITION_INTERVAL_MS = 10_000;
 
 export interface WatchersOptions {
   readonly db: Database;
   readonly lanes: Lanes;
   readonly holds: Pick<WaitReasonReader, "explainOne">;
-  /** A watched job is looked at again after so long, hint or not. */
+  /** A watched job is read again after this time, even without a hint. */
   readonly pollMs: number;
   /** Whether other servers write events, too. */
   readonly hasOthers: () => boolean;
@@ -46,15 +50,16 @@ export interface WatchersOptions {
 }
 
 interface Hints extends Disposable {
-  /** Listens to these too. @returns whether any is new, and so may have been missed */
+  /** Listens to these hints too. @returns whether any is new. A new hint may have been missed, so the caller must read again */
   add(hints: readonly string[]): boolean;
-  /** Until a hint since the last wait, or the next poll. @throws AppError unavailable at shutdown */
+  /** Waits for a hint or the next poll. A hint since the last wait ends it at once. @throws AppError unavailable at shutdown */
   wait(waitMsMax: number, signal?: AbortSignal): Promise<void>;
 }
 
 export class Watchers {
   readonly #options: WatchersOptions;
   readonly #listeners = new HintListeners();
+  /** Wakes each watch of events. */
   readonly #events = new Set<() => void>();
   #tail: Promise<void> | undefined;
   #wakeTail: (() => void) | undefined;
@@ -66,7 +71,10 @@ export class Watchers {
     this.#options = options;
   }
 
-  /** Whether a watch of a job has begun lately. That of a short job often arrives after its outcome. */
+  /**
+   * Whether a watch of a job has begun recently. Open watches would not show that: the watch of a short job often arrives after its
+   * outcome.
+   */
   get areJobsWatched(): boolean {
     return performance.now() - this.#jobWatchedAtMs < WATCHED_LATELY_MS;
   }
@@ -85,34 +93,38 @@ export class Watchers {
   /** @see Operations.watchJob */
   async *watchJob(scope: Scope, jobId: string, signal: AbortSignal): AsyncGenerator<JobView> {
     const { namespaceId } = scope;
-    const { db, holds } = this.#options;
+    const { db, holds: waitReasons } = this.#options;
+    // Listening starts before the first read, so that a change between the two is not missed.
     const { wait, end } = this.#listen(jobId);
     this.#jobWatchedAtMs = performance.now();
     try {
       let shown = "";
       let waiting: JobView | undefined;
-      let shownHolds = "";
+      let shownReasons = "";
       let isEarly = false;
       while (!signal.aborted && !this.#isStopped) {
-        // A watch that has begun outlasts a failover.
+        // The first read fails fast. Once the client has a view, reads are retried for longer, so that the watch outlasts a failover.
         const retry = shown === "" ? withRetry : withPatientRetry;
         const glance = await retry(db, () => jobGlance(db, jobId));
-        // Its payloads are read only when there is news; the first look finds out whether the job is of this namespace.
+        // The glance is cheap and has no payloads. The job is read only if it has changed, and always the first time, which checks that it
+        // belongs to this namespace.
         if (glance === undefined || glanceText(glance) !== shown) {
           const job = await retry(db, () => jobGet(db, namespaceId, jobId));
           if (job === undefined) throw jobNotFound(jobId);
           shown = glanceText(job);
-          shownHolds = "";
+          shownReasons = "";
           yield job;
           if (isFinal(job.state)) return;
           waiting = isWaiting(job) ? { ...job, input: undefined } : undefined;
         } else if (waiting !== undefined && !isEarly) {
-          // Nothing has happened for a while: say why, and again when the reason changes.
-          const explained = await holds.explainOne(scope, waiting);
+          // The job still waits, unchanged. The client gets the wait reasons, and gets them again when they change. The frequent early
+          // polls skip this.
+          const explained = await waitReasons.explainOne(scope, waiting);
           const text = waitReasonsText(explained.holds);
-          if (text !== shownHolds) {
-            shownHolds = text;
+          if (text !== shownReasons) {
+            shownReasons = text;
             const job = await retry(db, () => jobGet(db, namespaceId, jobId));
+            // If the job has changed meanwhile, the reasons are out of date. The next round sends the change.
             if (job !== undefined && glanceText(job) === shown) {
               yield { ...job, holds: explained.holds };
             }
@@ -127,9 +139,9 @@ export class Watchers {
   }
 
   /**
-   * Looks at something again whenever it may have changed: first as it is, then after each change, up to its last shape.
+   * Watches any resource: yields its current view, and then a view after each change, until the last one.
    *
-   * @param glance cheap: a mark that changes with it, or undefined when there is no such thing any more
+   * @param glance a cheap read of a mark that changes with the resource. Undefined: the resource does not exist
    */
   async *watch<View>(
     id: string,
@@ -148,7 +160,7 @@ export class Watchers {
           const { view, isLast } = await look();
           yield view;
           if (isLast) return;
-          // Many steps may end at once: a watcher needs no view of each.
+          // Many steps of a run may end at once, and a watcher needs no view of each.
           await new Hint().wait(WATCH_PAUSE_MS, signal);
         }
         await wait(signal);
@@ -175,18 +187,19 @@ export class Watchers {
       this.#events.add(hint.wake);
       void this.#follow();
       if (includesPositions) yield { sequence: position };
-      let toldAtMs = performance.now();
+      let sentAtMs = performance.now();
       while (!signal.aborted && !this.#isStopped) {
-        const isDue = includesPositions && performance.now() - toldAtMs >= POSITION_INTERVAL_MS;
-        // A position that stayed at the last event would expire. Read first, so that the page has all events below it.
+        const isDue = includesPositions && performance.now() - sentAtMs >= POSITION_INTERVAL_MS;
+        // Without new events, the position moves up to the horizon. If it stayed at the last event, it would expire, and the client could
+        // not resume. The horizon is read before the page, so that the page has all events below it.
         const horizon = isDue ? await withPatientRetry(db, () => eventHorizon(db)) : 0;
         const { events, lastSequence } = await this.#read(position);
         position = events.length === 0 ? Math.max(position, horizon) : lastSequence;
-        // Pulled page by page at the watcher's pace: nothing piles up for a slow one.
+        // The next page is read only when the client has taken this one, so nothing piles up for a slow client.
         yield* await this.#matching(events, namespaceId, filter);
         if (isDue) {
           yield { sequence: position };
-          toldAtMs = performance.now();
+          sentAtMs = performance.now();
         }
         if (events.length === 0) await hint.wait(this.#options.pollMs, signal);
       }
@@ -197,7 +210,10 @@ export class Watchers {
     }
   }
 
-  /** For a wait that the `hints` of effects end. It counts as a watch. @throws AppError resource_exhausted, unavailable */
+  /**
+   * Lets a caller wait for the `hints` of effects. It counts as a watch until it is disposed. @throws AppError resource_exhausted,
+   * unavailable
+   */
   hints(): Hints {
     this.#enter();
     const hint = new Hint();
@@ -231,7 +247,7 @@ export class Watchers {
     await this.#tail;
   }
 
-  /** Hints that something changed, until `end` is called. `wait` tells whether it polled early. */
+  /** Listens to the hints for an id, until `end` is called. `wait` returns whether it has used the short interval of a new watch. */
   #listen(id: string): {
     readonly wait: (signal: AbortSignal) => Promise<boolean>;
     readonly end: () => void;
@@ -271,7 +287,12 @@ export class Watchers {
     if (this.#count === 0) this.#wakeTail?.();
   }
 
-  /** Where a watch begins. @throws AppError sequence_expired */
+  /**
+   * The position at which a watch of events begins. It refuses a position whose events were deleted, because the client would miss them
+   * without knowing.
+   *
+   * @throws AppError sequence_expired
+   */
   async #start(afterSequence: number | undefined): Promise<number> {
     const { db } = this.#options;
     if (afterSequence === undefined) return withRetry(db, () => eventHorizon(db));
@@ -287,7 +308,7 @@ export class Watchers {
     );
   }
 
-  /** Follows the event table while anybody watches. */
+  /** Starts the tail, unless it runs. It follows the event table while there are watchers. */
   #follow(): Promise<void> {
     this.#tail ??= this.#followUntilIdle().finally(() => {
       this.#tail = undefined;
@@ -302,7 +323,8 @@ export class Watchers {
     let position = await this.#skipAhead();
     while (this.#count > 0 && !this.#isStopped) {
       if (this.#events.size === 0 && !this.#options.hasOthers()) {
-        // Hints of this server are all there is. What is passed over here, a watched job's own poll finds.
+        // This is the only server and no client watches events, so its own hints suffice and no events are read. If another server joins,
+        // the polls of the watches find what was skipped here.
         await hint.wait(TAIL_POLL_MS);
         position = await this.#skipAhead();
         continue;
@@ -321,7 +343,10 @@ export class Watchers {
     }
   }
 
-  /** Skips all events so far, which watchers of events that have just begun may still have to read for themselves. */
+  /**
+   * Returns the horizon, to which the tail skips. The watches of events are woken, because a new one may still have to read the skipped
+   * events.
+   */
   async #skipAhead(): Promise<number> {
     const { db } = this.#options;
     const horizon = await withRetry(db, () => eventHorizon(db), Number.POSITIVE_INFINITY);
@@ -340,12 +365,13 @@ export class Watchers {
     );
     const last = rows.at(-1)?.sequence ?? position;
     if (rows.length < PAGE_EVENTS) return { events: rows, lastSequence: last };
-    // Rows of one sequence stay together: the last ones may go on behind the page.
+    // The page may end in the middle of a sequence. A cursor after that sequence would skip its other rows, so it is left to the next page.
     const whole = rows.filter((row) => row.sequence < last);
     const events = whole.length > 0 ? whole : rows;
     return { events, lastSequence: events.at(-1)?.sequence ?? last };
   }
 
+  /** The events of these rows that belong to the namespace and match the filter. */
   async #matching(
     rows: readonly EventRow[],
     namespaceId: number,
@@ -377,6 +403,7 @@ export class Watchers {
         ];
       }),
     );
+    // Events have only the state and the lane. Any other condition, such as a tag, needs a query for the jobs.
     const { states: _states, queue: _queue, task: _task, ...others } = filter;
     if (Object.values(others).every((condition) => condition === undefined)) {
       return resumable(events);
@@ -390,8 +417,8 @@ export class Watchers {
 }
 
 /**
- * One batch has one sequence. A watcher that is cut off in its middle must get all of it again, so only its last event carries
- * the sequence itself; those before carry the position just below.
+ * The events of one batch share a sequence. A client that is cut off in the middle of a batch must get the whole batch again when it
+ * resumes. So only the last event carries the sequence itself, and those before it carry the sequence minus one.
  */
 function resumable(events: readonly JobEventView[]): readonly JobEventView[] {
   return events.map((event, index) =>
@@ -401,13 +428,16 @@ function resumable(events: readonly JobEventView[]): readonly JobEventView[] {
   );
 }
 
-/** A new watch polls more often: hints of other servers are events, which any open write transaction holds back. */
+/**
+ * A new watch polls more often, so that the result of a short job arrives soon. The hints of other servers come from events, which any open
+ * write transaction delays. `watchersMax` bounds the cost.
+ */
 const EARLY = { pollMsMin: 25, watchersMax: 50 };
 
-/** Behind the hints of other servers. */
+/** How often the tail reads events when nothing wakes it. */
 const TAIL_POLL_MS = 500;
 
-/** What a watcher of a job is told the changes of. */
+/** The fields of a job whose changes a watcher receives, as text that can be compared. */
 function glanceText({ state, attempt, progress, cancelRequestedAt }: JobGlance): string {
   return JSON.stringify([state, attempt, progress, cancelRequestedAt]);
 }

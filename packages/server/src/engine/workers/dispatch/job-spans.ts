@@ -1,4 +1,4 @@
-/** Reports the stages of a job to a tracer. See tracing.ts. */
+/** Reports the stages of a job to a tracer. See telemetry/tracing.ts. */
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import type { Outcome } from "../../jobs/domain/job.ts";
 import type { LeasedAttempt, JobDelivery } from "./worker-session.ts";
@@ -22,5 +22,5 @@ export interface JobSpans {
   /** Jobs go to a worker. */
   leased(jobs: readonly JobDelivery[], worker: string): void;
   /** The outcome of an attempt is durable. @param tookMs since it was reported */
-  ended(held: LeasedAttempt, outcome: Outcome, tookMs: number): void;
+  ended(leased: LeasedAttempt, outcome: Outcome, tookMs: number): void;
 }

@@ -1,4 +1,7 @@
-/** The jobs that are leased for a worker ahead of its free slots, and how many there should be. See prefetcher.ts. */
+/**
+ * The prefetch buffer of one worker: jobs that are leased to it ahead of its free slots, and wait in this server. The buffer also decides
+ * how many jobs it should have (its window). See assignment/dispatch/prefetcher.ts.
+ */
 import { BATCH_BYTES_MAX } from "../../../base/limits.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 
@@ -15,8 +18,9 @@ const JOBS_MAX = 1_000;
 const REST_MS = 100;
 
 /**
- * A prefetched job has its permits and its turn. Scarce permits would lie unused while another worker idles, and jobs that a rate has
- * spaced would start together. Large jobs keep slots for themselves.
+ * Whether the jobs of a lane may be prefetched. A prefetched job already has its permits and its ticket. Scarce permits would lie unused
+ * while another worker idles, and jobs that a rate limit has spaced out would start together. Jobs that take several slots are left out
+ * too, because a worker keeps slots free for them instead.
  */
 export function canPrefetch(lane: Lane): boolean {
   return lane.slots === 1 && !(lane.isLimited && (lane.whole.arePermitsScarce || lane.hasRate()));
@@ -33,21 +37,24 @@ export interface Prefetched<Of> {
 }
 
 export class PrefetchBuffer<Of extends Job> {
-  /** Jobs of statements under way. */
+  /** Room that is reserved for the jobs of leases in progress. */
   reservedCount = 0;
-  /** Statements under way that return jobs. Meanwhile the worker gets none: they would overtake those. */
+  /**
+   * Transactions in progress that return jobs to their queues. Meanwhile the worker gets no jobs, which would overtake the returning ones.
+   */
   returningCount = 0;
-  /** Grows with each recall, which also applies to statements under way. */
+  /** Grows with each recall. A lease that was in progress compares it on delivery, so that its jobs are recalled too. */
   recallCount = 0;
-  /** None of its jobs may be sent. */
+  /** Whether the buffered jobs must return to their queues. None of them may be sent. */
   isRecalled = false;
   readonly #now: () => number;
   /** By priority, then by arrival. */
   readonly #entries: Prefetched<Of>[] = [];
   #bytes = 0;
   #lentSlots = 0;
-  /** A worker that falls silent is idle or runs slow steps. */
+  /** Lent slots expire unless the worker reports them again: a worker that stops reporting is idle or runs slow steps. */
   #lentUntilMs = 0;
+  /** The count of short attempts as of `#endedAtMs`. It decays with DECAY_MS. */
   #ended = 0;
   #endedAtMs = 0;
 
@@ -59,7 +66,7 @@ export class PrefetchBuffer<Of extends Job> {
     return this.#entries;
   }
 
-  /** With those of statements under way. */
+  /** The buffered jobs, and the room that is reserved for leases in progress. */
   get count(): number {
     return this.#entries.length + this.reservedCount;
   }
@@ -74,14 +81,17 @@ export class PrefetchBuffer<Of extends Job> {
     this.#lentUntilMs = this.#now() + PREFETCH_WAIT_MS_MAX;
   }
 
-  /** How many jobs it should have now, by Little's law. */
+  /** How many jobs the buffer should have: the worker's rate of short attempts times HORIZON_MS (Little's law). */
   get window(): number {
     const ended = this.#endedBy(this.#now());
     if (ended < ENDED_MIN || this.#bytes >= BATCH_BYTES_MAX) return 0;
     return Math.min(JOBS_MAX, Math.floor((ended * HORIZON_MS) / DECAY_MS));
   }
 
-  /** Counts an attempt that has freed its slot. Long ones tend to end in waves, and say nothing about the next moment. */
+  /**
+   * Counts an attempt that has freed its slot. Long attempts are ignored: they tend to end in waves, and do not predict the next moment.
+   * Attempts that end in the rest after a recall are ignored too.
+   */
   ended(tookMs: number, nowMs: number): void {
     if (tookMs >= PREFETCH_WAIT_MS_MAX || nowMs < this.#endedAtMs) return;
     this.#ended = this.#endedBy(nowMs) + 1;
@@ -101,6 +111,7 @@ export class PrefetchBuffer<Of extends Job> {
     return taken;
   }
 
+  /** Marks the jobs for return. The window is 0 for at least REST_MS, so that the buffer does not refill at once. */
   recall(): void {
     this.recallCount += 1;
     this.isRecalled = this.#entries.length > 0;

@@ -6,20 +6,25 @@ import { jobLaneSet } from "../../queues/store/job-move.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 
-/** Lets a leased job wait for other workers next: in its own lane, the same idle one could get it each time. Never rejects. @returns whether it was moved */
+/**
+ * Moves a running job to a lane that also requires these labels, for its next attempt. If it stayed in its lane, the same idle worker that
+ * cannot run it could get it again each time. Never rejects.
+ *
+ * @returns false if the move has failed
+ */
 export async function requireLabels(
   { db, lanes }: { readonly db: Database; readonly lanes: Lanes },
   ref: AttemptRef,
   lane: Lane,
   labels: Labels,
 ): Promise<boolean> {
-  const wants = selectorText({ requires: { ...lane.wants.requires, ...labels } }, lane.wants);
+  const selector = selectorText({ requires: { ...lane.wants.requires, ...labels } }, lane.wants);
   return (
     lanes
-      .ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, wants)
+      .ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, selector)
       .then(({ id }) => withRetry(db, () => jobLaneSet(db, ref, id)))
       .then(() => true)
-      // The next such worker moves it.
+      // The job stays in its lane. The next worker that cannot run it tries the move again.
       .catch(() => false)
   );
 }

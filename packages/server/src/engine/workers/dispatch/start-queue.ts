@@ -2,8 +2,10 @@
 const LEFT_MIN = 1_024;
 
 /**
- * Attempts in the order in which their worker starts them; any may end before. A `Set` would do, but finding its first member
- * costs a step for each member that was removed from its start since it last grew.
+ * A FIFO queue of the attempts that wait for a slot inside a worker. An attempt can end before it starts, and is then skipped.
+ *
+ * This is only an optimisation. A `Set` would do, but finding its first member costs a step for each member that was removed from its start
+ * since it last grew.
  */
 export class StartQueue<Member> {
   readonly #stillWaits: (member: Member) => boolean;

@@ -1,6 +1,6 @@
 /**
- * The time that a worker with a deadline has left. Such a worker is a group of its own, with its own views of lanes, and gets jobs only
- * from leases, which pass over those that do not fit. So these keep their places, and other workers notice nothing.
+ * The time that a worker with a deadline has left. Such a worker is a group of its own, with its own views of lanes. It gets jobs only from
+ * leases, which skip the jobs whose timeouts do not fit. These jobs keep their queue positions, and other workers notice nothing.
  */
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
@@ -9,7 +9,7 @@ import type { Lane } from "../../queues/dispatch/lane.ts";
 
 interface WorkerDeadlineOptions {
   readonly now: () => number;
-  /** By workflow. */
+  /** The worker's code version of each function, by workflow. */
   readonly codeVersions: ReadonlyMap<string, string>;
   readonly usualTimeoutMs: (lane: Lane) => number;
 }
@@ -24,7 +24,7 @@ export class WorkerDeadline {
     this.#connectedAtMs = options.now();
   }
 
-  /** Until then, the worker gets no jobs. */
+  /** Whether the worker has reported its remaining time. Until then it gets no jobs. */
   get isKnown(): boolean {
     return this.#atMs > -Infinity;
   }
@@ -33,7 +33,10 @@ export class WorkerDeadline {
     this.#atMs = this.#options.now() + leftMs;
   }
 
-  /** So that the worker can check them again, after a delivery that took long. Functions check each step themselves. */
+  /**
+   * Adds each job's timeout, so that the worker can check again after a slow delivery that the job fits. Functions check each step
+   * themselves.
+   */
   withTimeouts<Job extends { readonly lane: Lane; readonly options: JobOptions | undefined }>(
     jobs: readonly Job[],
   ): readonly Job[] {
@@ -47,6 +50,7 @@ export class WorkerDeadline {
     );
   }
 
+  /** What a lease needs in order to select the jobs of these lanes that fit. */
   fit(lanes: readonly Lane[]): TimeFit {
     const { now, usualTimeoutMs, codeVersions: byWorkflow } = this.#options;
     const timeouts: Record<number, number> = {};

@@ -1,4 +1,9 @@
-/** Connected workers that can run the same lanes: the unit for which jobs are leased. */
+/**
+ * A worker group: the workers of this server that can run the same lanes. Jobs are leased for a whole group with one statement.
+ *
+ * The group counts its free slots and its lanes with a backlog, and wakes the leaser when it has both. It chooses the worker for each job,
+ * reserves slots for the next lease, and keeps slots free for multi-slot jobs, which would otherwise starve.
+ */
 import { NO_DECLARATIONS, type Declarations } from "../domain/batch-declaration.ts";
 import { URGENT_PRIORITY_MIN, type SchedulingPolicy } from "../domain/scheduling-policy.ts";
 import { hasLabels, type Labels } from "../../jobs/domain/worker-selector.ts";
@@ -17,13 +22,13 @@ export interface LeaseOffer {
   readonly lanes: readonly Lane[];
   /** Slots that each job of these lanes takes. */
   readonly slots: number;
-  /** For each job that can be leased the worker that has promised these slots. */
+  /** One entry for each job that can be leased: the worker whose slots are reserved for it. */
   readonly workers: readonly WorkerSession[];
-  /** The same for further jobs, which are prefetched. */
+  /** One entry for each further job that can be prefetched: the worker in whose buffer room is reserved for it. */
   readonly ahead: readonly WorkerSession[];
 }
 
-/** A call that waits until its workers have got so far. */
+/** A call that waits until the group meets a condition. See {@link WorkerGroup.until}. */
 interface Waiter {
   readonly isOver: () => boolean;
   readonly resolve: () => void;
@@ -34,24 +39,24 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   readonly namespaceId: number;
   readonly tasks: ReadonlySet<string>;
   readonly queues: ReadonlySet<string>;
-  /** Those labels of its workers that some lane wants. */
+  /** The labels of its workers that appear in the worker selector of some lane. */
   readonly labels: Labels;
-  /** Of each of its workers; infinite as long as no lane needs to know. */
+  /** The slots of each of its workers. Infinite while the namespace has no multi-slot jobs, so that workers of any size share a group. */
   readonly slots: number;
   readonly batches: Declarations;
-  /** Of its only worker. */
+  /** Set for a worker with a deadline, which is the only member of its group. */
   readonly deadline: WorkerDeadline | undefined;
   readonly lanes: Lane[] = [];
   readonly workers: WorkerSession[] = [];
   /** Whether a lease statement for it is under way. */
   isLeasing = false;
-  /** Leases so far in which lanes took turns. */
+  /** Counts the leases in which the leaser had to choose between lanes, so that it rotates through them. */
   turnCount = 0;
   /** Workers that may have room for prefetched jobs. */
   readonly #prefetching = new Set<WorkerSession>();
-  /** No prefetched job has a lower one. */
+  /** A lower bound of the priorities in the prefetch buffers of its workers. */
   #prefetchedPriority = Number.POSITIVE_INFINITY;
-  /** The highest of the jobs that were queued since the last lease began. */
+  /** The highest priority of the jobs that were queued since the last lease began. */
   #queuedPriority = Number.NEGATIVE_INFINITY;
   #backlogCount = 0;
   #freeCount = 0;
@@ -60,12 +65,12 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   readonly #waiters = new Set<Waiter>();
   #nextWorker = 0;
   #nextLane = 0;
-  /** How many slots jobs take, of all its lanes. */
+  /** The distinct job sizes of its lanes. A size is the number of slots that one job takes. */
   readonly #sizes: number[] = [];
   #nextSize = 0;
-  /** A worker that keeps slots for a job of this size: it starts other jobs only beside them. */
+  /** The worker that keeps slots free for a job of this size. It starts one-slot jobs only in its remaining slots. */
   #keeper: { readonly worker: WorkerSession; readonly slots: number } | undefined;
-  /** No ready job fits into the free slots, as far as is known. */
+  /** No ready job fits into the free slots, as far as is known. Without this flag the leaser would wake itself in a busy loop. */
   #isStuck = false;
   readonly #onFree: (group: WorkerGroup) => void;
   readonly #policy: SchedulingPolicy;
@@ -112,7 +117,8 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   addLane(lane: Lane): void {
     this.lanes.push(lane);
     if (!this.#sizes.includes(lane.slots)) this.#sizes.push(lane.slots);
-    // It keeps no slots for large jobs, which may never fit. So these get the first turn, when all slots are free.
+    // A worker with a deadline keeps no slots for large jobs, which may never fit into its time. So these go first, while all slots are
+    // free.
     if (this.deadline) this.#sizes.sort((a, b) => b - a);
     lane.counters.add(this);
     if (lane.hasBacklog) this.#backlogCount += 1;
@@ -136,30 +142,30 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     this.#backlogCount += by;
     this.#isStuck = false;
     if (by < 0) this.#checkKeeper();
-    if (this.#backlogCount === 0) this.#tellWaiters();
+    if (this.#backlogCount === 0) this.#checkWaiters();
   }
 
-  /** Slots that are free, as kept by the sessions' changes. */
+  /** The free slots of all its workers. The sessions report each change. */
   get freeCount(): number {
     return this.#freeCount;
   }
 
-  /** Counts anew, after a worker joined, left, became ready or drains. */
+  /** Counts the free slots again. Call it when a worker has joined or left, or has begun or ceased to take jobs. */
   recount(): void {
     this.#freeCount = this.workers.reduce((sum, worker) => sum + worker.freeCount, 0);
     this.#isStuck = false;
     this.#checkKeeper();
     if (this.#freeCount > 0 && this.#backlogCount > 0) this.#onFree(this);
-    this.#tellWaiters();
+    this.#checkWaiters();
   }
 
-  /** Books that a ready worker's free slots changed. */
+  /** Records a change in the free slots of a worker that takes jobs. */
   freeChanged(by: number): void {
     this.#freeCount += by;
     if (by <= 0) return;
     this.#isStuck = false;
     if (this.#backlogCount > 0) this.#onFree(this);
-    else this.#tellWaiters();
+    else this.#checkWaiters();
   }
 
   offerPrefetch(worker: WorkerSession): void {
@@ -169,8 +175,9 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     if (this.#backlogCount > 0) this.#onFree(this);
   }
 
-  /** Promises room for one prefetched job, at the worker that has the most of a few. */
+  /** Reserves room for one prefetched job, at the worker with the most room among a few candidates. */
   reserveAhead(lane: Lane): WorkerSession | undefined {
+    // While slots are kept for a large job, nothing is prefetched: the prefetched jobs would take the slots that become free.
     if (this.#keeper !== undefined || !canPrefetch(lane) || this.takesBatches(lane))
       return undefined;
     let best: WorkerSession | undefined;
@@ -186,12 +193,13 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     return best;
   }
 
+  /** Records a job that has entered a prefetch buffer. A more urgent job may have been queued during its lease, and then it is recalled. */
   notePrefetched(priority: number): void {
     this.#prefetchedPriority = Math.min(this.#prefetchedPriority, priority);
     this.recallBelow(this.#queuedPriority);
   }
 
-  /** A job was queued: prefetched ones must not overtake it. */
+  /** Call it when a job was queued. Recalls the prefetched jobs if any may have a lower priority, because those would start before it. */
   recallBelow(priority: number): void {
     this.#queuedPriority = Math.max(this.#queuedPriority, priority);
     if (priority <= this.#prefetchedPriority) return;
@@ -202,7 +210,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   ended(nowMs: number): void {
     this.#endedCount += 1;
     this.#ended.add(nowMs);
-    this.#tellWaiters();
+    this.#checkWaiters();
   }
 
   /** Attempts that ended so far. */
@@ -215,7 +223,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     return this.#ended.count(nowMs);
   }
 
-  /** Jobs that its workers can hold together. */
+  /** How many jobs its workers can have at once. */
   get capacity(): number {
     return this.workers.reduce((sum, worker) => sum + worker.capacity, 0);
   }
@@ -225,12 +233,15 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     return this.lanes.reduce((sum, lane) => sum + (lane.hasBacklog ? lane.readyCount : 0), 0);
   }
 
-  /** Whether so many new jobs would be leased with the statement that inserts them. */
+  /** Whether new jobs that take this many slots in all would be leased by the statement that inserts them. */
   hasRoom(slots: number): boolean {
     return this.#backlogCount === 0 && this.#freeCount >= slots;
   }
 
-  /** The same for prefetched jobs, in buffers that are running low. With a free slot it is true, because waiting would idle a worker. */
+  /**
+   * Whether this many new jobs would fit into prefetch buffers that are running low. It is also true if any slot is free, because delaying
+   * the jobs would then idle a worker.
+   */
   hasRoomAhead(jobCount: number): boolean {
     if (this.#backlogCount > 0) return false;
     if (this.#freeCount > 0) return true;
@@ -243,7 +254,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     return false;
   }
 
-  /** Resolves when `isOver`, which is asked at each change of slots, backlog and ended attempts, or after `waitMs`. */
+  /** Resolves when `isOver` returns true, or after `waitMs`. It is checked when slots are free, the backlog is gone or an attempt ends. */
   until(isOver: () => boolean, waitMs: number): Promise<void> {
     return new Promise((resolve) => {
       const waiter: Waiter = {
@@ -256,11 +267,11 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
       };
       const timer = setTimeout(waiter.resolve, waitMs);
       this.#waiters.add(waiter);
-      this.#tellWaiters();
+      this.#checkWaiters();
     });
   }
 
-  #tellWaiters(): void {
+  #checkWaiters(): void {
     for (const waiter of this.#waiters) {
       if (waiter.isOver()) waiter.resolve();
     }
@@ -290,6 +301,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     }
   }
 
+  /** Whether a job of this size can go to a worker. The keeper takes one-slot jobs only while enough slots remain for its large job. */
   #hasFree(worker: WorkerSession, slots: number): boolean {
     if (!worker.hasFree(slots)) return false;
     const keeper = this.#keeper;
@@ -297,7 +309,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     return slots === 1 && worker.smallLoadCount < worker.capacity - keeper.slots;
   }
 
-  /** The first worker with enough free slots from an index on. The one behind it is next. */
+  /** The first worker with enough free slots, searching from index `start`. Round-robin continues after that worker. */
   #pickNext(slots: number, start: number): WorkerSession | undefined {
     const { workers } = this;
     for (let step = 0; step < workers.length; step += 1) {
@@ -311,7 +323,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   }
 
   /**
-   * The best of the next few in turn, so that work spreads evenly.
+   * The best of a few workers with free slots. The first candidate rotates, so that work spreads evenly.
    *
    * @see Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing", 2001
    */
@@ -333,8 +345,9 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   }
 
   /**
-   * Reserves slots for ready jobs. Jobs that take equally many slots have a turn together. Where no worker has enough free
-   * slots for large ones, a worker keeps its own for them: small jobs would take each of them as soon as it is free.
+   * Reserves slots for the next lease. One lease takes jobs of one size, and the sizes rotate. If no worker has enough free slots for a
+   * large job, one worker becomes the keeper. Otherwise small jobs would take each slot as soon as it is free, and the large job would
+   * starve.
    *
    * @returns undefined when no job fits into the free slots, or none is ready
    */
@@ -374,6 +387,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     return workers;
   }
 
+  /** Makes the worker with the most free slots the keeper, unless the group has one. */
   #keepSlots(slots: number): void {
     if (this.#keeper !== undefined) return;
     const [worker] = this.workers
@@ -382,7 +396,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     if (worker !== undefined) this.#keeper = { worker, slots };
   }
 
-  /** Releases the kept slots when the jobs are gone that they were kept for, or when their worker takes no jobs. */
+  /** Releases the kept slots when no job of their size is ready any more, or when the keeper takes no jobs. */
   #checkKeeper(): void {
     if (this.#keeper === undefined) return;
     const { worker, slots } = this.#keeper;
@@ -398,7 +412,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     while (workers.length < most) {
       const worker = this.pick(undefined, slots);
       if (worker === undefined) {
-        // No worker has what the count says: it drifted.
+        // The count says that a slot is free, but no worker has one. The count has drifted, and is corrected.
         if (workers.length === 0 && slots === 1 && this.#keeper === undefined) this.#freeCount = 0;
         break;
       }
@@ -408,7 +422,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     return workers;
   }
 
-  /** Up to `most` of its lanes that may have ready jobs which take so many slots, taking turns. */
+  /** Up to `most` lanes that may have ready jobs of this size. The search continues where the last one ended, so that no lane starves. */
   lanesWithBacklog(most: number, slots = 1): Lane[] {
     const { lanes } = this;
     const found: Lane[] = [];
@@ -434,16 +448,16 @@ export class RecentCount {
   }
 
   add(nowMs: number): void {
-    this.#turn(nowMs);
+    this.#advance(nowMs);
     this.#now += 1;
   }
 
   count(nowMs: number): number {
-    this.#turn(nowMs);
+    this.#advance(nowMs);
     return this.#before + this.#now;
   }
 
-  #turn(nowMs: number): void {
+  #advance(nowMs: number): void {
     if (nowMs < this.#windowEndMs) return;
     this.#before = nowMs < this.#windowEndMs + this.#windowMs ? this.#now : 0;
     this.#now = 0;

@@ -1,20 +1,20 @@
-/** Figures of the connected workers by name, with a bound on how many names there are. */
+/** The metrics of the connected workers, by name. The number of names is bounded, because each name is a time series. */
 import { OTHER, WORKERS_COUNTED_MAX } from "../../../base/limits.ts";
 
 /** A connected worker. */
 export interface CountedWorker {
   readonly name: string;
-  /** Jobs that it holds at most. */
+  /** The most jobs that it can have at once. */
   readonly capacity: number;
   readonly held: { readonly size: number };
   figures: WorkerMetrics | undefined;
 }
 
-/** Of the workers of one name. */
+/** The metrics of all workers with one name. */
 export interface WorkerMetrics {
   readonly name: string;
   heartbeats: number;
-  /** Those that came when the worker's lease was over. */
+  /** The heartbeats that arrived after the worker's lease had expired. */
   lateHeartbeats: number;
   readonly sessions: Set<CountedWorker>;
 }
@@ -26,26 +26,26 @@ export class WorkerTally {
     return this.#byName.values();
   }
 
-  /** Workers that come when there are too many names share one. */
+  /** Adds a worker. When there are too many names, further workers are counted under the name OTHER. */
   joined(session: CountedWorker): void {
     const hasRoom = this.#byName.size < WORKERS_COUNTED_MAX;
     const name = hasRoom || this.#byName.has(session.name) ? session.name : OTHER;
-    const figures = this.#byName.get(name) ?? {
+    const metrics = this.#byName.get(name) ?? {
       name,
       heartbeats: 0,
       lateHeartbeats: 0,
       sessions: new Set(),
     };
-    this.#byName.set(name, figures);
-    figures.sessions.add(session);
-    session.figures = figures;
+    this.#byName.set(name, metrics);
+    metrics.sessions.add(session);
+    session.figures = metrics;
   }
 
-  /** The shared name stays, so that its counts never fall. */
+  /** Removes a worker, and its name with the last one. The name OTHER stays, so that its counters never decrease. */
   left(session: CountedWorker): void {
-    const { figures } = session;
-    if (figures === undefined) return;
-    figures.sessions.delete(session);
-    if (figures.sessions.size === 0 && figures.name !== OTHER) this.#byName.delete(figures.name);
+    const { figures: metrics } = session;
+    if (metrics === undefined) return;
+    metrics.sessions.delete(session);
+    if (metrics.sessions.size === 0 && metrics.name !== OTHER) this.#byName.delete(metrics.name);
   }
 }

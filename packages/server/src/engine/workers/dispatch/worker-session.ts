@@ -1,6 +1,9 @@
 /**
- * One connected worker as this server sees it: its slots and the attempts it holds. Jobs reach the worker through it;
- * what the worker says comes in by its `WorkerConnection`.
+ * A session: one connection of a worker, as this server sees it. It counts the worker's slots, and tracks the attempts that are leased to
+ * it. Jobs reach the worker through its sink, and the worker's messages arrive through its `WorkerConnection`.
+ *
+ * A worker with an explicit `prefetch` gets more jobs than it has slots. The session mirrors the order in which the worker starts them, so
+ * that a job's timeout does not run while it waits for a slot.
  */
 import type { GivenSecret } from "../../../base/secret-text.ts";
 import { NO_DECLARATIONS, type Declarations } from "../domain/batch-declaration.ts";
@@ -31,7 +34,7 @@ export const STOP_REASONS = [
 ] as const;
 export type StopReason = (typeof STOP_REASONS)[number];
 
-/** A job that a worker holds or is to hold. */
+/** A job that is leased to a worker, without its input. */
 export interface Assignment {
   readonly id: string;
   readonly attempt: number;
@@ -48,17 +51,17 @@ export interface Assignment {
   readonly batch?: Membership | undefined;
   readonly deadlineInMs: number | undefined;
   readonly owner: Owner | undefined;
-  /** What it takes of limits. */
+  /** The permits that it takes from limits. */
   readonly permits?: Permits | undefined;
   readonly isCancelRequested: boolean;
-  /** How long its handler has run; more than 0 for a worker that came back with it. */
+  /** How long its handler has run. More than 0 if the worker has reconnected while the handler ran. */
   readonly runningMs: number;
 }
 
 /** A job on its way down to a worker. */
 export interface JobDelivery extends Assignment {
   readonly input: string;
-  /** For a worker with a deadline. */
+  /** The attempt's timeout. Set only for a worker with a deadline. */
   readonly timeoutMs?: number | undefined;
   /** Values in the input that must not be logged. */
   readonly secrets?: readonly GivenSecret[] | undefined;
@@ -68,9 +71,9 @@ export interface StoppedAttempt extends AttemptRef {
   readonly holdsPermits?: true;
 }
 
-/** What goes down to a worker. */
+/** The messages that the server sends to a worker. */
 export interface WorkerSink {
-  /** Whether the worker has not read what it was given, so that more would pile up here. */
+  /** Whether the worker is behind in reading its stream, so that further messages would pile up in this server. */
   readonly isFull: boolean;
   /** Whether the stream has ended: nothing reaches the worker any more. */
   readonly isOver: boolean;
@@ -83,7 +86,7 @@ export interface WorkerSink {
   goodbye(reason: string): void;
 }
 
-/** An attempt that a worker holds. Instants are of this process's monotonic clock. */
+/** An attempt that is leased to a worker and was delivered. Instants are of this process's monotonic clock. */
 export interface LeasedAttempt {
   readonly jobId: string;
   readonly attempt: number;
@@ -102,17 +105,19 @@ export interface LeasedAttempt {
   startedAtMs: number | undefined;
   /** When its handler was last heard of. */
   heardAtMs: number;
-  /** Whether it moves stored values, and since when that is so. Absent: it never has. */
+  /** Whether the worker is downloading or uploading stored values for it, and when that last changed. Absent: it never has. */
   transfer?: { readonly isUnderWay: boolean; readonly sinceMs: number };
   isCancelRequested: boolean;
-  /** Told to stop, and when the server ends the attempt itself. */
+  /** Set once the worker was told to stop it. At `endsAtMs` the server ends the attempt itself. */
   stop: { readonly reason: StopReason; readonly endsAtMs: number } | undefined;
   /** Its handler has outlived the grace period, and keeps its permits. */
   isOverdue?: boolean;
   logLineCount: number;
-  /** It was on its way when the worker had said that it drains: a worker that closes its stream has not seen it. */
+  /**
+   * It was sent after the worker had announced its drain. If the worker then closes its stream in order, it has not started this attempt.
+   */
   readonly isAfterDrain: boolean;
-  /** Of an item of a batch. */
+  /** Set for an item of a batch: the slots that all items share. */
   readonly shared?: SharedSlots | undefined;
 }
 
@@ -136,7 +141,7 @@ export interface SlotCounter {
 }
 
 export interface WorkerSessionOptions {
-  /** Of its row, and of its connection. */
+  /** The id of the worker's row, and the number of this connection. */
   readonly key: WorkerKey;
   readonly namespaceId: number;
   readonly instance: string;
@@ -150,7 +155,7 @@ export interface WorkerSessionOptions {
   /** Absent: its prefetch is not automatic. */
   readonly prefetched?: PrefetchBuffer<JobDelivery> | undefined;
   readonly leaseMs: number;
-  /** It asks for jobs: it has as many free slots as it opens, see {@link WorkerSession.openSlots}. */
+  /** The worker asks for each job, and has only the free slots that it opens. See {@link WorkerSession.openSlots}. */
   readonly isPolling?: boolean | undefined;
   readonly sink: WorkerSink;
   /** Aborted when the worker may not be connected any more. */
@@ -173,20 +178,21 @@ export class WorkerSession {
   readonly leaseMs: number;
   readonly sink: WorkerSink;
   readonly accessEnded: AbortSignal | undefined;
+  /** The attempts that were delivered to the worker and have not ended, by job id. */
   held = new Map<string, LeasedAttempt>();
-  /** Those of them whose jobs may crash it. */
+  /** The attempts in `held` that are of poison jobs, which may crash the worker. */
   readonly suspects = new Set<LeasedAttempt>();
-  /** Attempts that are over but may still stand as running in the table. */
+  /** Attempts that have ended, but that the table may still show as running. */
   readonly ending = new EndingAttempts();
   readonly prefetched: PrefetchBuffer<JobDelivery> | undefined;
-  /** Has the prefetcher look at it. */
+  /** Makes the prefetcher check this session's buffer. */
   wakePrefetcher: (() => void) | undefined;
   group: SlotCounter | undefined;
   figures: WorkerMetrics | undefined;
-  /** Its messages of outcomes since the last commit of any. */
+  /** Counts its messages of outcomes since the last commit of one. See `Outcomes.#lingerMs`. */
   lingeringCount = 0;
   isDraining = false;
-  /** By an operator: it gets no new jobs. */
+  /** An operator has paused the worker, so it gets no new jobs. */
   isPaused = false;
   /** It was welcomed before its manifest was applied, and gets no jobs until then. */
   awaitsManifest = false;
@@ -195,29 +201,31 @@ export class WorkerSession {
   isClosed = false;
   readonly isPolling: boolean;
   #isReserved = false;
-  /** Jobs that it holds at most. */
+  /** The most slots that its jobs may take, including those of an explicit `prefetch`. */
   #capacity: number;
-  /** Found silent and being booked out: whatever it says now prolongs nothing. */
+  /** The worker was silent for too long, and is being detached. Messages that still arrive do not extend its lease. */
   isLost = false;
   readonly reading = new StreamReading();
   #heardAtMs: number;
-  /** When it was given something while it held nothing: it answers that within its lease. */
+  /** When the worker got a job while it had none. An idle worker sends few heartbeats, so its silence counts from this instant. */
   #owesAnswerSinceMs = Number.NEGATIVE_INFINITY;
-  /** Grows with each reconciliation: what was leased before it is delivered by the next one. */
+  /**
+   * Grows with each reconciliation. A job whose slot was reserved under an older count is delivered by a reconciliation, not by its lease.
+   */
   reconcileCount = 0;
   /** Slots that its jobs take. */
-  #heldSlots = 0;
-  /** Slots promised to statements under way. */
+  #leasedSlots = 0;
+  /** Slots that are reserved for leases in progress. */
   #reservedSlots = 0;
-  /** Those of both that belong to jobs which take several. */
+  /** How many of the taken and reserved slots belong to multi-slot jobs. */
   #largeSlots = 0;
   /** Slots of jobs whose handlers can have started. */
   #startedSlots = 0;
-  /** Held behind the slots, in the order the worker will start them. */
+  /** The attempts that wait for a slot inside the worker, in the order in which it will start them. A batch has one entry. */
   readonly #waiting = new StartQueue<LeasedAttempt>(
-    (held) =>
-      (held.shared ? held.shared.items.size > 0 : this.held.get(held.jobId) === held) &&
-      held.startedAtMs === undefined,
+    (leased) =>
+      (leased.shared ? leased.shared.items.size > 0 : this.held.get(leased.jobId) === leased) &&
+      leased.startedAtMs === undefined,
   );
 
   constructor(options: WorkerSessionOptions) {
@@ -240,12 +248,12 @@ export class WorkerSession {
     this.#capacity = this.isPolling ? 0 : options.slots + options.prefetch;
   }
 
-  /** Jobs that it holds at most. */
+  /** The most slots that its jobs may take, including those of an explicit `prefetch`. */
   get capacity(): number {
     return this.#capacity;
   }
 
-  /** Of a worker that polls: takes so many jobs more, or, with a negative number, less. What is on its way still comes. */
+  /** Changes how many jobs a polling worker asks for. Lowering the number does not stop jobs that are already on their way. */
   openSlots(by: number): void {
     this.#capacity += by;
     this.group?.recount();
@@ -256,12 +264,12 @@ export class WorkerSession {
     this.#heardAtMs = nowMs;
   }
 
-  /** How long it owes a sign of life: since the last one, or since it was given something after it. */
+  /** The time since the worker's last sign of life, or since it got a job while it was idle, whichever is later. */
   silentMs(nowMs: number): number {
     return nowMs - Math.max(this.#heardAtMs, this.#owesAnswerSinceMs);
   }
 
-  /** Whether it was silent for longer than it may: its lease, or, while nothing depends on it, more. */
+  /** Whether the worker was silent for too long. The bound is its lease, and is longer for an idle worker, which sends fewer heartbeats. */
   isSilent(nowMs: number): boolean {
     if (this.mayHaveUnread(nowMs)) return false;
     const isOwing = this.held.size > 0 || this.#owesAnswerSinceMs > this.#heardAtMs;
@@ -279,17 +287,17 @@ export class WorkerSession {
     return Math.max(0, this.#capacity - this.loadCount);
   }
 
-  /** Whether a job that takes so many slots finds them now. */
+  /** Whether a job that takes this many slots can go to the worker. */
   hasFree(slots: number): boolean {
     return this.freeCount >= this.#taken(slots);
   }
 
-  /** Who polls counts jobs, whatever they take. */
+  /** The slots that a job takes here. A polling worker asks for a number of jobs, so each counts as one. */
   #taken(slots: number): number {
     return this.isPolling ? 1 : slots;
   }
 
-  /** Whether it gets only suspects, see assignment/dispatch/poison-job-leaser.ts. */
+  /** Whether the worker is reserved for poison jobs, and gets no others. See assignment/dispatch/poison-job-leaser.ts. */
   get isReserved(): boolean {
     return this.#isReserved;
   }
@@ -300,7 +308,10 @@ export class WorkerSession {
     this.group?.recount();
   }
 
-  /** Whether no further job is sent to it, even by a statement under way. */
+  /**
+   * Whether the worker drains, and no further job can reach it. The jobs of a lease in progress could, unless there is a prefetch buffer to
+   * catch them.
+   */
   get hasLastJob(): boolean {
     return this.isDraining && (this.prefetched !== undefined || this.#reservedSlots === 0);
   }
@@ -327,7 +338,7 @@ export class WorkerSession {
 
   /** Slots that are not free. */
   get loadCount(): number {
-    return this.#heldSlots + this.#reservedSlots + (this.prefetched?.count ?? 0);
+    return this.#leasedSlots + this.#reservedSlots + (this.prefetched?.count ?? 0);
   }
 
   /** Slots of jobs that take one each. */
@@ -335,7 +346,7 @@ export class WorkerSession {
     return this.loadCount - this.#largeSlots;
   }
 
-  /** Promises the slots of one job to a statement under way. */
+  /** Reserves the slots of one job for a lease in progress. */
   reserve(slots = 1): void {
     const taken = this.#taken(slots);
     this.#reservedSlots += taken;
@@ -343,7 +354,7 @@ export class WorkerSession {
     this.#freeChanged(-taken);
   }
 
-  /** Takes such a promise back. */
+  /** Cancels a reservation of {@link reserve}. */
   release(slots = 1): void {
     const taken = this.#taken(slots);
     this.#reservedSlots -= taken;
@@ -358,7 +369,7 @@ export class WorkerSession {
     return this.#capacity + prefetched.lentTo(lane) + prefetched.window - this.loadCount;
   }
 
-  /** Promises that room to one job of a statement under way, or takes the promise back. */
+  /** Reserves room in the prefetch buffer for one job of a lease in progress (1), or cancels that reservation (-1). */
   reserveAhead(by: 1 | -1): void {
     if (this.prefetched !== undefined) this.prefetched.reservedCount += by;
     this.#freeChanged(-by);
@@ -373,16 +384,17 @@ export class WorkerSession {
     this.wakePrefetcher?.();
   }
 
-  /** Removes the prefetched jobs that find a slot now. */
+  /** Removes the prefetched jobs that have a free slot, in their order. It stops at a job whose lane was paused after the lease. */
   takeStartable(nowMs: number): readonly JobDelivery[] {
     const { prefetched } = this;
     if (prefetched === undefined) return [];
-    const free = this.#capacity - this.#heldSlots - this.#reservedSlots;
+    const free = this.#capacity - this.#leasedSlots - this.#reservedSlots;
     const end = prefetched.entries.findIndex(
       ({ job: { lane } }, index) => lane.isHeld || index >= free + prefetched.lentTo(lane),
     );
     const taken = prefetched.take(end < 0 ? Infinity : end);
     this.#freeChanged(taken.length);
+    // The deadline is relative to the lease, so the time in the buffer is subtracted.
     return taken.map(({ job, sinceMs }) =>
       job.deadlineInMs === undefined
         ? job
@@ -390,17 +402,17 @@ export class WorkerSession {
     );
   }
 
-  /** Has its prefetched jobs return to their queues. */
+  /** Makes the prefetcher return this worker's prefetched jobs to their queues. */
   recall(): void {
     if (this.prefetched === undefined || this.prefetched.count === 0) return;
     this.prefetched.recall();
     this.wakePrefetcher?.();
   }
 
-  /** Books a job as held. The caller has delivered it, or the worker said that it has it. */
+  /** Tracks an attempt, and takes its slots. The caller delivers the job, or the worker has presented it on connecting. */
   hold(job: Assignment, nowMs: number): LeasedAttempt {
     const startedAtMs = nowMs - job.runningMs;
-    const held: LeasedAttempt = {
+    const leased: LeasedAttempt = {
       jobId: job.id,
       attempt: job.attempt,
       lane: job.lane,
@@ -421,24 +433,26 @@ export class WorkerSession {
       isAfterDrain: this.isDraining,
       shared: job.batch && this.#sharedSlots(job.batch.id),
     };
-    // Given one job after the other, a worker that never answers must not seem to have just begun.
+    // Only the first job after a sign of life starts the wait for an answer. Otherwise a dead worker that gets one job after another would
+    // never count as silent.
     if (this.held.size === 0 && this.#heardAtMs >= this.#owesAnswerSinceMs) {
       this.#owesAnswerSinceMs = nowMs;
     }
-    this.held.set(job.id, held);
-    if (held.crashCount >= POISON_CRASHES && !this.isPolling) this.suspects.add(held);
-    if (held.shared !== undefined) {
-      const [first = held] = held.shared.items.add(held);
-      held.startedAtMs = first.startedAtMs;
-      if (first !== held) return held;
+    this.held.set(job.id, leased);
+    if (leased.crashCount >= POISON_CRASHES && !this.isPolling) this.suspects.add(leased);
+    // The items of a batch share one call of the handler, so only the first item takes slots.
+    if (leased.shared !== undefined) {
+      const [first = leased] = leased.shared.items.add(leased);
+      leased.startedAtMs = first.startedAtMs;
+      if (first !== leased) return leased;
     }
-    const slots = this.#taken(held.lane.slots);
-    this.#heldSlots += slots;
+    const slots = this.#taken(leased.lane.slots);
+    this.#leasedSlots += slots;
     if (slots > 1) this.#largeSlots += slots;
     this.#freeChanged(-slots);
-    if (this.#waiting.first() === undefined && this.#canStart(held)) this.#start(held, startedAtMs);
-    else this.#waiting.push(held);
-    return held;
+    if (this.#waiting.first() === undefined && this.#canStart(leased)) this.#start(leased, startedAtMs);
+    else this.#waiting.push(leased);
+    return leased;
   }
 
   #sharedSlots(batchId: string): SharedSlots {
@@ -447,13 +461,13 @@ export class WorkerSession {
     return shared;
   }
 
-  /** The attempt of this fence, if the worker holds it. */
+  /** The attempt with this fence, if it was delivered to the worker and has not ended. */
   find(jobId: string, attempt: number): LeasedAttempt | undefined {
-    const held = this.held.get(jobId);
-    return held?.attempt === attempt ? held : undefined;
+    const leased = this.held.get(jobId);
+    return leased?.attempt === attempt ? leased : undefined;
   }
 
-  /** All attempts that it holds, that are prefetched, or whose outcomes are being written. */
+  /** The fences of all attempts that this session knows: delivered, prefetched or ending. A reconciliation sends any others. */
   fences(): ReadonlySet<string> {
     const fences = new Set(this.ending.fences());
     for (const { jobId, attempt } of this.held.values()) fences.add(fenceOf(jobId, attempt));
@@ -461,31 +475,31 @@ export class WorkerSession {
     return fences;
   }
 
-  /** Frees the slots of an attempt that is over. @returns attempts that can have started in its place */
-  letGo(held: LeasedAttempt, nowMs: number): readonly LeasedAttempt[] {
-    if (!this.held.delete(held.jobId)) return NO_ATTEMPTS;
+  /** Frees the slots of an attempt that has ended. @returns the waiting attempts that the worker can start in these slots */
+  letGo(leased: LeasedAttempt, nowMs: number): readonly LeasedAttempt[] {
+    if (!this.held.delete(leased.jobId)) return NO_ATTEMPTS;
     // V8 rehashes an old map into the old generation, where each discarded table keeps its entries alive until a full collection.
     if (this.held.size === 0) this.held = new Map();
-    if (held.crashCount > 0) this.suspects.delete(held);
-    if (held.shared !== undefined) {
-      held.shared.items.delete(held);
-      if (held.shared.items.size > 0) return NO_ATTEMPTS;
-      this.heldBatches.delete(held.shared.batchId);
+    if (leased.crashCount > 0) this.suspects.delete(leased);
+    if (leased.shared !== undefined) {
+      leased.shared.items.delete(leased);
+      if (leased.shared.items.size > 0) return NO_ATTEMPTS;
+      this.heldBatches.delete(leased.shared.batchId);
     }
-    const slots = this.#taken(held.lane.slots);
-    this.#heldSlots -= slots;
+    const slots = this.#taken(leased.lane.slots);
+    this.#leasedSlots -= slots;
     if (slots > 1) this.#largeSlots -= slots;
-    // Who polls says when it takes the next one.
+    // A polling worker's slot closes with its job. The worker opens another one when it asks for the next job.
     if (this.isPolling) this.#capacity -= 1;
     else this.#freeChanged(slots);
     this.group?.ended(nowMs);
-    this.prefetched?.ended(nowMs - (held.startedAtMs ?? nowMs), nowMs);
+    this.prefetched?.ended(nowMs - (leased.startedAtMs ?? nowMs), nowMs);
     this.wakePrefetcher?.();
-    if (held.startedAtMs !== undefined) this.#startedSlots -= slots;
+    if (leased.startedAtMs !== undefined) this.#startedSlots -= slots;
     return this.#startWaiting(nowMs);
   }
 
-  /** In the order in which they came, as the worker does: a small job does not overtake a large one. */
+  /** Starts waiting attempts in the order of their delivery, as the worker does: a small job does not overtake a large one. */
   #startWaiting(nowMs: number): readonly LeasedAttempt[] {
     let next = this.#waiting.first();
     if (next === undefined || !this.#canStart(next)) return NO_ATTEMPTS;
@@ -504,24 +518,28 @@ export class WorkerSession {
     return started;
   }
 
-  /** One that takes more slots than there are starts when nothing else runs: the worker had more when it was given the job. */
+  /**
+   * Whether an attempt has its slots. A worker can reconnect with fewer slots than one of its jobs takes. That job starts when nothing else
+   * runs.
+   */
   #canStart({ lane }: LeasedAttempt): boolean {
     if (this.#startedSlots === 0) return true;
     return this.#startedSlots + this.#taken(lane.slots) <= this.slots;
   }
 
   #freeChanged(by: number): void {
+    // The group counts no slots of a worker that takes no jobs. It recounts when that changes.
     if (!this.takesJobs) return;
-    // Below zero with prefetched jobs.
+    // With prefetched jobs, `free` can be negative. The group counts only the part above zero.
     const free = this.#capacity - this.loadCount;
     this.group?.freeChanged(Math.max(0, free) - Math.max(0, free - by));
   }
 
-  #start(held: LeasedAttempt, startedAtMs: number): void {
-    this.#startedSlots += this.#taken(held.lane.slots);
-    held.startedAtMs = startedAtMs;
+  #start(leased: LeasedAttempt, startedAtMs: number): void {
+    this.#startedSlots += this.#taken(leased.lane.slots);
+    leased.startedAtMs = startedAtMs;
     // A handler has its whole heartbeat timeout from when this server began to listen.
-    held.heardAtMs = Math.max(held.heardAtMs, startedAtMs);
+    leased.heardAtMs = Math.max(leased.heardAtMs, startedAtMs);
   }
 }
 
@@ -552,7 +570,7 @@ export function toDelivery(row: LeasedJob, lane: Lane): JobDelivery {
   };
 }
 
-/** A running row as what its worker holds. */
+/** Converts the row of a running job to an assignment. */
 export function toAssignment(row: RunningJob, lane: Lane): Assignment {
   return {
     ...toDelivery({ ...row, input: "" }, lane),

@@ -1,4 +1,10 @@
-/** The workers connected to this server, their groups, and the way jobs are delivered to them. */
+/**
+ * The sessions of this server, their groups, and the delivery of leased jobs to them.
+ *
+ * The table decides which jobs a worker has. If a lease's response was lost, or the worker has reconnected meanwhile, this server cannot
+ * know what was delivered. It then reconciles: it reads the worker's jobs from the table, and sends those that the session does not know.
+ * Otherwise such a job would stay `running` for as long as the worker lives, without ever reaching a handler.
+ */
 import { Histogram } from "@baton/sdk/metrics";
 
 import { STATEMENT_SECONDS } from "../../../base/batch-measure.ts";
@@ -40,7 +46,7 @@ export interface WorkersOptions {
   readonly now: () => number;
   /** @default least-loaded */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
-  /** Of attempts whose job and task have none; 0 is no limit. @default ATTEMPT_TIMEOUT_MS_DEFAULT */
+  /** The timeout of attempts whose job and task set none; 0 is no limit. @default ATTEMPT_TIMEOUT_MS_DEFAULT */
   readonly usualAttemptTimeoutMs?: (() => number) | undefined;
   readonly onError: (error: unknown) => void;
   /** Absent: nothing is traced. */
@@ -56,17 +62,17 @@ export class Workers {
   readonly #groups = new Map<string, WorkerGroup>();
   readonly #groupOf = new Map<WorkerSession, WorkerGroup>();
   readonly #groupsOf = new Map<Lane, WorkerGroup[]>();
-  /** Names of labels that lanes want, by namespace. Workers with the same values of these are in one group. */
-  readonly #wantedLabels = new Map<number, ReadonlySet<string>>();
+  /** By namespace, the label names in the worker selectors of lanes. Only these labels split workers into groups. */
+  readonly #selectorLabels = new Map<number, ReadonlySet<string>>();
   /** Namespaces with jobs that take several slots. Workers with equally many slots are in one group there. */
   readonly #sizedNamespaces = new Set<number>();
   readonly #reconciling = new Set<WorkerSession>();
   readonly #reconcileAgain = new Set<WorkerSession>();
-  /** Paused workers, by namespace and id or name, and whether they have to end. */
+  /** The paused workers, by namespace and id or name. The value says whether the worker must also drain and exit. */
   #paused: ReadonlyMap<string, boolean> = new Map();
 
   /** Hundreds of workers can arrive at once, so their jobs are read together. */
-  readonly #heldBy = batchCalls("arriving workers", async (workerIds: readonly number[]) => {
+  readonly #leasedTo = batchCalls("arriving workers", async (workerIds: readonly number[]) => {
     const { db } = this.#options;
     const rows = await withRetry(db, () => jobLeasedBy(db, workerIds), Number.POSITIVE_INFINITY);
     const byWorker = Map.groupBy(rows, (row) => row.worker_id);
@@ -74,8 +80,8 @@ export class Workers {
   });
 
   #onFree: (group: WorkerGroup) => void = () => undefined;
-  #onHeld: (held: LeasedAttempt) => void = () => undefined;
-  #onSuspects: (session: WorkerSession) => void = () => undefined;
+  #onLeased: (leased: LeasedAttempt) => void = () => undefined;
+  #onPoisonJobs: (session: WorkerSession) => void = () => undefined;
   #onPrefetch: (session: WorkerSession) => void = () => undefined;
 
   constructor(options: WorkersOptions) {
@@ -88,21 +94,21 @@ export class Workers {
     this.#onFree = listener;
   }
 
-  /** Calls `listener` for each attempt that a worker holds, or that can have started, from now on. */
-  onHeld(listener: (held: LeasedAttempt) => void): void {
-    this.#onHeld = listener;
+  /** Calls `listener` when an attempt is delivered or can have started, which changes when it times out. */
+  onHeld(listener: (leased: LeasedAttempt) => void): void {
+    this.#onLeased = listener;
   }
 
-  /** An attempt begins or ends to move stored values, which changes when it is due. */
-  noteTransfer(held: LeasedAttempt, isUnderWay: boolean, sinceMs: number): void {
-    if (held.transfer?.isUnderWay === isUnderWay) return;
-    held.transfer = { isUnderWay, sinceMs };
-    this.#onHeld(held);
+  /** Records that a transfer of an attempt's stored values has begun or ended, which changes when the attempt times out. */
+  noteTransfer(leased: LeasedAttempt, isUnderWay: boolean, sinceMs: number): void {
+    if (leased.transfer?.isUnderWay === isUnderWay) return;
+    leased.transfer = { isUnderWay, sinceMs };
+    this.#onLeased(leased);
   }
 
-  /** Calls `listener` when a worker may have room for suspects, or may be reserved for no reason. */
+  /** Calls `listener` when a worker may have room for poison jobs, or may no longer need to be reserved for them. */
   onSuspects(listener: (session: WorkerSession) => void): void {
-    this.#onSuspects = listener;
+    this.#onPoisonJobs = listener;
   }
 
   /** Calls `listener` when a worker's prefetched jobs may start or must return, or when it may have room for more. */
@@ -110,7 +116,7 @@ export class Workers {
     this.#onPrefetch = listener;
   }
 
-  /** Reads which workers are paused. Those get no jobs from now on, and the others do. */
+  /** Reloads which workers are paused. Paused workers get no further jobs, and resumed ones get jobs again. */
   async loadPaused(): Promise<void> {
     const rows = await workerPaused(this.#options.db);
     this.#paused = new Map(
@@ -124,7 +130,7 @@ export class Workers {
     const { namespaceId, name, instance } = session;
     const thenStops =
       this.#paused.get(`${namespaceId} ${instance}`) ?? this.#paused.get(`${namespaceId} ${name}`);
-    // It answers that it drains, which comes into its row.
+    // The worker replies that it drains, and that reply updates its session and its row.
     if (thenStops === true && session.isReady && !session.isDraining) session.sink.drain?.();
     const isPaused = thenStops !== undefined;
     if (session.isPaused === isPaused) return;
@@ -148,7 +154,7 @@ export class Workers {
     return this.#byId.get(id);
   }
 
-  /** Of the attempts of a task whose jobs have none; 0 is no limit. */
+  /** The attempt timeout of a task, for jobs that set none; 0 is no limit. */
   usualTimeoutMs({ namespaceId, task }: Pick<Lane, "namespaceId" | "task">): number {
     const { lanes, usualAttemptTimeoutMs } = this.#options;
     return (
@@ -164,29 +170,29 @@ export class Workers {
   }
 
   #addLane(lane: Lane): void {
-    this.#wantLabels(lane);
-    this.#wantSlots(lane);
+    this.#regroupByLabels(lane);
+    this.#regroupBySlots(lane);
     for (const group of this.#groups.values()) {
       if (group.canRun(lane) && !this.groupsOf(lane).includes(group)) this.#link(group, lane);
     }
   }
 
-  /** Puts workers into other groups when a lane wants a label that no lane did. */
-  #wantLabels({ namespaceId, wants: { requires = {}, prefers = {} } }: Lane): void {
-    const known = this.#wantedLabels.get(namespaceId) ?? new Set<string>();
+  /** Regroups workers when a lane's worker selector names a new label. Workers that differ in that label can run different lanes. */
+  #regroupByLabels({ namespaceId, wants: { requires = {}, prefers = {} } }: Lane): void {
+    const known = this.#selectorLabels.get(namespaceId) ?? new Set<string>();
     const news = [...Object.keys(requires), ...Object.keys(prefers)].filter(
       (name) => !known.has(name),
     );
     if (news.length === 0) return;
-    this.#wantedLabels.set(namespaceId, new Set([...known, ...news]));
+    this.#selectorLabels.set(namespaceId, new Set([...known, ...news]));
     for (const session of this.#groupOf.keys()) {
       const isOther = news.some((name) => Object.hasOwn(session.labels, name));
       if (session.namespaceId === namespaceId && isOther) this.#regroup(session);
     }
   }
 
-  /** Puts workers into groups by their slots when the first lane wants several. */
-  #wantSlots({ namespaceId, slots }: Lane): void {
+  /** Regroups workers by their number of slots when a namespace gets its first multi-slot lane. Small workers cannot run its jobs. */
+  #regroupBySlots({ namespaceId, slots }: Lane): void {
     if (slots === 1 || this.#sizedNamespaces.has(namespaceId)) return;
     this.#sizedNamespaces.add(namespaceId);
     for (const session of this.#groupOf.keys()) {
@@ -208,11 +214,11 @@ export class Workers {
   }
 
   /**
-   * Takes a worker in: holds what it holds by right, then delivers what the table says it holds but it never got. An
-   * older connection of the worker is closed.
+   * Adds a worker that has connected, and closes its older connection. The worker keeps the presented attempts that the table confirms.
+   * Jobs that the table has leased to it, and that it does not present, are sent with their existing attempt numbers.
    *
-   * @param presented what the worker says it holds
-   * @param welcome called with those of them that are not its own, before any job is delivered
+   * @param presented the attempts that the worker says it has
+   * @param welcome called before any job is delivered, with the presented attempts that are stale
    * @throws AppError connection_replaced when a newer connection of the worker is here already
    */
   async join(
@@ -224,7 +230,7 @@ export class Workers {
   ): Promise<void> {
     const before = this.#byId.get(session.id);
     if (before !== undefined) {
-      // The answers to the two statements that attached them can arrive in either order.
+      // The responses of the statements that attached the two connections can arrive in either order, so the numbers decide.
       if (before.key.connection > session.key.connection) throw connectionReplaced();
       this.close(before, "connection_replaced");
     }
@@ -244,25 +250,25 @@ export class Workers {
       const ref = has.get(fenceOf(job.id, job.attempt));
       if (ref === undefined) continue;
       const runningMs = ref.runningMs ?? (ref.isTimedFromLease === true ? job.leasedAgoMs : 0);
-      this.#hold(session, { ...job, runningMs });
+      this.#track(session, { ...job, runningMs });
     }
     welcome(
       presented.filter((ref) => ref.isLost !== true && !own.has(fenceOf(ref.jobId, ref.attempt))),
     );
     await this.#deliverMissing(session, jobs);
-    // It may have brought suspects along from another connection.
+    // The worker may have brought poison jobs from its last connection. It stays reserved until the poison job leaser has decided.
     session.setReserved(session.suspects.size > 0);
     session.isReady = true;
-    // Now that it was welcomed it can be told to end.
+    // Again, because a request to drain can be sent only to a worker that is ready.
     this.#pause(session);
     this.offer(session);
     if (this.#reconcileAgain.delete(session)) this.reconcile(session.id);
   }
 
-  /** A worker may take jobs from now on. */
+  /** Announces that a worker may take jobs. */
   offer(session: WorkerSession): void {
     session.wakePrefetcher?.();
-    this.#onSuspects(session);
+    this.#onPoisonJobs(session);
     session.group?.recount();
   }
 
@@ -272,7 +278,7 @@ export class Workers {
     session.sink.goodbye(reason);
   }
 
-  /** Forgets a worker whose stream is over. The table still says what it holds. */
+  /** Forgets a worker whose stream has ended, and recalls its prefetched jobs. Its other jobs stay leased to it in the table. */
   leave(session: WorkerSession): void {
     if (session.isClosed) return;
     session.isClosed = true;
@@ -289,7 +295,12 @@ export class Workers {
     if (group.workers.length === 0) this.#dropGroup(group);
   }
 
-  /** Promises a free slot for a lane to a job that is about to be inserted, when nothing waits before it. */
+  /**
+   * Reserves a slot, or else room in a prefetch buffer, for a job that is about to be inserted as running.
+   *
+   * A group with a backlog in any lane is skipped, because the new job would overtake queued ones. So are workers with a deadline or a
+   * batch handler: only the leaser checks that a job fits, and forms batches.
+   */
   reserveFor(lane: Lane, priority?: number): ReservedSlot | undefined {
     if (lane.hasBacklog) return undefined;
     for (const group of this.groupsOf(lane)) {
@@ -308,7 +319,7 @@ export class Workers {
   }
 
   /**
-   * Delivers jobs that were leased for reserved slots, and takes the promises back.
+   * Delivers jobs that were leased for reserved slots, and cancels the reservations. A slot without a job becomes free.
    *
    * @param slots in the order of `jobs`
    */
@@ -323,15 +334,18 @@ export class Workers {
       release(slot);
       const job = jobs[index];
       if (job === undefined) return;
-      // A closed worker that polls gives the job back. The server that takes over could not know that no client has it.
+      // A closed polling worker still gets the job, and gives it back. The server that takes the worker over could not know that no client
+      // has it. A prefetched job goes to the closed session's buffer, whose recall undoes the lease.
       const isGone = session.isClosed && !session.isPolling && slot.recallCount === undefined;
       if (isGone || !session.isReady || slot.reconcileCount !== session.reconcileCount) {
-        // The worker reconnected or was reconciled meanwhile: the table knows what it should have.
+        // The worker has reconnected or was reconciled during the lease, so it may have the job already. The table decides what it gets.
         this.reconcile(session.id);
         return;
       }
+      // A draining worker must get no further job. If it has a buffer, the job goes there and is recalled, which costs no attempt.
       if (slot.recallCount !== undefined || (session.isDraining && session.prefetched)) {
         session.prefetch(job);
+        // A recall during the lease also applies to this job.
         if (slot.recallCount !== session.prefetched?.recallCount) session.recall();
         return;
       }
@@ -345,20 +359,20 @@ export class Workers {
   /** Gives a worker jobs that are leased to it. */
   send(session: WorkerSession, jobs: readonly JobDelivery[]): void {
     if (jobs.length === 0) return;
-    for (const job of jobs) this.#hold(session, job);
+    for (const job of jobs) this.#track(session, job);
     this.#options.spans?.leased(jobs, session.name);
     session.sink.jobs(session.deadline?.withTimeouts(jobs) ?? jobs);
     if (session.sink.isFull) session.group?.recount();
   }
 
-  /** Frees the slot of an attempt that is over, whose outcome is on its way into the table. */
-  letGo(session: WorkerSession, held: LeasedAttempt, nowMs: number): void {
-    session.ending.add(held);
-    for (const started of session.letGo(held, nowMs)) this.#onHeld(started);
-    if (session.isReserved || held.crashCount >= POISON_CRASHES) this.#onSuspects(session);
+  /** Frees the slots of an attempt whose outcome is about to be written. The caller removes it from `session.ending` afterwards. */
+  letGo(session: WorkerSession, leased: LeasedAttempt, nowMs: number): void {
+    session.ending.add(leased);
+    for (const started of session.letGo(leased, nowMs)) this.#onLeased(started);
+    if (session.isReserved || leased.crashCount >= POISON_CRASHES) this.#onPoisonJobs(session);
   }
 
-  /** Takes promises back whose statement failed; what it may have leased all the same is found and delivered. */
+  /** Cancels the reservations of a failed statement. It may have committed all the same, so the workers are reconciled. */
   unreserve(slots: readonly (ReservedSlot | undefined)[]): void {
     const ids = new Set<number>();
     for (const slot of slots) {
@@ -369,10 +383,11 @@ export class Workers {
     for (const id of ids) this.reconcile(id);
   }
 
-  /** Delivers what the table says that a worker holds but it was never given. Meanwhile it gets nothing else. */
+  /** Delivers the jobs that the table has leased to a worker, but that were never sent. Meanwhile the worker gets no other jobs. */
   reconcile(workerId: number): void {
     const session = this.#byId.get(workerId);
     if (session === undefined) return;
+    // A read that is in progress may be older than the lease that this call is about, so another read must follow.
     if (this.#reconciling.has(session) || !session.isReady) {
       this.#reconcileAgain.add(session);
       return;
@@ -395,19 +410,20 @@ export class Workers {
   }
 
   /**
-   * Looks for jobs that a worker here holds by the table, but was never given. That happens when it came here while a
-   * statement of its former server was under way, which leased a job for it that nobody is there to deliver.
+   * Looks for jobs that are leased to a worker of this server, but were never sent. That happens when the worker has moved here while its
+   * former server was leasing a job for it: that server has no stream left to deliver the job.
    */
   async pollOnce(): Promise<void> {
     if (this.#byId.size === 0) return;
-    // Of a thousand idle workers, none is asked for.
-    const holding = (await workerWithLeases(this.#options.db))
+    // An optimisation: idle workers, of which there may be thousands, are left out of the next query.
+    const busyIds = (await workerWithLeases(this.#options.db))
       .map((row) => row.worker_id)
       .filter((id) => this.#byId.has(id));
-    if (holding.length === 0) return;
-    // Noted before the table is read: what a worker there has held for longer than DELIVERY_MS_MAX was delivered before.
-    const known = new Map(holding.map((id) => [id, this.#byId.get(id)?.fences()]));
-    const rows = await jobLeasedLong(this.#options.db, holding, DELIVERY_MS_MAX);
+    if (busyIds.length === 0) return;
+    // The fences are copied before the read. A job that was leased more than DELIVERY_MS_MAX ago should be among them. In a later copy, a
+    // job that has ended since the read would seem to be missing.
+    const known = new Map(busyIds.map((id) => [id, this.#byId.get(id)?.fences()]));
+    const rows = await jobLeasedLong(this.#options.db, busyIds, DELIVERY_MS_MAX);
     for (const { worker_id: workerId, job_ids: jobIds, attempts } of rows) {
       const fences = known.get(workerId);
       const isMissing = (jobId: string, index: number): boolean =>
@@ -420,9 +436,9 @@ export class Workers {
     await this.#deliverMissing(session, await this.#assignments(session));
   }
 
-  /** What the table says that a worker holds. */
+  /** The jobs that the table has leased to a worker. */
   async #assignments(session: WorkerSession): Promise<readonly SizedAssignment[]> {
-    const rows = await this.#heldBy(session.id);
+    const rows = await this.#leasedTo(session.id);
     const laneIds = [...new Set(rows.map((row) => row.lane_id))];
     const lanes = await this.#options.lanes.resolve(laneIds);
     const byId = new Map(lanes.map((lane) => [lane.id, lane]));
@@ -440,28 +456,29 @@ export class Workers {
     });
   }
 
-  /** Delivers what of this was never given to the worker, reading inputs in parts of bounded size. */
+  /** Delivers those of these jobs that the session does not know. Their inputs are read in chunks of bounded size. */
   async #deliverMissing(session: WorkerSession, jobs: readonly SizedAssignment[]): Promise<void> {
     const known = session.fences();
     const missing = jobs.filter(({ id, attempt }) => !known.has(fenceOf(id, attempt)));
-    const parts = [...Map.groupBy(missing, (job) => job.batch?.id).values()].flatMap((own) =>
+    // A message has either single jobs or the items of one batch, so the jobs are grouped by batch first.
+    const chunks = [...Map.groupBy(missing, (job) => job.batch?.id).values()].flatMap((own) =>
       partsOf(own, JOBS_PER_MESSAGE_MAX, (job) => job.inputBytes),
     );
-    for (const part of parts) {
-      const inputs = await this.#inputs(part);
+    for (const chunk of chunks) {
+      const inputs = await this.#inputs(chunk);
       if (session.isClosed) return;
       const delivered: JobDelivery[] = [];
-      for (const job of part) {
+      for (const job of chunk) {
         const input = inputs.get(job.id);
-        // It has ended meanwhile.
+        // The attempt has ended since the first read.
         if (input === undefined) continue;
         const isOrdinary = job.crashCount < POISON_CRASHES && job.batch === undefined;
-        // Whatever its limits say now, it may have been leased ahead of a slot.
+        // The job may have been prefetched, even if its lane allows no prefetch any more. In the buffer, it waits for a free slot.
         if (session.prefetched && job.lane.slots === 1 && isOrdinary) {
           session.prefetch({ ...job, input });
           if (job.isCancelRequested) session.recall();
         } else {
-          this.#hold(session, job);
+          this.#track(session, job);
           delivered.push({ ...job, input });
         }
       }
@@ -476,15 +493,16 @@ export class Workers {
     return new Map(rows.map((row) => [row.id, row.input]));
   }
 
-  #hold(session: WorkerSession, job: Assignment): void {
+  #track(session: WorkerSession, job: Assignment): void {
     const nowMs = this.#options.now();
-    // The table has ended an earlier attempt of which this server did not hear, or the worker would not get another one.
+    // The session may still track an earlier attempt of this job, which ended without this server's knowledge. Its slots must be freed.
     const earlier = session.held.get(job.id);
     const started = earlier === undefined ? [] : session.letGo(earlier, nowMs);
-    for (const held of started) this.#onHeld(held);
-    this.#onHeld(session.hold(job, nowMs));
+    for (const leased of started) this.#onLeased(leased);
+    this.#onLeased(session.hold(job, nowMs));
   }
 
+  /** Finds or creates a worker's group. The key has everything that decides which lanes a worker can run, and how it gets their jobs. */
   #group(
     {
       namespaceId,
@@ -499,14 +517,14 @@ export class Workers {
     queues: readonly string[],
   ): WorkerGroup {
     const names = [[...new Set(tasks)].sort(), [...new Set(queues)].sort()];
-    const wanted = [...(this.#wantedLabels.get(namespaceId) ?? [])].sort();
+    const labelNames = [...(this.#selectorLabels.get(namespaceId) ?? [])].sort();
     const labels = Object.fromEntries(
-      wanted.flatMap((name) => {
+      labelNames.flatMap((name) => {
         const value = Object.hasOwn(ownLabels, name) ? ownLabels[name] : undefined;
         return value === undefined ? [] : [[name, value]];
       }),
     );
-    // Who polls asks for jobs, whatever these take.
+    // A polling worker asks for a number of jobs, whatever their size.
     const isSized = this.#sizedNamespaces.has(namespaceId) && !isPolling;
     const slots = isSized ? ownSlots : Number.POSITIVE_INFINITY;
     const key = JSON.stringify([
@@ -555,7 +573,7 @@ export class Workers {
     group.addLane(group.deadline ? lane.openView() : lane);
     const groups = this.groupsOf(lane);
     const { prefers } = lane.wants;
-    // The first one with a free slot gets a job.
+    // A new job goes to the first group with a free slot, so preferred groups come first.
     const isFirst = prefers !== undefined && hasLabels(group.labels, prefers);
     this.#groupsOf.set(lane, isFirst ? [group, ...groups] : [...groups, group]);
   }

@@ -6,10 +6,10 @@ import { checkInteger } from "../../jobs/domain/check-options.ts";
 import { checkLimitTemplate } from "../../limits/domain/job-limit.ts";
 import type { TaskBatch, TaskDefinition } from "../../queues/domain/task-view.ts";
 
-/** Items that one worker runs at a time. It names each of them in one message when it reconnects. */
+/** The most items that one worker runs at a time. It names all of them in one message when it reconnects. */
 export const WORKER_ITEMS_MAX = 100_000;
 
-/** By the names of their tasks. */
+/** The batch settings of a worker, by task name. */
 export type Declarations = ReadonlyMap<string, TaskBatch>;
 
 export const NO_DECLARATIONS: Declarations = new Map();
@@ -18,7 +18,7 @@ export function declarationsOf(tasks: readonly TaskDefinition[]): Declarations {
   return new Map(tasks.flatMap(({ name, batch }) => (batch ? [[name, batch]] : [])));
 }
 
-/** @param slots of the worker, with its prefetch */
+/** Validates the batch that a task declares. @param slots the worker's slots plus its prefetch */
 export function checkBatch(
   { name, batch }: TaskDefinition,
   slots: number,

@@ -1,4 +1,7 @@
-/** The input schemas of the versions of some code. They are JSON text. */
+/**
+ * Reads the input schemas, as JSON text, from a worker's hello, and derives hidden labels from them. During a deployment, a job whose input
+ * one version refuses can then require the label of a version that accepts it.
+ */
 import { hashText } from "../../../base/hash-text.ts";
 import { AppError } from "../../../base/errors.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
@@ -12,7 +15,7 @@ import type { WorkerHello } from "./worker-hello.ts";
 /** The error code of a job that waits for another version, because a worker's validator has refused its input. */
 export const VALIDATOR_MISMATCH = "validator_mismatch";
 
-/** By task. A function has the schema of its workflow, and a task that takes any input is absent. */
+/** A worker's input schemas, by task. A function has the schema of its workflow, and a task that takes any input is absent. */
 export function inputSchemasOf({ tasks, manifest }: WorkerHello): ReadonlyMap<string, string> {
   const names = new Set(tasks.map(({ name }) => name));
   const schemas = new Map<string, string>();
@@ -24,7 +27,7 @@ export function inputSchemasOf({ tasks, manifest }: WorkerHello): ReadonlyMap<st
       const schema = kind === "workflow" && names.has(target) ? schemaIn(read()) : undefined;
       if (schema !== undefined) schemas.set(target, schema);
     } catch (error) {
-      // The worker is told of that refusal.
+      // An unreadable declaration only has no schema here. The worker gets its error among the refusals of its manifest.
       if (!(error instanceof AppError || error instanceof SyntaxError)) throw error;
     }
   }
@@ -43,7 +46,7 @@ export function schemaLabels(
   };
 }
 
-/** @param declared what a manifest has for a task or a workflow */
+/** The input schema of a declaration, as JSON text. @param declared a manifest's declaration of a task or a workflow */
 export function schemaIn(declared: unknown): string | undefined {
   const own = memberOf(declared, "inputSchema");
   if (typeof own === "string") return own;

@@ -8,5 +8,5 @@ export const SCHEDULING_POLICIES = [
 ] as const;
 export type SchedulingPolicy = (typeof SCHEDULING_POLICIES)[number];
 
-/** With the policy "priority", jobs from here on go to the least loaded worker, and others to any. */
+/** With the policy "priority", jobs with at least this priority go to the least loaded worker, and others to a random one. */
 export const URGENT_PRIORITY_MIN = 7;

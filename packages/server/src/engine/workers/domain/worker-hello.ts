@@ -1,4 +1,7 @@
-/** How a worker introduces itself, and what of that is refused. */
+/**
+ * The hello, which is the first message of a worker's connection, and its validation. The file also has the request with which a worker
+ * renews its lease, and the rule for how much of that lease is left.
+ */
 import { isUuid } from "../../../base/job-id.ts";
 import {
   LEASE_MS_MAX,
@@ -45,30 +48,31 @@ export interface WorkerHello {
   /** It can read stored and encoded values. */
   readonly knowsValues?: boolean | undefined;
   readonly labels: Readonly<Record<string, string>>;
-  /** Of its functions, by workflow. */
+  /** The code version of each of its functions, by workflow. */
   readonly codeVersions?: Readonly<Record<string, string>> | undefined;
   /** Where the code of each task is defined. */
   readonly sources?: Readonly<Record<string, string>> | undefined;
-  /** It may give up when it learns of namesakes, so it does not define those. */
+  /** The worker may exit when it learns of namesakes (namesakes.ts). So it must not replace the definitions of the disputed tasks. */
   readonly isTentative?: boolean | undefined;
   readonly host: string;
   readonly pid: number;
   readonly sdk: string;
   /** 0: the default. */
   readonly leaseMs: number;
+  /** The attempts that the worker still has from earlier connections. */
   readonly held: readonly PresentedAttempt[];
-  /** It asks for each job: it has as many free slots as it opens, and knows no more of tasks than their names. */
+  /** The worker asks for each job. It has only the free slots that it opens, and knows only the names of its tasks. */
   readonly isPolling?: boolean | undefined;
   /**
-   * Another server takes over its attempts when this one is gone. Not for jobs that a server runs or watches itself: nothing would
-   * end them.
+   * Another server takes over the worker's attempts when this server is gone. Do not set it for jobs that a server runs or watches itself:
+   * after a takeover, nothing would end them.
    */
   readonly outlivesServer?: boolean | undefined;
   /** It cannot be sent to another server. */
   readonly isPinned?: boolean | undefined;
   /** It leaves definitions of tasks that exist as they are. */
   readonly keepsDefinitions?: boolean | undefined;
-  /** Without its tasks. Absent: its SDK sends the other declarations in separate calls. */
+  /** The worker's declarations, except those in `tasks`. Absent: its SDK sends them in separate calls. */
   readonly manifest?: SentManifest | undefined;
   /** Equal for equal manifests. A hello that has a manifest without it is registered alone. */
   readonly manifestDigest?: string | undefined;
@@ -91,7 +95,7 @@ function checkInstance(instance: string): SpecProblem | undefined {
 
 /** The first problem of a hello, or undefined. */
 export function checkHello(hello: WorkerHello): SpecProblem | undefined {
-  const heldMax = hello.tasks.some(({ batch }) => batch) ? WORKER_ITEMS_MAX : WORKER_SLOTS_MAX;
+  const presentedMax = hello.tasks.some(({ batch }) => batch) ? WORKER_ITEMS_MAX : WORKER_SLOTS_MAX;
   return (
     checkInstance(hello.instance) ??
     checkRange("connection", hello.connection, 0, CONNECTION_NUMBER_MAX) ??
@@ -100,7 +104,7 @@ export function checkHello(hello: WorkerHello): SpecProblem | undefined {
     checkRange("tasks", hello.tasks.length, 1, WORKER_TASKS_MAX) ??
     checkRange("queues", hello.queues.length, 0, WORKER_QUEUES_MAX) ??
     checkRange("labels", Object.keys(hello.labels).length, 0, WORKER_LABELS_MAX) ??
-    checkRange("held", hello.held.length, 0, 2 * heldMax + HELD_SLACK) ??
+    checkRange("held", hello.held.length, 0, 2 * presentedMax + PRESENTED_SLACK) ??
     (hello.leaseMs === 0
       ? undefined
       : checkRange("lease_ms", hello.leaseMs, LEASE_MS_MIN, LEASE_MS_MAX)) ??
@@ -115,7 +119,7 @@ export function checkHello(hello: WorkerHello): SpecProblem | undefined {
       )
       .at(0) ??
     hello.queues.map((queue) => checkName("queue", queue)).find(Boolean) ??
-    hello.held.map(checkHeld).find(Boolean) ??
+    hello.held.map(checkPresented).find(Boolean) ??
     checkCodeVersions(Object.entries(hello.codeVersions ?? {})) ??
     checkSources(Object.entries(hello.sources ?? {})) ??
     checkDistinct(
@@ -149,7 +153,7 @@ function checkSources(sources: readonly [string, string][]): SpecProblem | undef
   return fault("sources", `must be at most ${SOURCE_CHARACTERS_MAX} plain characters`, bad);
 }
 
-function checkHeld({ jobId, attempt, runningMs = 0 }: PresentedAttempt): SpecProblem | undefined {
+function checkPresented({ jobId, attempt, runningMs = 0 }: PresentedAttempt): SpecProblem | undefined {
   if (!isUuid(jobId)) return fault("held", "must name jobs by UUID", jobId);
   if (runningMs < 0) return fault("held", "must have a running_ms from 0 on", String(runningMs));
   if (attempt >= 1) return undefined;
@@ -167,8 +171,8 @@ function checkDistinct(field: string, names: readonly string[]): SpecProblem | u
 
 /** What the wire and PostgreSQL can count: at one connection a second, 68 years. */
 const CONNECTION_NUMBER_MAX = 2 ** 31 - 1;
-/** Outcomes that wait for their acknowledgement come on top of what is held. */
-const HELD_SLACK = 10_000;
+/** A hello also presents the attempts whose outcomes are not acknowledged yet, so it may name more than its slots and prefetch. */
+const PRESENTED_SLACK = 10_000;
 
 function checkRange(
   field: string,
@@ -195,8 +199,9 @@ export interface LeaseTerms {
 }
 
 /**
- * How long a worker keeps its jobs from now on, in whole milliseconds. When its server stops renewing its own lease, the jobs
- * are taken back when the server counts as dead and the worker's lease has passed since the last renewal.
+ * How long a worker can rely on its lease, in whole milliseconds. If its server stops renewing its own lease, the jobs are taken back once
+ * the server counts as dead and the worker's lease has passed since the server's last renewal. So the server's time since that renewal is
+ * subtracted. Otherwise a worker would still trust its lease while another worker runs its jobs.
  */
 export function remainingLeaseMs(leaseMs: number, server: LeaseTerms): number {
   const serverMs = Math.max(leaseMs, server.trustedMs) - server.renewedAgoMs;

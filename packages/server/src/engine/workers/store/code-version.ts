@@ -25,7 +25,7 @@ export async function codeVersionQueues(
   return rows.map(({ queue }) => queue);
 }
 
-/** Of one version. */
+/** The most runs that are counted for one version. */
 const RUNS_COUNTED_MAX = 100_000;
 
 const OTHERS_MAX = 3;
@@ -37,7 +37,10 @@ interface MissingVersion extends RiskRow<"workflow" | "codeVersion"> {
   readonly others: readonly string[];
 }
 
-/** It skips through the index from version to version, and counts only the runs of those that it returns. */
+/**
+ * The code versions that have pinned runs but no connected worker. These runs cannot continue. The query skips through the index from
+ * version to version, and counts runs only for the versions that it returns.
+ */
 export function codeVersionsMissing(db: Db, query: RiskQuery): Promise<readonly MissingVersion[]> {
   const pinned = sql`select namespace_id, workflow, pinned_version from baton.run where pinned_version is not null
     and ${isAsked(query)} and ${isAskedWork(query, sql`id`)}`;

@@ -1,4 +1,4 @@
-/** Tasks whose connected workers define them in different places. A job of such a task runs either code. */
+/** Finds namesakes: tasks whose connected workers define them in different source locations. A job of such a task runs either code. */
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { GROUPS_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";

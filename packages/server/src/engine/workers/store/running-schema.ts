@@ -28,14 +28,15 @@ export interface RunningSchema {
 const isRunning = sql`worker.gone_at is null and not worker.is_draining`;
 
 /**
- * Of `worker` and its `manifest`. Without the grace period, a canary would kill the jobs of the only old worker whenever that one restarts.
- * Code that declares no grace period gets the default one, which only delays the failure of jobs that no other version accepts.
+ * The start of the restart grace period, for rows called `worker` and `manifest`. A worker that has left since then is expected back.
+ * Without the grace period, a canary would kill the jobs of the only old worker whenever that one restarts. Code that declares no grace
+ * period gets the default one, which only delays the failure of jobs that no other version accepts.
  */
 const graceStart = sql`baton.clock() - coalesce(manifest.restart_grace_ms, ${GRACE_MS_DEFAULT}::integer) * interval '1 ms'`;
 const isExpected = sql`(worker.gone_at is null or worker.gone_at > baton.clock() - ${RESTART_GRACE_MS_MAX}::integer * interval '1 ms')
   and (${isRunning} or least(worker.gone_at, manifest.idle_since, baton.clock()) > ${graceStart})`;
 
-/** Those of running workers, and of workers in their grace period. The newest manifest first. */
+/** A task's schemas in the versions whose workers run or are in their grace period, the newest manifest first. */
 export async function runningSchemas(
   db: Db,
   namespaceId: number,

@@ -1,4 +1,10 @@
-/** Statements about workers. The lease protocol stands in job-lease.ts. */
+/**
+ * Statements about the rows of workers. The header of lease/store/job-lease.ts has the lease protocol.
+ *
+ * A worker is connected, then detached (`detached_at`: its stream has ended, but it keeps its jobs for its lease), then gone (`gone_at`).
+ * It can reconnect to any server at any time. So the statements that detach it or mark it gone check its connection number or its row
+ * version: a late statement must not take the jobs of a worker that has come back.
+ */
 import type { Caller } from "../../../base/scope.ts";
 import { ALL, isAmong, type Among } from "../../../db/among.ts";
 import { bigintArray, integerArray } from "../../../db/array-parameter.ts";
@@ -30,8 +36,9 @@ export interface NewWorker extends Pick<WorkerHello, HelloField | "sources"> {
 }
 
 /**
- * The condition that a row called `worker` belongs to another identity. Viewers can read its id, and a connection with that id gets its
- * jobs. An identity is a name, which a refreshed token keeps. A key that is replaced under a new name frees the id when it ends.
+ * The condition that a row called `worker` belongs to another identity. Viewers can read a worker's id, and a connection with that id gets
+ * the worker's jobs, so such a connection must be refused. An identity is a name, which a refreshed token keeps. If a key is replaced under
+ * a new name, the id becomes free when the old key is revoked or expires.
  *
  * @param callerName an expression of type text, which is null without access control
  */
@@ -58,7 +65,7 @@ export interface WorkerKey {
  * that by {@link workerReplaced} and makes the worker reconnect within its lease.
  *
  * @param workers no two with the same `instance`
- * @param isRepeat the answer to an earlier run was lost: the rows may have these very connections already
+ * @param isRepeat the response to an earlier try was lost, so the rows may have these very connections already
  * @returns a key for each worker, or undefined when its row has the same or a higher number, or belongs to another identity
  */
 export async function workerAttach(
@@ -132,6 +139,7 @@ export function lockedWorkers(condition: Statement): Statement {
        for no key update)`;
 }
 
+/** Stores when a worker with a deadline ends, and the most time that it has reported. */
 export async function workerDeadline(db: Db, id: number, leftMs: number): Promise<void> {
   await db.query(sql`
     update baton.worker
@@ -139,6 +147,7 @@ export async function workerDeadline(db: Db, id: number, leftMs: number): Promis
      where id = ${id}`);
 }
 
+/** Whether this worker's id belongs to another identity. See {@link isOfOther}. */
 export async function workerIsOfOther(db: Db, worker: NewWorker): Promise<boolean> {
   const rows = await db.query(sql`
     select from baton.worker
@@ -146,7 +155,7 @@ export async function workerIsOfOther(db: Db, worker: NewWorker): Promise<boolea
   return rows.length > 0;
 }
 
-/** The tasks that the worker with this id offers, unless it has said good-bye, and those of the jobs that it holds. */
+/** The tasks that the worker with this id offers, unless it has left in order, and the tasks of the jobs that are leased to it. */
 export async function workerTasks(
   db: Db,
   namespaceId: number,
@@ -205,7 +214,7 @@ export function detached(silentMs: Statement): Statement {
                     else greatest(0, worker.lease_ms - ${silentMs}) end`;
 }
 
-/** Makes the worker's next connection wait for this transaction. @returns false when it has a newer one already */
+/** Makes the worker's next connection wait for this transaction. @returns false if the worker has a newer connection already */
 export async function workerLockConnection(
   tx: Db,
   { id, connection }: WorkerKey,
@@ -257,7 +266,7 @@ export async function workerDrain(db: Db, workerId: number): Promise<void> {
   await db.query(sql`update baton.worker set is_draining = true where id = ${workerId}`);
 }
 
-/** Marks a worker gone that said good-bye, and locks it. @returns none when another connection of it was booked since */
+/** Marks a worker gone that has left in order, and locks it. @returns no row if the worker has reconnected since, or is gone already */
 export function workerLeave(
   tx: Db,
   { id, connection }: WorkerKey,
@@ -292,7 +301,7 @@ export const detachedWorker = sql`gone_at is null and detached_at is not null`;
 
 export type DetachedWorker = WorkerKey & Omit<NewWorker, "serverId" | "leaseMs">;
 
-/** Workers that poll and have lost their server. */
+/** Polling workers that have lost their server. Another server takes them over, with their attempts. */
 export function workerDetachedPolling(db: Db, limit: number): Promise<readonly DetachedWorker[]> {
   return db.query(
     sql`
@@ -310,14 +319,18 @@ export async function workerEndPolling(db: Db, workerId: number): Promise<void> 
   await db.query(sql`update baton.worker set is_polling = false where id = ${workerId}`);
 }
 
-/** A worker's row as a reaper has seen it. */
+/** The version of a worker's row that a reaper has seen. */
 export interface WorkerVersion {
   readonly id: number;
   /** Changes with each connection and each renewal. */
   readonly version: number;
 }
 
-/** Marks a worker gone whose lease is over, and locks it. @returns none when it has come back or renewed its lease, or when another server takes it */
+/**
+ * Marks a worker gone whose lease has expired, and locks it.
+ *
+ * @returns no row if the worker has reconnected or renewed its lease since the reaper saw it, or if another server has locked it
+ */
 export function workerTakeLost(
   tx: Db,
   { id, version }: WorkerVersion,
@@ -335,7 +348,7 @@ export function workerTakeLost(
   );
 }
 
-/** Whether there is a worker with this name or id; those count that left lately. */
+/** Whether there is a worker with this name or id. Workers that are gone count until their rows are pruned. */
 export async function workerIsKnown(db: Db, namespaceId: number, name: string): Promise<boolean> {
   const rows = await db.query(sql`
     select from baton.worker
@@ -344,14 +357,14 @@ export async function workerIsKnown(db: Db, namespaceId: number, name: string): 
   return rows.length > 0;
 }
 
-/** Workers, of all servers, that may hold running jobs. */
+/** The workers, of all servers, that have a lease batch and so may have running jobs. */
 export function workerWithLeases(db: Db): Promise<readonly { readonly worker_id: number }[]> {
   return db.query(sql`select distinct worker_id from baton.lease_batch`, "worker_holding");
 }
 
 /**
- * Workers that are gone and may hold jobs all the same, locked: a statement that was under way when they went gave them
- * these.
+ * Locks workers that are gone but still have a lease batch. A lease that was in progress when such a worker went has given it jobs, which
+ * would otherwise stay `running` for ever.
  */
 export function workerGoneWithLeases(
   tx: Db,
@@ -372,14 +385,17 @@ export function workerGoneWithLeases(
   );
 }
 
-/** Whether a worker has gone without saying good-bye. */
+/** Whether a worker that is gone was lost. A worker that left in order has no `detached_at`. */
 export async function workerWasLost(db: Db, workerId: number): Promise<boolean> {
   const rows = await db.query(sql`
     select from baton.worker where id = ${workerId} and detached_at is not null`);
   return rows.length > 0;
 }
 
-/** Forgets workers that are gone for longer than attempts are kept. */
+/**
+ * Deletes workers that have been gone for longer than attempts are kept. One with a lease batch stays, or its jobs would never be taken
+ * back.
+ */
 export async function workerPrune(db: Db, daysKept: number, limit: number): Promise<number> {
   const rows = await db.query(sql`
     delete from baton.worker
