@@ -1,4 +1,9 @@
-/** The past of a run is closed: finds code that departs from its history, and says how to mend that. */
+/**
+ * Finds code that departs from the history of its run, and words the reason of the pause, with the declarations that would mend it.
+ *
+ * The past of a run is closed: the code must create every recorded step, and no new step before one. A renamed step would otherwise repeat
+ * its effect under a new key, and an added check would run after the payment that it was meant to guard.
+ */
 import { baseOf, PATCH } from "./cursor.ts";
 import type { Failure } from "./failure.ts";
 import type { RecordedStep } from "./history.ts";
@@ -6,14 +11,15 @@ import { offerToAccept, shiftedLoop, type KeptEffects } from "./kept-effects.ts"
 import type { Replay } from "./replay.ts";
 import type { Step } from "./step.ts";
 
-/** The reason of a pause has at most 1,000 characters. */
+/** These keep the reason of a pause within its limit of 1,000 characters. */
 const ROWS_MAX = 3;
 const NAME_CHARACTERS_MAX = 40;
 
 export class ClosedPast {
   readonly #replay: Replay;
-  /** The latest turn in which the code has created a recorded step. */
-  #closedTurn = 0;
+  /** The latest replay tick in which the code has created a recorded step. All earlier ticks are the closed past. */
+  #closedTick = 0;
+  /** The name of that recorded step. */
   #closing: string | undefined;
   readonly #effects: KeptEffects;
 
@@ -24,28 +30,32 @@ export class ClosedPast {
   created(step: Step): void {
     const { history } = this.#replay;
     const recorded = history.steps.get(step.name);
-    if (recorded !== undefined && history.isCertain(recorded) && step.turn > this.#closedTurn)
-      [this.#closedTurn, this.#closing] = [step.turn, step.name];
+    if (recorded !== undefined && history.isCertain(recorded) && step.turn > this.#closedTick)
+      [this.#closedTick, this.#closing] = [step.turn, step.name];
   }
 
   /**
-   * Call it when no record is left to deliver.
+   * Why the run must pause, or undefined. Call it only when no record is left to deliver.
    *
-   * @param ending what the code has done in place of waiting @returns why the run must pause
+   * @param ending how the code has ended, if it has. It only affects the wording.
    */
   departure(ending: Failure | "returned" | undefined): string | undefined {
     const { cursor, history, unrecorded } = this.#replay;
     const isBehind = cursor.firstMissed !== undefined;
+    // While a step is missed, the code may just not have come to its `ctx.patched` call, so the missed step is the better explanation.
     const patch = isBehind ? undefined : cursor.ignoredPatch;
     if (patch !== undefined) return explainPatch(patch, cursor.isRemoved(patch));
-    const oldest = this.#closedTurn > 0 ? unrecorded.values().next().value : undefined;
-    const mayIntrude = history.resets.size > 0 || (oldest?.turn ?? Infinity) < this.#closedTurn;
+    // An optimisation for the usual case: without a repair, only a missed step or an unrecorded step in the past can be a departure.
+    const oldest = this.#closedTick > 0 ? unrecorded.values().next().value : undefined;
+    const mayIntrude = history.resets.size > 0 || (oldest?.turn ?? Infinity) < this.#closedTick;
     if (!isBehind && !mayIntrude) return undefined;
+    // A cancelled step never starts, and a step with a reset was there before its repair. Neither was added by a deployment.
     const added = [...unrecorded].filter(
       ({ name, cancellation }) => cancellation === undefined && !history.resets.has(name),
     );
     if (isBehind) return explain([...cursor.missed()].slice(0, ROWS_MAX), added, ending);
-    const early = added.find((step) => step.turn < this.#closedTurn && !this.#replaces(step));
+    // The scheduler records all older open steps before a later one. So an unrecorded step in the past is new, and not cut off by a crash.
+    const early = added.find((step) => step.turn < this.#closedTick && !this.#replaces(step));
     const closing = history.steps.get(this.#closing ?? "");
     if (early !== undefined && closing !== undefined) return explain([closing], [early], "passed");
     const shifted = shiftedLoop(this.#replay);
@@ -58,7 +68,7 @@ export class ClosedPast {
     );
   }
 
-  /** Whether it stands where a step began that is declared as removed, and so may follow that one. */
+  /** Whether a step is created where a removed step was. It may then have followed that step, and only looks early without it. */
   #replaces({ after }: Step): boolean {
     const { cursor } = this.#replay;
     return cursor.unused.some((one) => one.after === after && cursor.isRemoved(one.name));
@@ -73,6 +83,11 @@ function explainPatch(marker: string, isRemoved: boolean): string {
         `Only if the new path is now the only one: removed: [${JSON.stringify(marker)}]`;
 }
 
+/**
+ * Shows the recorded and the new steps side by side, and lists the declarations that could apply.
+ *
+ * @param ending `passed` if the code has reached the recorded step, and has only put a new step before it
+ */
 function explain(
   recorded: readonly Pick<RecordedStep, "name" | "kind">[],
   added: readonly Step[],
@@ -93,7 +108,7 @@ function explain(
   const [was, is] = [old, step?.name ?? "change"].map((name) =>
     JSON.stringify(name.replace(/~\d+$/, "")),
   );
-  // Both declarations are about all steps of a name, and the code has reached an earlier one.
+  // `renamed` and `removed` apply to all steps of a name. Neither fits a step such as `pay~2`, because the code still has the first `pay`.
   const isRepeated = baseOf(old) !== old;
   const isRenamable = !isRepeated && step?.spec.kind === kind && kind !== "signal" && was !== is;
   const mends = [

@@ -1,4 +1,12 @@
-/** The replay cursor, which tells how far a replay has come in its history: the names that it has given, the markers that it has set, and what it has not reached. */
+/**
+ * The replay cursor tracks how far one replay has come: which name each new step has in the history, which markers the replay has set, and
+ * which recorded steps the code has not reached.
+ *
+ * A step's name selects its record and is part of its idempotency key. So a step that got another name in a later replay would run again
+ * under a new key. For that reason, a run that began before a rename keeps the old names.
+ *
+ * In this file, `given` is the name that the code passes to `ctx`, and `name` is the name in the history, such as `poll~2`.
+ */
 import { isMarker, SHORT_KEYS } from "./fold-record.ts";
 import { hasBegun, type History, type RecordedStep } from "./history.ts";
 
@@ -18,16 +26,18 @@ export class Cursor {
   readonly removed: readonly string[];
   readonly #history: History;
   readonly #renamed: readonly (readonly [string, string])[];
+  /** How often the code has used each given name. */
   readonly #counts = new Map<string, number>();
   readonly #reached = new Set<string>();
-  /** Candidates for `missed`, in the order of their first records. */
+  /** The recorded steps that the code has not reached, in the order of their first records. They are the candidates for `missed`. */
   readonly #ahead = new Set<string>();
   /** Recorded patches for which the code has not asked. */
   readonly #unasked = new Set<string>();
+  /** The markers that this replay has set, whether or not they are committed. */
   readonly #markers: Map<string, boolean>;
   readonly #unsent: Marker[] = [];
 
-  /** @param original of a replay that is repeated */
+  /** @param original the cursor of an earlier replay that this one repeats. Its markers are copied, so both take the same paths. */
   constructor(history: History, { renamed, removed }: Changes, original?: Cursor) {
     this.#history = history;
     this.#renamed = Object.entries(renamed);
@@ -42,7 +52,10 @@ export class Cursor {
     );
   }
 
-  /** Those of them that unchanged code would reach, the earliest first. */
+  /**
+   * The missed steps, the earliest first: recorded steps that the code has not created, although unchanged code would. Compensations, steps
+   * that are declared as `removed`, and steps that a repair has made uncertain do not count.
+   */
   *missed(): Generator<RecordedStep, undefined> {
     for (const name of this.#ahead) {
       const step = this.#history.steps.get(name);
@@ -56,7 +69,10 @@ export class Cursor {
     return this.#ahead.size > 0 ? this.missed().next().value : undefined;
   }
 
-  /** A patch whose recorded answer is not the path that code without it takes: the old one, or the new one if it is `removed`. */
+  /**
+   * A recorded patch that the code has not asked for, although the run has taken the other path than this code. Code without the
+   * `ctx.patched` call takes the old path, or the new path if it lists the patch in `removed`.
+   */
   get ignoredPatch(): string | undefined {
     if (this.#unasked.size === 0) return undefined;
     for (const name of this.#unasked) {
@@ -67,6 +83,7 @@ export class Cursor {
     return undefined;
   }
 
+  /** Whether the run goes on without this step: the code declares that, or the older form has inferred it and set a marker. */
   isRemoved(name: string): boolean {
     return this.marker(`(removed) ${name}`) ?? matchesAny(name, this.removed);
   }
@@ -83,7 +100,10 @@ export class Cursor {
     );
   }
 
-  /** Whether the history has one step under this new name, and another under its old one. */
+  /**
+   * Whether the history has one step under this new name, and another under its old name. Either record could then belong to the code's
+   * step, and the wrong choice would give it the key or result of another step.
+   */
   hasBothNames(given: string): boolean {
     const { steps, resets } = this.#history;
     const old = this.#oldName(given);
@@ -96,21 +116,27 @@ export class Cursor {
     return this.#reached.has(name);
   }
 
-  /** Tells of a step in the history. */
+  /** Notes a recorded step or patch, which the code is expected to reach. */
   expect(name: string): void {
     if (!this.#reached.has(name) && !isMarker(name)) this.#ahead.add(name);
+    // `SHORT_KEYS` only has the form of a patch. No code asks for it.
     else if (name.startsWith(PATCH) && name !== SHORT_KEYS && !this.#markers.has(name))
       this.#unasked.add(name);
   }
 
-  /** The recorded name of the next step that the code calls so; with -1, of the one before. */
+  /**
+   * The name in the history of the next step with this given name. A renamed step gets its old name, unless the history has the new one, or
+   * the run has the marker `(renamed)`.
+   *
+   * @param offset -1 asks for the previous step with this given name
+   */
   nameOf(given: string, offset = 0): string {
     const count = (this.#counts.get(given) ?? 0) + 1 + offset;
     const name = this.#isKnown(given) ? given : (this.#oldName(given) ?? given);
     return count === 1 ? name : `${name}~${count}`;
   }
 
-  /** @param name from `nameOf` */
+  /** Notes that the code has created a step. @param name from `nameOf` */
   reach(given: string, name: string): void {
     this.skip(given);
     this.#reached.add(name);
@@ -128,12 +154,21 @@ export class Cursor {
     this.#counts.set(given, (this.#counts.get(given) ?? 0) + 1);
   }
 
-  /** For a run that no other code has begun. Any other may have used an old name in a key, even without a record. */
+  /**
+   * Lets the run use the new names of `renamed`. Call it only for a run that no other code has begun. In any other run, a lost worker may
+   * have run a step under its old name without leaving a record, and the new name would repeat that effect under a new key.
+   */
   useNewNames(): void {
     for (const [, name] of this.#renamed) this.mark(`(renamed) ${name}`);
   }
 
-  /** @param after the latest delivered record @param isPast the run is known to have gone on from here */
+  /**
+   * The answer of `ctx.patched`. The first answer is stored as a marker, so every replay takes the same path. It is false if older code may
+   * have passed this point: a recorded step lies ahead, or a repair has left an effect that the code has not reached.
+   *
+   * @param after the number of the latest delivered record
+   * @param isPast the run is known to have gone on from here
+   */
   isPatched(name: string, after: number, isPast = false): boolean {
     const wasHere = (): boolean =>
       isPast ||
@@ -143,12 +178,13 @@ export class Cursor {
     return this.marker(PATCH + name) ?? this.mark(PATCH + name, !wasHere());
   }
 
+  /** The value of a marker, committed or not. Undefined if it is not set. */
   marker(name: string): boolean | undefined {
     const recorded = this.#history.steps.get(name);
     return recorded === undefined ? this.#markers.get(name) : String(recorded.output) !== "false";
   }
 
-  /** @param output of its record */
+  /** Sets a marker, and queues its record unless it was set before. @param output the output of that record */
   mark(name: string, value = true, output: unknown = value): boolean {
     if (this.marker(name) === undefined) this.#unsent.push([name, output]);
     this.#markers.set(name, value);
@@ -160,7 +196,13 @@ export class Cursor {
     return this.#unsent.length === 0 ? NO_MARKERS : this.#unsent.splice(0);
   }
 
-  /** A cancel records the step at which a run has paused. That must not keep `renamed` from mending the run after a retry. */
+  /**
+   * Whether the run has used this name, so that the step must keep it in spite of `renamed`.
+   *
+   * There is one exception. Suppose that a deployment renames a step without declaring it, the run pauses, and an operator cancels it. The
+   * cancel records the step under its new name, although it never began. After a retry, that reset must not count as a use: `renamed` could
+   * then no longer lead the step back to its old record and key.
+   */
   #isKnown(name: string): boolean {
     const { steps, resets, discarded } = this.#history;
     const reset = resets.get(name);
@@ -169,6 +211,7 @@ export class Cursor {
     return !isUnused || hasBegun(discarded.get(name));
   }
 
+  /** The name that this step had before a rename. Undefined if it has none, or if the run uses the new names. */
   #oldName(given: string): string | undefined {
     for (const [old, name] of this.#renamed) {
       const rest = restOf(given, name);

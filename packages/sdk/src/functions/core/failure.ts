@@ -10,11 +10,17 @@ export interface Failure {
   readonly stack: string;
   /** The steps whose failures have caused it. */
   readonly causes: readonly string[];
-  /** `bug`: a mistake in the code. `stop`: the code has only passed a cancellation on. `doubt`: correct code can cause it, too. */
+  /**
+   * The kind decides whether the run pauses, fails or counts as stopped:
+   * - `error`: an ordinary failure.
+   * - `bug`: a mistake in the code, such as a `TypeError` or a misuse of `ctx`.
+   * - `stop`: the code has only rethrown a cancellation.
+   * - `doubt`: a signal may have been lost. Correct code can look the same.
+   */
   readonly kind: "error" | "bug" | "stop" | "doubt";
 }
 
-/** Of runs that have ended with unfinished compensations. */
+/** The error codes of runs that have ended with unfinished compensations. */
 export const LEFTOVER_CODES: ReadonlySet<string> = new Set([
   "compensation_failed",
   "child_compensation_failed",
@@ -36,7 +42,7 @@ export function failureOf(thrown: unknown): Failure {
   };
 }
 
-/** A replay would throw the same again, so the job gets no further attempt. */
+/** The error that ends the function's job. It is fatal, because a further attempt would replay to the same failure. */
 export function fatalOf({ code, message, stack }: Omit<Failure, "causes" | "kind">): Fatal {
   return Object.assign(new Fatal(message, { code }), { stack });
 }

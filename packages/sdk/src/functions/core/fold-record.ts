@@ -1,15 +1,18 @@
-/** How the records of a function's history become steps. Workers and servers must agree on it. */
+/**
+ * How the records of a function's history become steps, and the names of the markers. The server imports this file too: if it folded
+ * records differently, it would plan compensations and repairs for other steps than those that the worker sees.
+ */
 
-/** Markers are the records that are no steps. See docs/protocol.md. */
+/** Markers are records that describe the run instead of a step. Their names begin with `(`. docs/protocol.md explains each. */
 export const INPUT = "(input)";
 export const STOP = "(stop)";
 export const SECOND_STOP = "(stop)~2";
 export const UNWIND = "(unwind)";
 export const HALT = "(halt)";
 export const FAILURE = "(failure)";
-/** Before the name of a step that has got its compensation from a later deployment. */
+/** The prefix of a marker that says that a later deployment has given the named step a compensation. */
 export const UNDOABLE = "(undoable) ";
-/** Before the name of a step: its effect stays, although the function may not come back to it. */
+/** The prefix of a marker by which an operator accepts that the named step's effect stays, even if the code never reaches it again. */
 export const ACCEPTED = "(accepted) ";
 /**
  * All steps of the run whose names fit no header have short keys, see step-keys.ts. It has the form of a patch, because a worker
@@ -43,9 +46,10 @@ interface Doubted {
 }
 
 /**
- * What a step's records say of its doubt. A statement that it had no effect holds until it runs again.
+ * Whether a step's records, including this one, state that it is in doubt. Undefined if they say nothing, and `isInDoubt` then infers it. A
+ * statement that the step had no effect holds only until it runs again, because the new attempt may have one.
  *
- * @param reset the latest one of this step. If the discarded attempts may have had their effect, the step begins in doubt.
+ * @param reset the step's latest reset. If the discarded attempts may have had their effect, the step begins in doubt.
  */
 export function foldDoubt(
   record: Head & Doubted,
@@ -76,7 +80,7 @@ export function foldRecord<Next extends Head, Folded extends Head>(
   } else if (isFinal(before)) return false;
   else steps.set(name, merge(record, before));
   const own = name.startsWith(UNDOABLE) ? name.slice(UNDOABLE.length) : name;
-  // In place, because a replay knows its steps by their identity.
+  // The step is changed in place, because `Replay.upcoming` drops a queued record whose object is no longer the one in the history.
   if (steps.has(UNDOABLE + own)) Object.assign(steps.get(own) ?? {}, { isUndoable: true });
   return true;
 }

@@ -1,64 +1,83 @@
-/** A function's history as its worker knows it: always a prefix of what the server has. */
+/**
+ * The worker's copy of a run's history, folded from records into steps. It is always a prefix of the history on the server.
+ *
+ * A repair discards steps, but their effects stay in the world. So this file also remembers what the discarded steps were, which code
+ * versions knew them, and which lists they returned. kept-effects.ts uses that to pause a run before it repeats such an effect.
+ */
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
 import { isInDoubt } from "../../portable/step-effects.ts";
 import { ACCEPTED, FAILURE, fitsHeader, foldDoubt, foldRecord, isMarker } from "./fold-record.ts";
 
-/** A step as its records leave it: what it is comes from the first, and the rest from the last. */
+/** All records of one step, folded into one. Its target, `after` and compensation come from the first record, its state from the last. */
 export interface RecordedStep extends StepRecord {
   readonly firstNumber: number;
-  /** Attempts that have failed. */
+  /** How many attempts have ended with an error. */
   readonly failures: number;
-  /** Attempts of a limited step after which it had to ask for permits again, without an outcome. */
+  /** How many attempts of a limited step got their permits and never recorded an outcome, as when their worker was lost. */
   readonly losses: number;
-  /** A record since the step's latest reset has stated the doubt. `isInDoubt` also carries the doubt of that reset. */
+  /**
+   * A record since the step's latest reset says that the step is in doubt. In contrast, `isInDoubt` is also true if only that reset says
+   * so, and then the step need not have begun again.
+   */
   readonly hasOwnDoubt: boolean;
 }
 
+/** An estimate of the memory that a record takes, apart from its output and stack. */
 const RECORD_BYTES = 512;
 
 export class History {
-  /** In the order of their first records. */
+  /** The steps and markers that no repair has discarded, by name, in the order of their first records. */
   readonly steps = new Map<string, RecordedStep>();
   /** The latest reset of each step that a repair has discarded. */
   readonly resets = new Map<string, StepRecord>();
-  /** Those steps as they last ran, without their outputs. */
+  /** The steps that repairs have discarded, as they last ran, without their outputs. */
   readonly discarded = new Map<string, RecordedStep>();
-  /** By step whose key or result a repair has kept, an earlier one that has since returned another list. */
+  /**
+   * Maps a step whose key or result a repair has kept to an earlier step that ran again and returned a different list.
+   *
+   * Suppose that `list` returned [Ann, Bob], and that a loop paid them in the steps `pay` and `pay~2`. After a repair, `list` returns
+   * [Bob]. Bob would now get the step `pay`, with Ann's key or result. `shiftedLoop` reads this map, and pauses the run instead.
+   */
   readonly behindOtherList = new Map<string, string>();
-  /** Of the code that has made the records. Workers of earlier releases report none. */
+  /** All code versions that have added records. Workers of earlier releases report none. */
   readonly codeVersions = new Set<string>();
-  /** Of the code that has last recorded a step. It has fitted all records before. */
+  /** The code version that has last recorded a step. To get that far, it has replayed all earlier records without a mismatch. */
   codeVersion: string | undefined;
-  /** Steps under whose current key an attempt has timed out. Its code may still run. */
+  /**
+   * The steps with an attempt that has timed out under their current key. The code of that attempt may still run, so a fatal error of a
+   * later attempt does not prove that the step had no effect.
+   */
   readonly timedOut = new Set<string>();
   /** For the steps whose names fit no header, and whose keys may have been used: whether a call has recorded a short key. */
   readonly hasShortKey = new Map<string, boolean>();
   /** The number of the latest record. */
   lastNumber = 0;
-  /** The latest that a worker has recorded. */
+  /** The rules that the run follows: `durable`, or `strict` or `lenient` for the older form. The latest record with rules counts. */
   rules: string | undefined;
+  /** The revision of the run up to which this copy is complete. The next checkpoint names it. */
   revision = 0;
-  /** About what it takes in memory. */
+  /** An estimate of the memory that this history takes. */
   bytes = 0;
-  /** Steps for which the server waits. */
+  /** How many steps are in the state `waiting`, in which the server adds their next record. */
   waitingCount = 0;
-  /** The function has reacted to all records before this one. */
+  /** The highest `after` of a recorded step: an earlier execution has received that record, and has gone on. -1 without steps. */
   reactedTo = -1;
-  /** From the earliest record that a repair has discarded to the latest reset. */
+  /** The range of record numbers that repairs have touched: from the earliest end of a discarded step to the latest reset. */
   readonly #repaired = { from: Infinity, to: 0 };
-  /** The number of the last record during which each version was `codeVersion`. */
+  /** For each code version, the number of the last record at which it was `codeVersion`. It fitted the history up to there. */
   readonly #fittedTo = new Map<string, number>();
-  /** By discarded step, the versions that have fitted it. */
+  /** For each discarded step, the code versions that have run or replayed it, and so know it under this name. */
   readonly #knownTo = new Map<string, readonly string[]>();
-  /** By discarded step, the number of its last record before its first reset. */
+  /** For each discarded step, the number of its last record before its first reset. */
   readonly #firstEnds = new Map<string, number>();
-  /** The discarded results that may contain a list. */
+  /** The discarded results that may contain a list, by step. They are compared with the step's next result. */
   readonly #lists = new Map<string, Buffer>();
-  /** By the numbers of the records since the first repair. See `passedAt`. */
+  /** The answers of `passedAt` for the records since the first repair. */
   readonly #passed = new Map<number, number>();
   readonly #merge = (record: StepRecord, before: RecordedStep | undefined): RecordedStep =>
     merged(record, before, this.resets.get(record.name));
 
+  /** Applies the next record. Records must come in the order of their numbers. */
   add(record: StepRecord): void {
     const { name, state } = record;
     const before = this.steps.get(name);
@@ -72,14 +91,18 @@ export class History {
     if (state === "waiting") this.waitingCount += 1;
     if (record.error?.code === "timed_out") this.timedOut.add(keyOwner(before ?? record));
     if (state === "reset") {
+      // A reset without doubt leaves no effect open under the step's key, so what was noted about that key is obsolete.
       if (record.isInDoubt !== true) {
         this.timedOut.delete(name);
         this.behindOtherList.delete(name);
       }
       this.#repaired.from = Math.min(this.#repaired.from, before?.number ?? Infinity);
       this.#repaired.to = record.number;
+      // A step can run, be discarded, be cancelled before it begins again, and be discarded again. The entry of the time when it ran must
+      // stay, or the step would count as new.
       if (before !== undefined && (hasBegun(before) || !this.discarded.has(name)))
         this.discarded.set(name, { ...before, output: undefined });
+      // A loop can also run over a list inside an object, so any `[` in the JSON counts. A false match can only pause a run.
       if (before?.output?.includes("[") === true) this.#lists.set(name, before.output);
       if (before !== undefined && !this.#firstEnds.has(name))
         this.#firstEnds.set(name, before.number);
@@ -91,6 +114,7 @@ export class History {
       this.#passed.set(record.number, Math.max(own, this.passedAt(after)));
       if (state === "succeeded" && !isMarker(name)) this.#noteList(record, own);
     }
+    // Other markers do not show that the code has gone on, but `(failure)` follows the end of the code.
     if (name === FAILURE || !isMarker(name)) this.reactedTo = Math.max(this.reactedTo, after);
   }
 
@@ -100,9 +124,11 @@ export class History {
   }
 
   /**
-   * Whether other code has made some of the records; undefined if they have no version.
+   * Whether code other than `version` has made some of the records. Undefined if that is unknown, because the records have no version.
    *
-   * @param isOriginal this process has begun the run @param discarded asks whether only other code has known this step
+   * @param version the code version of this worker. Without one, only a run that this process has begun counts as unchanged.
+   * @param isOriginal this process has begun the run
+   * @param discarded the name of a discarded step. The question is then whether this version has never run or replayed that step.
    */
   hasOtherCode(
     version: string | undefined,
@@ -116,7 +142,7 @@ export class History {
     return this.codeVersions.size > 1 || !this.codeVersions.has(version);
   }
 
-  /** How often a repair has told the step to repeat its effect. */
+  /** How often repairs have ordered the step to repeat its effect. The round is part of the key, so each such repair gives a new key. */
   roundOf(name: string): number {
     return this.resets.get(name)?.round ?? 0;
   }
@@ -132,24 +158,35 @@ export class History {
     return this.#repaired.to;
   }
 
-  /** How far a branch that has got this record has come, in numbers from before the repairs. */
+  /**
+   * Translates the number of a record into the numbers from before the repairs. A step that runs again gets a record at the end of the
+   * history, although its branch is only as far as when the step first ended. The result can be compared with the `after` of older steps.
+   */
   passedAt(number: number): number {
     return this.#passed.get(number) ?? number;
   }
 
-  /** Whether the code that has recorded a step reaches it in every replay. After a repair, the way to it can be another one. */
+  /**
+   * Whether unchanged code reaches this step in every replay, so that missing it is a mismatch. That holds for steps created before the
+   * earliest discarded result, and for steps that workers have recorded since the latest repair. Any other step may follow a result that is
+   * different this time, and the code may then rightly take another path.
+   */
   isCertain({ after, firstNumber, state }: RecordedStep): boolean {
     const { from, to } = this.#repaired;
     return after < from || (firstNumber > to && state !== "skipped");
   }
 
-  /** Whether a repair has kept its result behind a step that runs again. */
+  /** Whether the step is kept ahead: a repair has kept its result, the code may not come back to it, and no operator has accepted that. */
   isKeptAhead(step: RecordedStep): boolean {
     return (
       step.state === "succeeded" && !this.isCertain(step) && !this.steps.has(ACCEPTED + step.name)
     );
   }
 
+  /**
+   * Remembers the form of a step's key, also across resets. A step that changed the form could take effect twice. A call keeps the form of
+   * its latest request, and other steps keep that of their first record.
+   */
   #noteKey({ name, kind, state, hasShortKey = false }: StepRecord): void {
     if (fitsHeader(name) || isMarker(name)) return;
     const isCall = kind === "task" && state === "waiting";
@@ -158,9 +195,14 @@ export class History {
       this.hasShortKey.set(name, hasShortKey);
   }
 
+  /**
+   * Fills `behindOtherList` when a discarded step returns another result than before. Only the steps that were created after its first
+   * result can belong to a loop over that result.
+   */
   #noteList({ name, output }: StepRecord, firstEnd: number): void {
     const earlier = this.#lists.get(name);
     if (earlier === undefined || output?.equals(earlier) === true) return;
+    // These steps will run again under their old keys.
     const open = [...this.discarded.values()].filter(
       (one) => this.resets.get(one.name)?.isInDoubt === true && !this.steps.has(one.name),
     );
@@ -173,7 +215,7 @@ export class History {
     const { name, number, state, compensates, codeVersion } = record;
     if (codeVersion !== undefined) {
       this.codeVersions.add(codeVersion);
-      // Code that does not fit can still set markers and undo a step.
+      // Code that does not fit the history can still set markers and undo a step, so those records do not prove that it knows the steps.
       if (!isMarker(name) && compensates === "") this.codeVersion = codeVersion;
     }
     if (this.codeVersion !== undefined) this.#fittedTo.set(this.codeVersion, number);
@@ -186,17 +228,18 @@ export class History {
   }
 }
 
-/** Whether its code or its job may have run. */
+/** Whether the step's code or job may have run. A `due` or `cancelled` record alone can belong to a step that never started. */
 export function hasBegun(step: RecordedStep | undefined): boolean {
   if (step === undefined) return false;
   return !["due", "cancelled"].includes(step.state) || step.attempts > 0 || step.hasOwnDoubt;
 }
 
-/** A recovery is another attempt of the step that it recovers. */
+/** The name of the step whose key a record uses. A recovery is another attempt of the step that it recovers, under the same key. */
 function keyOwner({ name, compensates }: StepRecord): string {
   return name === `${compensates}.recover` ? compensates : name;
 }
 
+/** Folds a record into its step. @param reset the step's latest reset, if a repair has discarded it before */
 function merged(
   record: StepRecord,
   before: RecordedStep | undefined,
@@ -212,6 +255,7 @@ function merged(
       { firstNumber: record.number, losses: 0, failures, isInDoubt: doubt, hasOwnDoubt },
     );
   const { target, after, isUndoable, compensates, isAdded, isKeyless, firstNumber } = before;
+  // The server answers a request for permits with `running` or `waitsFor`. If the step was still running then, that attempt was lost.
   const isAnswer = record.state === "running" || record.waitsFor !== undefined;
   return {
     ...record,

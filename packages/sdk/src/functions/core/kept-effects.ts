@@ -1,6 +1,12 @@
 /**
- * After a repair, the effects that were not undone lie ahead of the function. A new step that starts before the code has come back to
- * them may be one of them under another name, and so under another key.
+ * Keeps a repaired run from repeating an effect under another name.
+ *
+ * Suppose that `charge` has timed out, an operator retries the run, and a deployment has meanwhile renamed the step to `pay`. The reset of
+ * `charge` keeps its key, but `pay` has another key, and would charge the card again. The check for missed steps does not see this, because
+ * after a repair the code may rightly take another path.
+ *
+ * So this file tracks the effects that lie ahead: discarded steps whose effects may stay, and steps that are kept ahead. A new step that
+ * could be one of them waits. If no branch is on its way to the effect, the run pauses until the code fits or an operator accepts it.
  */
 import { baseOf } from "./cursor.ts";
 import { ACCEPTED, FAILURE, isMarker, STOP } from "./fold-record.ts";
@@ -13,7 +19,9 @@ type Effect = Pick<RecordedStep, "name" | "kind" | "after" | "state">;
 export class KeptEffects {
   readonly #replay: Replay;
   readonly #isCodeChanged: (discarded: string) => boolean;
+  /** The effects that the code has not reached. */
   #ahead = new Set<Effect>();
+  /** The number of the latest reset at the time when `#ahead` was filled. */
   #listedAt = 0;
 
   constructor(replay: Replay, isCodeChanged: (discarded: string) => boolean) {
@@ -24,23 +32,26 @@ export class KeptEffects {
   *displacedBy(step: Step): Generator<Effect, undefined> {
     if (!this.#isNew(step)) return;
     const passed = this.#replay.history.passedAt(step.after);
-    // Other results can lead unchanged code past a step. Changed code may have moved it.
+    // If the step's branch has not gone past the point where the effect was created, the step may be that effect. Beyond that point, new
+    // results can have led unchanged code around it. But changed code may have moved a succeeded step further down.
     for (const one of this.#unreached())
       if (one.after >= passed || (one.state === "succeeded" && this.#isCodeChanged(one.name)))
         yield one;
   }
 
+  /** Whether a step must not start yet, because it could repeat an effect that lies ahead. */
   mustWait(step: Step): boolean {
     return this.#replay.history.lastReset > 0 && this.displacedBy(step).next().done !== true;
   }
 
-  /** A step that must wait, when no other branch is on its way to the effect. */
+  /** A step that must wait, with the effect that it could repeat, if waiting cannot help. The run must then pause. */
   deadEnd(): readonly [Effect, Step] | undefined {
     const { history, open } = this.#replay;
     if (history.lastReset === 0 || this.#unreached().next().done === true) return undefined;
     let found: readonly [Effect, Step] | undefined;
     for (const step of open.values()) {
       const { state } = history.discarded.get(step.name) ?? {};
+      // This open step repeats a step that had ended before the repair. Its result may still lead the code to the effect.
       if (state === "succeeded" || state === "failed") return undefined;
       const [effect] = found ? [] : this.displacedBy(step);
       found ??= effect && [effect, step];
@@ -48,6 +59,7 @@ export class KeptEffects {
     return found;
   }
 
+  /** Whether a step is about to have an effect under a name that has never begun. Clean-up is exempt. */
   #isNew({ name, spec, state, isCleanUp, cancellation }: Step): boolean {
     const { steps, resets, discarded } = this.#replay.history;
     if (state !== "ready" || !isAction(spec.kind) || isCleanUp || cancellation !== undefined)
@@ -59,6 +71,7 @@ export class KeptEffects {
     );
   }
 
+  /** The effects ahead, without those that the code has reached or declares as removed, or that an operator has accepted. */
   *#unreached(): Generator<Effect, undefined> {
     const { history, cursor } = this.#replay;
     if (this.#listedAt !== history.lastReset) {
@@ -82,18 +95,21 @@ export class KeptEffects {
   }
 }
 
-/** @param problem ends with a space or a line break @returns the reason of the pause */
+/** The reason of a pause that an operator can end by accepting this effect. @param problem ends with a space or a line break */
 export function offerToAccept(replay: Replay, problem: string, { name }: Effect): string {
   return replay.offer(`${problem}Only if the new path does not repeat its effect:`, name);
 }
 
 /**
- * Why the run must pause, if the steps of a loop share a name and its list has changed. No plan can see this beforehand: a loop that
- * has failed at its first item looks like a single step.
+ * Why the run must pause, if the steps of a loop share a name and the loop's list has changed in a repair. Such steps are matched by
+ * position, so one item would get the key or result of another (see `History.behindOtherList`).
+ *
+ * The server's plan of the repair cannot see this beforehand: a loop that has failed at its first item looks like a single step.
  */
 export function shiftedLoop(replay: Replay): string | undefined {
   const { history, cursor } = replay;
   const { behindOtherList, steps, discarded } = history;
+  // A run that is ending starts no further item, and a pause would only block its clean-up.
   if (behindOtherList.size === 0 || steps.has(STOP) || steps.has(FAILURE)) return undefined;
   for (const [name, list] of behindOtherList) {
     const [base, second] = [baseOf(name), `${baseOf(name)}~2`];

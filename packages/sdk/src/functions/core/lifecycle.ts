@@ -1,6 +1,9 @@
 /**
- * The rules of `durable`, as a synchronous state machine. Its methods are the events of the function's code, and `next` gives the
- * next command. It never runs that code, and has no promise or clock. The cases of test/conformance/core-cases.yaml specify it.
+ * The rules of `durable`, as a synchronous state machine. It decides which record the code gets next, whether open steps may start, and how
+ * the function ends: with success, with a pause, or with a failure or stop and the compensations.
+ *
+ * durable-program.ts reports what the code does (`created`, `awaited`, `raced`, `ended`), and carries out the commands of `next`. This
+ * class never runs that code, and has no promise or clock. The cases of test/conformance/core-cases.yaml specify it.
  */
 import type { PlannedUndo, PlanRequest } from "../../gen/baton/v1/function.ts";
 import { errorOf } from "../step-failed.ts";
@@ -34,15 +37,22 @@ export interface Circumstances {
   readonly undo?: string | undefined;
 }
 
-/** Ends a loop that catches every refusal. */
+/**
+ * After a stop, each new step is refused: it rejects at once. Code that catches this in a loop would spin for ever, so after this many
+ * refusals the steps no longer reject, and a stopped function counts as ended.
+ */
 const REFUSALS_MAX = 10_000;
+/** A command that settles no step. The caller then asks for the next command. */
 const NOTHING = { kind: "cancel", steps: [] } as const;
 
 export class Lifecycle<Own extends Step> {
   readonly replay: Replay<Own>;
-  /** Why the run must pause, unless the code still moves. */
+  /**
+   * How the code departs from the history at the moment. Unlike `Replay.mismatch`, this is provisional: the code may await something that
+   * is no step, and create the missing step afterwards. The run pauses only if the code does nothing more.
+   */
   departure: string | undefined;
-  /** Of the delivered stop. */
+  /** The message of the first stop that was delivered. Undefined until then. */
   stopReason: string | undefined;
   /** The latest delivered record. */
   delivered: RecordedStep | undefined;
@@ -54,18 +64,21 @@ export class Lifecycle<Own extends Step> {
   readonly #undoable = new Map<string, Own>();
   /** Open steps that the code awaits. */
   readonly #awaited = new Set<Step>();
-  /** Open steps that a function which has returned waits for. */
+  /** The open steps that must end before the function can succeed: all but the waits outside of clean-up. */
   readonly #work = new Set<Step>();
-  /** Failures that the code has not seen. */
+  /** The failed steps that the code has not awaited. If it never does, they fail the run although the function has returned. */
   readonly #unseen = new Map<Step, Failure>();
-  /** Failures of awaited steps after the code has ended. `Promise.all`, for one, takes them without telling. */
+  /**
+   * The awaited steps that have failed after the code had ended. They only give a warning, because a `Promise.all` or `Promise.race` that
+   * has already settled swallows their errors without a sign.
+   */
   readonly #late = new Map<Step, Failure>();
-  /** Steps that reject without a record. */
+  /** The refused steps, which the next command rejects. They never start, and get no record. */
   #refused: Own[] = [];
   #refusalCount = 0;
   #hasStarted = false;
   #ending: Ending | undefined;
-  /** It fails the function, whatever the code does. */
+  /** The first failure that the code cannot catch, such as a misuse of `ctx`. It fails the function even if that returns. */
   #fault: Failure | undefined;
   #undoing: Undoing<Own> | undefined;
 
@@ -76,6 +89,7 @@ export class Lifecycle<Own extends Step> {
     this.#signals = new Signals(replay.history);
   }
 
+  /** The result of the function's job. Undefined while the code or its compensations go on. */
   get end(): FunctionEnd | undefined {
     const { mismatch, isMismatchSteady } = this.replay;
     if (mismatch === undefined) return this.#undoing?.end;
@@ -99,10 +113,15 @@ export class Lifecycle<Own extends Step> {
     return this.#awaited.size === 0 && (this.#ending ?? this.#fault ?? this.#undoing) === undefined;
   }
 
-  /** Its name is from `replay.nameOf`. @param isLost it is in a branch that has lost its race */
+  /**
+   * The code has created a step, with a name from `replay.nameOf`.
+   *
+   * @param isLost the step is in a branch that has lost its race
+   */
   created(step: Own, isLost = false): void {
     const { cursor, history, open } = this.replay;
     const { name, kind, undo } = step.spec;
+    // Branches can go on running after the function is over. Their steps are ignored: they never start and never settle.
     if (this.#undoing || (this.#ending?.kind === "continued" && !step.isCleanUp)) return;
     if (!step.isCleanUp && (this.stopReason !== undefined || isLost))
       step.cancellation = isLost ? "race" : "stop";
@@ -112,12 +131,14 @@ export class Lifecycle<Own extends Step> {
     this.#moved(step);
     const doubt = kind === "signal" ? this.#signals.doubt(name) : undefined;
     if (doubt !== undefined) this.misused(misuse(doubt, "doubt"));
+    // An unwanted step that has a record was started by an earlier execution. It must be opened, so that its real end is delivered.
     if (step.cancellation && !history.steps.has(step.name)) return void this.#refused.push(step);
     if (!isWait(kind) || step.isCleanUp) this.#work.add(step);
     this.#past.created(step);
     this.replay.enter(step);
   }
 
+  /** The code awaits a step. It therefore sees the step's failure, or reads its signal. */
   awaited(step: Own): void {
     if (step.state !== "settled") this.#awaited.add(step);
     this.#unseen.delete(step);
@@ -131,7 +152,12 @@ export class Lifecycle<Own extends Step> {
       if (names.includes(step.name)) this.#unseen.set(step, failure);
   }
 
-  /** @param race its record, which the code has just created @param losers open, or given to the race as they were */
+  /**
+   * A race is decided, and its losers are cancelled.
+   *
+   * @param race the step that records the race, which the code has just created
+   * @param losers the losing steps, whether they are open or have already settled
+   */
   raced(race: Own, losers: readonly Own[]): void {
     for (const step of losers) {
       if (step.state !== "settled" && !this.replay.open.has(step.name)) continue;
@@ -140,12 +166,12 @@ export class Lifecycle<Own extends Step> {
     }
   }
 
-  /** @param steps all of a function that has lost this race */
+  /** A branch that is a function has lost a race. @param steps all steps that this branch has created */
   branchLost(steps: readonly Step[], race: string): void {
     this.#signals.readByLoser(steps, race);
   }
 
-  /** The first ending counts. */
+  /** The code has returned, thrown or called `continueAsNew`. Only the first ending counts. */
   ended(ending: Ending): void {
     this.#ending ??= ending;
     this.#moved();
@@ -161,7 +187,11 @@ export class Lifecycle<Own extends Step> {
     this.#undoing?.planned(plan);
   }
 
-  /** Call it when the code has come to rest. @returns undefined if only steps can go on */
+  /**
+   * The next command. Call it only when the code has reacted to the previous command, and waits again.
+   *
+   * @returns undefined if there is nothing to deliver, and the function has either ended or must wait
+   */
   next(): Command<Own> | undefined {
     const { replay } = this;
     if (replay.mismatch !== undefined) return undefined;
@@ -170,14 +200,18 @@ export class Lifecycle<Own extends Step> {
     if (this.#refused.length > 0) return this.#refuse();
     const { upcoming } = replay;
     const missed = replay.cursor.firstMissed;
-    // Waits that a function has left behind are not delivered.
+    // Once the function has succeeded, the waits that it has left open get no record. Their signals stay unread.
     const isOver = missed === undefined && this.#hasSucceeded();
+    // In the first execution, a missed step existed before any later record was delivered. If the code has not created the step by now, it
+    // has changed, and further results could lead it to effects that the run never had.
     if (!isOver && upcoming && upcoming.number < (missed?.firstNumber ?? Infinity))
       return this.#deliver(upcoming);
     if ((missed || replay.history.steps.has(FAILURE)) && this.#refuseUnrecorded())
       return this.#refuse();
+    // The code awaits something that is no step, such as an import, and may still create the missed step. It is too early to judge.
     if (this.awaitsOther && (missed || this.isEnding)) return undefined;
     const { undo } = this.#circumstances;
+    // For an operator's undo, the replay only had to find the step's compensation. The function itself must not go on.
     if (undo !== undefined) return this.#close({ kind: "stopped" }, { isKept: false, undo });
     const ending =
       this.#ending?.kind === "threw" ? this.#ending.failure : this.#ending && "returned";
@@ -185,24 +219,35 @@ export class Lifecycle<Own extends Step> {
     return this.departure === undefined ? this.#conclude() : undefined;
   }
 
+  /** Tells the scheduler what to do with an open step. */
   intentOf(step: Step): Intent {
     const { cancellation, state } = step;
+    // The steps of the code are closed by now, so this is the failure's record, a recovery or a compensation.
     if (this.#undoing !== undefined) return "start";
     const { cursor, history } = this.replay;
     const isOver = this.#circumstances.undo !== undefined || history.steps.has(FAILURE);
+    // No step may start in a run that has begun its compensations, or while the code does not fit the history. In the second case, the step
+    // could be a recorded one under another name, and would repeat its effect under a new key.
     if (isOver || this.departure !== undefined || cursor.firstMissed !== undefined) return "hold";
     if (this.#effects.mustWait(step)) return "hold";
     if (cancellation === undefined)
       return this.#signals.isReturning && state === "ready" ? "hold" : "start";
+    // When another branch has thrown, begun work may finish, so that it has a result for its compensation. A stop from outside aborts it.
     return cancellation === "throw" && !history.steps.has(STOP) ? "finish" : "cancel";
   }
 
+  /** The code has created a step or has ended, so an earlier departure must be judged again. */
   #moved(step?: Step): void {
     this.departure = undefined;
     this.#signals.moved(this.replay.turn, step);
   }
 
-  /** @param earlier an open step with the name of a new one, whose number would depend on timing */
+  /**
+   * Fails the function if two steps of one name are open together. Their numbers would depend on timing, so in a replay each could get the
+   * other's result and key.
+   *
+   * @param earlier the open step that has the name of the new one, if there is one
+   */
   #requireUnique(earlier: Step | undefined): void {
     if (earlier === undefined || earlier.cancellation !== undefined) return;
     const { kind, name } = earlier.spec;
@@ -214,11 +259,20 @@ export class Lifecycle<Own extends Step> {
   }
 
   #cancel(step: Own, why: "stop" | "throw" | "race"): void {
+    // A lost race overrides other reasons: the loser's result must not reach the code, and its effect must be undone.
     if (why === "race" || step.cancellation === undefined) step.cancellation = why;
     if (step.state !== "settled") this.replay.changed.add(step);
   }
 
-  /** Without a step that is `removed`, the next one is open at a stop that had refused it. @returns whether there are such steps */
+  /**
+   * Refuses the open steps that a stop has cancelled and that have no record.
+   *
+   * Suppose that a stop came during step A, so that the following step B was refused, and that a deployment then removes A. In the replay,
+   * B is already open when the stop is delivered. It would wait for a `cancelled` record, but nothing is recorded while a step is missed or
+   * after `(failure)`. So the code would never reach its recorded clean-up.
+   *
+   * @returns whether there are such steps
+   */
   #refuseUnrecorded(): boolean {
     for (const step of this.replay.unrecorded) {
       if (step.cancellation === undefined || step.cancellation === "race") continue;
@@ -240,11 +294,12 @@ export class Lifecycle<Own extends Step> {
     return NOTHING;
   }
 
+  /** Takes the upcoming record, and decides what the code gets for it: a result, an error or a cancellation. */
   #deliver(recorded: RecordedStep): Command<Own> {
     const { replay } = this;
     const { name, state, kind, error } = recorded;
     const step = replay.take();
-    // No step could follow the signal any more, so it stays unread for the next generation.
+    // After `continueAsNew`, no step could act on the signal any more. So it stays unread, and goes to the next generation.
     if (
       this.#ending?.kind === "continued" &&
       kind === "signal" &&
@@ -256,6 +311,7 @@ export class Lifecycle<Own extends Step> {
     this.delivered = recorded;
     replay.turn += 1;
     this.#signals.delivered(step);
+    // The record is a stop. The steps that it cancels settle later, each through its own final record.
     if (step === undefined) {
       this.stopReason ??= error?.message ?? "Another branch of the function has failed.";
       for (const one of replay.open.values())
@@ -267,24 +323,31 @@ export class Lifecycle<Own extends Step> {
     const { cancellation } = step;
     const isFallback = step.spec.fallback !== undefined && error?.code === "signal_timed_out";
     const isDone = state === "succeeded" || state === "skipped" || isFallback;
-    // A stop hides no result: the code may have to release what the step has taken.
+    // A step that has succeeded in spite of a stop gives its result, because the code may have to release what the step has acquired. The
+    // losers of races and cancelled waits give none.
     if (isDone && (cancellation === undefined || (cancellation !== "race" && !isWait(kind))))
       return { kind: "resolve", step, recorded };
+    // A cancelled child run whose compensations have failed has left effects behind. That must fail this run, not pass as a cancellation.
     const isLeftover = kind === "workflow" && LEFTOVER_CODES.has(error?.code ?? "");
     if (cancellation !== undefined && !isLeftover) return { kind: "cancel", steps: [step] };
     const failure = failureOf(errorOf(recorded));
+    // The code cannot handle these failures: it gets only `Cancelled` for such a child, and does not await a reply or a published value.
     if (cancellation !== undefined || isPost(kind)) this.misused(failure);
     else if (!isAwaited || (this.#ending && this.#isFailing())) this.#unseen.set(step, failure);
     else if (this.#ending !== undefined) this.#late.set(step, failure);
     return cancellation ? { kind: "cancel", steps: [step] } : { kind: "reject", step, recorded };
   }
 
-  /** Whether the records say so. Workers of earlier releases fail a run for any late failure, and its replay must agree. */
+  /**
+   * Whether the history shows that the function has failed. Workers of earlier releases fail a run for any late failure of a step. The
+   * replay of such a run must fail too, or it would pause as code that no longer fails.
+   */
   #isFailing(): boolean {
     const { steps } = this.replay.history;
     return steps.has(UNWIND) || (steps.has(FAILURE) && !steps.has(STOP));
   }
 
+  /** Whether the code has returned or continued as new, its work has ended, and nothing has failed or stopped it. */
   #hasSucceeded(): boolean {
     const isBad =
       this.#fault !== undefined || this.#unseen.size > 0 || this.#ending?.kind === "threw";
@@ -292,6 +355,7 @@ export class Lifecycle<Own extends Step> {
     return this.#ending !== undefined && this.#work.size === 0 && !isBad && !isStopped;
   }
 
+  /** With nothing left to deliver, decides whether the function succeeds, fails, pauses or keeps waiting. */
   #conclude(): Command<Own> | undefined {
     const { cursor, history, open } = this.replay;
     const ending = this.#ending;
@@ -302,6 +366,7 @@ export class Lifecycle<Own extends Step> {
     const isStopped =
       ending !== undefined && (this.stopReason !== undefined || history.steps.has(STOP));
     if (failure === undefined && !isStopped) {
+      // Some effects may be undone already. Code that went on would, for example, ship an order whose charge was refunded.
       if (hasFailed)
         return this.replay.reject(
           "The run has failed and begun its compensations, but the code no longer fails.",
@@ -312,7 +377,10 @@ export class Lifecycle<Own extends Step> {
     }
     const pause = failure && this.#reasonToPause(failure);
     if (pause !== undefined) return this.replay.reject(pause, { isSteady: true });
+    // Open steps must end before the compensations are planned, or an effect could arrive after them. Unless a stop has cancelled those
+    // steps, the marker `(unwind)` does, at the same point in every replay.
     if (open.size > 0 && !hasFailed) return void (this.stopReason ?? cursor.mark(UNWIND));
+    // Code that only rethrows the `Cancelled` of a stop has no failure of its own. The run ends with the reason of the stop.
     const own = failure?.kind === "stop" && history.steps.has(STOP) ? undefined : failure;
     const last = this.delivered?.state === "failed" ? this.delivered.name : "";
     const end: FunctionEnd = own ? { kind: "failed", error: own } : { kind: "stopped" };
@@ -325,29 +393,34 @@ export class Lifecycle<Own extends Step> {
     return this.#close(end, { isKept: false }, { target: causes[0] ?? last, summary });
   }
 
-  /** Compensating for such an error would turn a bad deployment, or an operator's typo, into refunds. */
+  /**
+   * Why the run must pause instead of failing. A failure runs the compensations, which would turn a bad deployment, or a typo in a result
+   * that an operator has given, into refunds. A run that is already ending does not pause for this.
+   */
   #reasonToPause({ kind, message }: Failure): string | undefined {
     if (this.isEnding) return undefined;
     const { history } = this.replay;
     const given = kind === "bug" ? correctableSteps(this.replay) : [];
     if (given.length > 0)
       return `The code fails after the result that was given for ${given.join(", ")}. Retry with the right result, or deploy a fix: ${message}`;
-    const isSuspect = kind === "doubt" || (kind === "bug" && this.#circumstances.isCodeChanged());
+    const mustNotCompensate = kind === "doubt" || (kind === "bug" && this.#circumstances.isCodeChanged());
     const hasSucceeded = (name: string) => history.steps.get(name)?.state === "succeeded";
-    return isSuspect && [...this.#undoable.keys()].some(hasSucceeded)
+    return mustNotCompensate && [...this.#undoable.keys()].some(hasSucceeded)
       ? `The code fails outside of its steps. Deploy a fix, or cancel the run to compensate it: ${message}`
       : undefined;
   }
 
+  /** Ends a function that has succeeded. Only the losers of its races are undone. */
   #succeed(ending: Exclude<Ending, { readonly kind: "threw" }>): Command<Own> | undefined {
     const { cursor, history } = this.replay;
     const undoable = [...this.#undoable.values()];
     const hasLosers = undoable.some(({ cancellation }) => cancellation === "race");
     // A step can be marked as undoable without a compensation in this code, as the tools of chats are.
     const marked = [...history.steps.values()].filter(({ isUndoable }) => isUndoable);
+    // This makes the server read the history and list the unresolved steps, which it otherwise skips for a run that succeeds.
     const isUnsettled =
       hasLosers || [...undoable, ...marked].some(({ name }) => history.isInDoubt(name));
-    // A deployment may have removed a wait.
+    // A deployment may have removed a wait that has received a signal. `unread` lacks that wait, so the server must check for itself.
     const isUnsure =
       this.#signals.doubt() !== undefined || cursor.unused.some(({ kind }) => kind === "signal");
     const [late] = this.#late.keys();
@@ -363,6 +436,7 @@ export class Lifecycle<Own extends Step> {
     return this.#close(end, hasLosers ? { isKept: true } : undefined);
   }
 
+  /** Abandons the steps of the code, and hands over to `Undoing`. @param request absent if nothing is to be undone */
   #close(
     end: FunctionEnd,
     request: PlanRequest | undefined,

@@ -1,15 +1,25 @@
 /**
- * A record and its key belong to one step. Steps of one name are matched by their count, which a deployment shifts when it removes or
- * renames only some of them. The steps that have followed a record show whose it is. Where they do not, the run pauses.
+ * Makes sure that a record and its idempotency key stay with the step that made them.
+ *
+ * Steps of one name are matched by their count: `pay`, `pay~2`. Suppose that a deployment removes the first of two `pay` steps, and
+ * declares `removed: ["pay"]`. The remaining step is now counted first. With the first record, it would return another payment's result and
+ * never pay. After a rollback, the reverse shift can make it pay twice.
+ *
+ * The evidence is in the followers of a record: the steps that the code created when that record was delivered (their `after` is its
+ * number). Where the followers do not show which step owns a record, the run pauses.
  */
 import { baseOf, matchesAny, type Cursor } from "./cursor.ts";
 import { isFinal, isMarker } from "./fold-record.ts";
 import type { History, RecordedStep } from "./history.ts";
 import { isAction, isPost, type Step } from "./step.ts";
 
-/** A marker, before the name of a step that has begun under code which declares that name as gone. Its output is that code's `removed`. */
+/**
+ * The prefix of a marker for a step that has begun under code which declares its name as removed, or as an old name. The marker shows that
+ * the record belongs to the remaining step. Its output is that code's `removed`.
+ */
 const REUSED = "(reused) ";
 
+/** The recorded steps by the number of their last record, and by the record that they follow. */
 interface Links {
   readonly size: number;
   readonly byNumber: Map<number, RecordedStep>;
@@ -17,14 +27,15 @@ interface Links {
 }
 
 export class Owners {
-  /** Names, without their numbers, under which a step has taken a record that began earlier. The older form allows that. */
+  /** The names, without numbers, of steps that the code creates later than their records were created. Only the older form reads it. */
   readonly moved = new Set<string>();
   readonly #history: History;
   readonly #cursor: Cursor;
-  /** Removed steps whose followers the code has reached without them. */
+  /** The recorded steps that the code has bypassed: it has reached their followers without creating them. */
   readonly #passed = new Set<string>();
-  /** By follower, the record that a step has taken on its evidence. */
+  /** For each witness (see `#witnessOf`), the record that a step was given because this witness follows it. */
   readonly #vouched = new Map<string, RecordedStep>();
+  /** The steps that need the marker `(reused)` before they start. */
   readonly #unmarked = new Set<Step>();
   #cached: Links | undefined;
 
@@ -37,24 +48,33 @@ export class Owners {
     const recorded = matchesAny(name, this.#cursor.removed) && this.#history.steps.get(name);
     if (!recorded) return false;
     if (this.#passed.has(name)) return true;
-    // It may only be late because of an added step, and must not repeat an effect then.
-    if (isAction(recorded.kind) || holdsSignal(recorded) || this.#isMarked(name)) return false;
+    // A step that is created later than its record was is usually another step. But it may be the same one, behind an added step. With the
+    // next number, it would repeat its effect or lose its signal, so these records are not skipped. Nor is one with `(reused)`.
+    if (isAction(recorded.kind) || hasOrAwaitsSignal(recorded) || this.#isMarked(name)) return false;
     return this.#isLate(recorded, after);
   }
 
-  /** Call it before the cursor reaches the step. @returns why its name may be that of another step */
+  /**
+   * Checks that a new step may have its name. Call it before the cursor reaches the step.
+   *
+   * @returns why the run must pause, if the name may be that of another step
+   */
   claim(step: Step): string | undefined {
     const { name, after, spec } = step;
     const cursor = this.#cursor;
     if (cursor.hasReached(name) || cursor.hasBothNames(spec.name))
       return `The code has two steps for the record ${name}. Remove its entry from renamed.`;
     const vouched = this.#vouched.get(name);
+    // An earlier step was given a record because this step followed that record. But the code creates this step before the record is
+    // delivered, so the evidence was wrong.
     if (vouched !== undefined && after < vouched.number) return explainOwner(vouched.name);
     const recorded = this.#history.steps.get(name);
+    // This step is refused, so it uses no record and no key.
     if (recorded === undefined && step.cancellation !== undefined) return undefined;
     if (recorded !== undefined && cursor.removed.length > 0) this.#passCausesOf(recorded);
     if (matchesAny(name, cursor.removed))
       return this.#isMarked(name) || this.#takes(step, recorded) ? undefined : explainOwner(name);
+    // The code has renamed one step of this name and kept another. The marker lets the code of a rollback see that the count has shifted.
     if (cursor.isOldName(spec.name)) return void (recorded ?? this.#unmarked.add(step));
     if (recorded !== undefined && !isPost(spec.kind) && this.#isLate(recorded, after)) {
       this.moved.add(baseOf(name));
@@ -71,36 +91,46 @@ export class Owners {
     return this.#unmarked.delete(step) && cursor.mark(REUSED + step.name, true, cursor.removed);
   }
 
-  /** For a step whose name is declared as removed. */
+  /** Whether a step may have this name, although the code declares the name as removed. */
   #takes(step: Step, recorded: RecordedStep | undefined): boolean {
     const { name, spec } = step;
     if (recorded === undefined) {
       this.#unmarked.add(step);
       const earlier = this.#cursor.nameOf(spec.name, -1);
-      // It may be the removed step itself, moved to a later place, and would repeat its effect.
+      // The code has bypassed the previous record of this name. This may be that same step, moved down, and it would repeat its effect.
       if (isAction(spec.kind) && this.#passed.has(earlier)) return false;
+      // A discarded step of this name may be the removed one, and this step would inherit its key.
       return !this.#history.resets.has(name);
     }
-    // The function does not wait for these, so they have no followers.
+    // The function does not wait for the records of races, replies and published values, so they have no followers that could be evidence.
     if (spec.kind === "race") return true;
     if (isPost(spec.kind) && "request" in spec.work)
       return String(spec.work.request) === String(recorded.output);
     const witness = this.#witnessOf(recorded, this.#cursor.removed);
     if (witness !== undefined) return (this.#vouched.set(witness.name, recorded), true);
-    // A signal that nothing has read is due to the next wait anyway. A deadline is not.
+    // Without a witness, only a wait for a signal may take the record: a signal that no step has followed would go to the next wait anyway.
+    // That does not hold for an open wait with a timeout, because the deadline may be that of the removed step.
     this.#unmarked.add(step);
-    const isUnread = holdsSignal(recorded) && !this.#links.byAfter.has(recorded.number);
+    const isUnread = hasOrAwaitsSignal(recorded) && !this.#links.byAfter.has(recorded.number);
     return isUnread && (isFinal(recorded) || (recorded.dueMs ?? spec.forMs) === undefined);
   }
 
-  /** Code without the declaration has either outlived it, or is the older code, in which another step has this number. */
+  /**
+   * Whether a step of code without the declaration may collide with a step that has the marker `(reused)`.
+   *
+   * Such code is either newer, and has dropped a declaration that it no longer needs, or it is the older code after a rollback. In the
+   * older code, the marked number belongs to the removed step, and the remaining step would run again under the next number.
+   */
   #mayBeRolledBack({ name, after, spec }: Step, recorded: RecordedStep | undefined): boolean {
     const { steps } = this.#history;
     if (this.#isMarked(name)) {
+      // This step would run its code under the key of the marked step.
       if (recorded === undefined || (spec.kind === "step" && !isFinal(recorded))) return true;
+      // The code creates this step earlier than the marked one was created. Only the removal of the step in between explains that.
       const cause = after < recorded.after && this.#links.byNumber.get(recorded.after);
       return cause ? !this.#cursor.isRemoved(cause.name) : false;
     }
+    // What is left to check is a new, numbered step directly after a marked one. Without a witness, it may be that step a second time.
     if (recorded !== undefined || name === spec.name || isPost(spec.kind)) return false;
     const previous = steps.get(this.#cursor.nameOf(spec.name, -1));
     const marker = previous && steps.get(REUSED + previous.name);
@@ -117,7 +147,10 @@ export class Owners {
     return !this.#links.byAfter.get(number)?.some(({ firstNumber }) => firstNumber > droppedAt);
   }
 
-  /** A remaining step that has followed this one, with no other of its name before or beside it. */
+  /**
+   * A witness that a record belongs to the remaining step of its name: a follower that the code still has, directly or behind removed
+   * steps. If another unmarked step of the same name is among those followers, the record may be that of either, and there is no witness.
+   */
   #witnessOf(recorded: RecordedStep, removed: readonly string[]): RecordedStep | undefined {
     const causes = new Set([recorded]);
     let witness: RecordedStep | undefined;
@@ -131,6 +164,7 @@ export class Owners {
     return witness;
   }
 
+  /** The code has reached this record. Notes the steps that once led to it, and that the code has not created, as bypassed. */
   #passCausesOf({ after }: RecordedStep): void {
     const { byNumber } = this.#links;
     for (let cause = byNumber.get(after); cause; cause = byNumber.get(cause.after)) {
@@ -139,6 +173,7 @@ export class Owners {
     }
   }
 
+  /** Whether the code creates a step after a later delivery than the one that created this record. */
   #isLate(recorded: RecordedStep, after: number): boolean {
     return after > recorded.after && recorded.isAdded !== true && this.#history.isCertain(recorded);
   }
@@ -147,6 +182,7 @@ export class Owners {
     return this.#history.steps.has(REUSED + name);
   }
 
+  /** An index of the history. It is built again when the number of steps has changed. */
   get #links(): Links {
     const { steps } = this.#history;
     if (this.#cached?.size === steps.size) return this.#cached;
@@ -162,7 +198,7 @@ export class Owners {
   }
 }
 
-function holdsSignal({ kind, state }: RecordedStep): boolean {
+function hasOrAwaitsSignal({ kind, state }: RecordedStep): boolean {
   return kind === "signal" && (state === "waiting" || state === "succeeded");
 }
 

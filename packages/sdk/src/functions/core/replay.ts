@@ -1,9 +1,9 @@
 /**
  * The open steps of a function, and the order in which their records are delivered.
  *
- * A step settles only through a committed record, live and in replay alike. Records are delivered one at a time, always the earliest
- * one that an open step has, and the function runs until it waits again before the next one. So concurrent branches interleave in
- * every replay as they did the first time.
+ * A step settles only through a committed record, live and in replay alike. Records are delivered one at a time, always the earliest one
+ * that an open step has, and the function runs until it waits again before the next one. So concurrent branches interleave in every replay
+ * as they did the first time. Otherwise a replay could pick another winner of a race, and run the steps of both outcomes.
  */
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
 import { Cursor, type Changes } from "./cursor.ts";
@@ -12,6 +12,7 @@ import type { History, RecordedStep } from "./history.ts";
 import { Owners } from "./owners.ts";
 import type { Step, StepSpec } from "./step.ts";
 
+/** The markers that are delivered like results, and cancel the open steps. */
 export const STOPS: ReadonlySet<string> = new Set([STOP, UNWIND, HALT]);
 
 export class Replay<Own extends Step = Step> {
@@ -26,15 +27,17 @@ export class Replay<Own extends Step = Step> {
   readonly unrecorded = new Set<Own>();
   /** Recorded steps to which the code adds a compensation, or from which it drops one. */
   readonly changedUndos = new Set<string>();
+  /** The number of the latest delivered record. Each new step copies it. */
   after = 0;
+  /** The replay tick: how many records were delivered. */
   turn = 0;
   /** Why the code does not fit the history. */
   mismatch: string | undefined;
-  /** The mismatch is an error of the code, which would pause a deterministic and unchanged function too. */
+  /** The mismatch comes from an error that the code throws, so it is no sign of non-determinism. Only test doubles use this. */
   isMismatchSteady = false;
-  /** By the reasons that {@link offer} has made, their parts. The server writes the command from these. */
+  /** For each pause reason that {@link offer} has made, its text and its step. The server builds the operator's command from them. */
   readonly offers = new Map<string, { readonly text: string; readonly step: string }>();
-  /** Final records of open steps, and stops; the earliest is last. */
+  /** The records that wait for delivery: stops, and the final records of open steps. The earliest is last. */
   readonly #ready: RecordedStep[] = [];
 
   /** @param original the cursor of a replay that is repeated */
@@ -45,31 +48,34 @@ export class Replay<Own extends Step = Step> {
     this.#notice(history.steps.keys());
   }
 
-  /** Whether the function has been here before. */
+  /** Whether an earlier execution has already gone on from the latest delivered record. */
   get isReplaying(): boolean {
     return this.after <= this.history.reactedTo;
   }
 
-  /** The next record to deliver. A stop that finds no step would reach no branch of the function. */
+  /** The next record to deliver. A stop waits until a step is open: the code learns of it only through a step that rejects. */
   get upcoming(): RecordedStep | undefined {
     const ready = this.#ready;
-    // A page can end between a stop and the repair that has discarded it.
+    // The history arrives in pages, so a stop can be queued before the reset that discards it is read. Delivering that stop would cancel a
+    // run that an operator has retried.
     while (ready.length > 0 && this.history.steps.get(ready.at(-1)?.name ?? "") !== ready.at(-1))
       ready.pop();
     return this.open.size === 0 ? undefined : ready.at(-1);
   }
 
+  /** Appends committed records to the history, and updates the open steps that they belong to. */
   add(records: readonly StepRecord[]): void {
     const names = new Set<string>();
     for (const record of records) {
       if (record.state === "reset") names.delete(record.name);
+      // A record for a step that has already ended changes nothing, and must not queue the step's result a second time.
       else if (!isFinal(this.history.steps.get(record.name))) names.add(record.name);
       this.history.add(record);
     }
     this.#notice(names);
   }
 
-  /** The recorded name of the next step that the code calls so. */
+  /** The name in the history of the next step with this name in the code. It skips numbers that belong to removed steps. */
   nameOf(given: string): string {
     for (; ; this.cursor.skip(given)) {
       const name = this.cursor.nameOf(given);
@@ -85,6 +91,7 @@ export class Replay<Own extends Step = Step> {
     return objection === undefined;
   }
 
+  /** Opens a step. If the history has its result, that is queued for delivery. */
   enter(step: Own): void {
     this.open.set(step.name, step);
     this.match(step, this.history.steps.get(step.name));
@@ -97,6 +104,7 @@ export class Replay<Own extends Step = Step> {
     return step;
   }
 
+  /** Settles an open step. @param event `drop` if it settles without a record */
   forget(step: Own, event: "deliver" | "drop"): void {
     step.move(event);
     this.open.delete(step.name);
@@ -123,7 +131,10 @@ export class Replay<Own extends Step = Step> {
     this.mismatch ??= mismatch;
   }
 
-  /** Lets an open step follow its records. */
+  /**
+   * Moves an open step to the state that its records show. A record of another kind or target is a mismatch: the code would otherwise get
+   * the result of different work that has the same name.
+   */
   protected match(step: Own, recorded: RecordedStep | undefined): void {
     if (recorded === undefined) return void [this.unrecorded.add(step), this.changed.add(step)];
     this.unrecorded.delete(step);
@@ -134,12 +145,14 @@ export class Replay<Own extends Step = Step> {
         `Step ${step.name} is recorded as "${was}", but the code makes it "${is}".`,
       );
     if (recorded.isUndoable !== (step.spec.undo !== undefined)) this.changedUndos.add(step.name);
+    // The attached signals and warnings went out with the step's record, and must not be sent twice. A `due` record carries no signals.
     if (recorded.state !== "due") step.attached = undefined;
     step.move(isFinal(recorded) ? "end" : recorded.state === "waiting" ? "wait" : "resume");
     if (isFinal(recorded)) this.makeReady(recorded);
     else this.changed.add(step);
   }
 
+  /** Queues a record for delivery, in the order of `rankOf`. */
   protected makeReady(recorded: RecordedStep): void {
     const rank = this.rankOf(recorded);
     let [low, high] = [0, this.#ready.length];
@@ -151,10 +164,12 @@ export class Replay<Own extends Step = Step> {
     this.#ready.splice(low, 0, recorded);
   }
 
+  /** The position of a record in the order of delivery. The older form overrides it. */
   protected rankOf({ number }: RecordedStep): number {
     return number;
   }
 
+  /** Hands the steps that have new records to their open step, to the queue of deliveries, or to the cursor. */
   #notice(names: Iterable<string>): void {
     for (const name of names) {
       const recorded = this.history.steps.get(name);
@@ -166,6 +181,7 @@ export class Replay<Own extends Step = Step> {
   }
 }
 
+/** What must be equal in a step and its record. The target of `(failure)` only names a cause, so it may differ. */
 function natureOf({ kind, target = "" }: Pick<StepSpec, "kind" | "target">): string {
   return kind === "failure" || target === "" ? kind : `${kind} ${target}`;
 }

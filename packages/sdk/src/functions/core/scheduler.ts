@@ -1,4 +1,12 @@
-/** Starts and cancels the open steps of a function: it decides which records to commit, and which code to run. It has no I/O or clock. */
+/**
+ * Starts and cancels the open steps of a function: it decides which records to commit, and which code to run. It has no I/O or clock.
+ *
+ * execution.ts drives it in a loop. `schedule` puts records into an outbox or returns commands, `send` takes the records of the next
+ * checkpoint, `acknowledged` applies the server's answer, and `attempted` reports that the code of a step has ended.
+ *
+ * An ordinary step runs first and is recorded afterwards. A step that must not be forgotten or repeated after a crash is announced: its
+ * code runs only once the server has committed a `running` record.
+ */
 import { StepRecord, type CheckpointAck, type NewStepRecord } from "../../gen/baton/v1/function.ts";
 import { wireError } from "../../worker/job-error.ts";
 import { isFinal, isMarker, SHORT_KEYS } from "./fold-record.ts";
@@ -7,11 +15,11 @@ import { isShortKey } from "./step-keys.ts";
 import { permitRelease, permitRequest } from "./step-permits.ts";
 import { isOutgoing, isPost, type Step, type StepCode } from "./step.ts";
 
-/** The server's limits. Further waits queue here. */
+/** These three keep a worker within the server's limits. Further waits and records queue in the worker. */
 const WAITS_MAX = 1_000;
 const CHECKPOINT_RECORDS_MAX = 1_000;
 const CHECKPOINT_BYTES_MAX = 1024 * 1024;
-/** A step in doubt may be what kills its workers, and must not hold up the other compensations. */
+/** How often a recovery may start. The step in doubt may be what kills its workers, and must not block the other compensations. */
 const RECOVERIES_MAX = 2;
 const WORKER_LOST = wireError(
   "worker_lost",
@@ -22,7 +30,10 @@ const NO_LONGER_IDEMPOTENT = wireError(
   "an earlier attempt is in doubt, and it is no longer declared idempotent",
 );
 
-/** What the function wants of a step. `hold`: nothing yet. `finish`: it ends if it has begun, and is cancelled otherwise. */
+/**
+ * What the function wants of an open step. `hold` means that nothing happens yet. `finish` lets a step that has begun run to its end, and
+ * cancels one that has not.
+ */
 export type Intent = "start" | "hold" | "finish" | "cancel";
 
 export type StepCommand =
@@ -46,22 +57,24 @@ export interface Scheduling {
   readonly beginKey?: (step: Step) => boolean;
 }
 
+/** A record in the outbox. */
 interface Entry {
   readonly record: NewStepRecord;
   /** The step that waits for the answer. */
   readonly step?: Step;
-  /** Runs if the server records the step as running. */
+  /** The command that runs the step's code, if the server's answer shows the step as running. */
   readonly start?: Extract<StepCommand, { readonly kind: "run" }>;
 }
 
 export class Scheduler {
-  /** Also steps that an operator has skipped, whose code has not ended. */
+  /** The steps whose code runs. That includes steps that an operator has skipped, until their code has ended. */
   readonly running = new Set<Step>();
   readonly #replay: Replay;
   readonly #rules: Scheduling;
-  /** Records that make the server wait, until it has room for them. */
+  /** The records that would add a wait to the run. They stay here while the run has `WAITS_MAX` waits. */
   readonly #queued = new Map<Step, NewStepRecord>();
   readonly #outbox: Entry[] = [];
+  /** The entries of the checkpoint that awaits its answer. */
   #sent: readonly Entry[] = [];
 
   constructor(replay: Replay, rules: Scheduling) {
@@ -77,19 +90,21 @@ export class Scheduler {
     return this.running.size + this.#queued.size === 0 && !this.#sent.some(({ start }) => start);
   }
 
-  /** Call it when no record is left to deliver, so that a replay starts nothing. */
+  /** Starts or cancels the steps that have changed. Call it only when no record is left to deliver, so that a replay starts nothing. */
   schedule(): readonly StepCommand[] {
     const { changed, history, owners } = this.#replay;
+    // Markers are committed before any further step. Otherwise a step could run on a path, or under a name, that a replay does not take.
     if (this.#noteMarkers() || changed.size + this.#queued.size === 0) return [];
     const commands: StepCommand[] = [];
     for (const step of changed) {
-      // The result of a step that is recording may be on its way.
+      // A step that is recording may have its result in the outbox. A cancellation must wait, so that it does not replace that result.
       const intent = step.state === "recording" ? "hold" : this.#rules.intentOf(step);
       if (intent === "hold") continue;
       if (owners.begin(step)) this.#noteMarkers();
       if (this.#rules.beginKey?.(step) === true) this.#noteMarkers();
       const command = intent === "start" ? this.#start(step) : this.#stop(step, intent);
       if (command !== undefined) commands.push(command);
+      // A run command can still be deferred below. Its step stays in `changed` until `#begin`, so that the next call finds it again.
       if (command?.kind !== "run") changed.delete(step);
     }
     if (this.#replay.mismatch !== undefined) return [];
@@ -101,16 +116,19 @@ export class Scheduler {
       else break;
     }
     const left = commands.filter((one) => one.kind === "abort" || !this.#announce(one));
-    // First the requests: the code may tell others of them, as by sending the link of an approval.
+    // While records wait, no code starts. The code may tell others about a request, as by sending the link of an approval, so the request
+    // must be committed first.
     return this.#begin(this.hasRecords ? left.filter(({ kind }) => kind === "abort") : left);
   }
 
   /** An attempt has ended. @param record absent: it was aborted, and counts for nothing */
   attempted(step: Step, record: NewStepRecord | undefined): void {
     this.running.delete(step);
+    // The step has ended in another way meanwhile, for example by an operator's skip, so this outcome is not recorded.
     if (step.state !== "running") return;
     if (record === undefined || step.cancellation !== undefined) this.#replay.changed.add(step);
     if (record === undefined) step.move("abandon");
+    // A record with a request asks the server to wait before the next attempt, so it counts against the run's waits.
     else if (record.request === undefined) this.#record(step, record);
     else this.#queue(step, record);
   }
@@ -126,20 +144,26 @@ export class Scheduler {
     const { rules, codeVersion: version } = this.#rules;
     const count = batchSize(this.#outbox);
     const notes = rules === "durable" ? this.#overtaken(this.#outbox.slice(0, count)) : [];
+    // The `due` records must not come after the records that pass them. If both do not fit, the `due` records go alone.
     const own = notes.length + count > CHECKPOINT_RECORDS_MAX ? [] : this.#outbox.splice(0, count);
     this.#sent = [...notes.slice(0, CHECKPOINT_RECORDS_MAX), ...own];
     return this.#sent.map(({ record: sent, step }) => {
       const { record } = sent;
       step?.move("send");
       if (record && version && history.codeVersion !== version) record.codeVersion = version;
-      // Markers can precede the input, which a run that has rules no longer validates.
+      // A run with recorded rules counts as begun, and its input is not validated again. A marker can be committed before the input is, so
+      // only the records of steps carry the rules.
       if (record && history.rules !== rules && (step ?? !isMarker(record.name)))
         record.rules = rules;
       return sent;
     });
   }
 
-  /** Takes one page of the answer. @param mayStart the worker still has its lease */
+  /**
+   * Applies one page of the answer to a checkpoint. Code starts only after the last page, because a later record may end its step.
+   *
+   * @param mayStart the worker still has its lease. Without it, another worker may already run the same steps.
+   */
   acknowledged(ack: CheckpointAck, mayStart: boolean): readonly StepCommand[] {
     const { history } = this.#replay;
     this.#replay.add(ack.records);
@@ -149,10 +173,11 @@ export class Scheduler {
     for (const step of this.running)
       if (history.steps.get(step.name)?.state === "skipped")
         commands.push({ kind: "abort", step, reason: "The step was skipped." });
-    // Even if a stop has come meanwhile: a step that is recorded as running and does not run would be in doubt.
+    // An announced step starts even if a stop has come meanwhile. If it were recorded as running and never ran, it would be in doubt.
     for (const { start } of mayStart ? this.#sent : []) {
       const { state, attempts = 0 } = history.steps.get(start?.step.name ?? "") ?? {};
       if (start?.step.state === "ready" && state === "running") commands.push(start);
+      // The step got its permits and was skipped before it could start. No attempt will give the permits back, so this record does.
       else if (start?.hasPermits === true && state === "skipped")
         this.note(permitRelease(start.step, attempts));
     }
@@ -160,7 +185,7 @@ export class Scheduler {
     return this.#begin(commands);
   }
 
-  /** @returns whether there were any */
+  /** Moves the cursor's new markers to the outbox. @returns whether there were any */
   #noteMarkers(): boolean {
     const { cursor, after } = this.#replay;
     const markers = cursor.takeMarkers();
@@ -179,7 +204,12 @@ export class Scheduler {
     return markers.length > 0;
   }
 
-  /** Steps without a record that a later one would pass. Recording them first lets a replay tell them from steps that new code has added. */
+  /**
+   * Makes `due` records for the unrecorded steps that were created in an earlier replay tick than a step of this batch.
+   *
+   * Suppose that step A still runs, a step B of a later tick is recorded, and the worker dies. Without a record of A, the replay would take
+   * A for a step that a deployment has added to the past, and would pause the run. See closed-past.ts.
+   */
   #overtaken(batch: readonly Entry[]): readonly Entry[] {
     const latest = batch.reduce((most, { step }) => Math.max(most, step?.turn ?? 0), 0);
     const notes: Entry[] = [];
@@ -191,6 +221,7 @@ export class Scheduler {
     return notes;
   }
 
+  /** Marks the steps of the run commands as running. A cancelled one stays in `changed`, so that the next `schedule` stops it. */
   #begin(commands: readonly StepCommand[]): readonly StepCommand[] {
     for (const { kind, step } of commands) {
       if (kind === "abort") continue;
@@ -201,8 +232,10 @@ export class Scheduler {
     return commands;
   }
 
+  /** Cancels a step. Running code is aborted or left to finish, and its end is recorded later. Any other step gets a `cancelled` record. */
   #stop(step: Step, intent: "finish" | "cancel"): StepCommand | undefined {
     if (step.state === "running") return intent === "cancel" ? { kind: "abort", step } : undefined;
+    // Only the server knows whether the job of a call has begun, so the record asks it to spare such a job.
     const sparesBegun = (intent === "finish" && step.spec.kind === "task") || undefined;
     if (step.state !== "ended")
       this.#record(step, step.record({ state: "cancelled" }, { sparesBegun }));
@@ -218,7 +251,8 @@ export class Scheduler {
     const error = this.#whyNotAgain(step);
     if (error !== undefined)
       return this.#record(step, step.record({ state: "failed", attempts, error, isInDoubt: true }));
-    // If a deployment has removed its limits, it still gives up its place in their lines.
+    // A step that has queued for permits asks again even if a deployment has removed its limits. The empty request takes it out of the
+    // queues of those limits.
     const limits = work.limits ?? (waitsFor === undefined ? undefined : "[]");
     const wasInDoubt = history.isInDoubt(step.name);
     if (limits === undefined)
@@ -227,12 +261,15 @@ export class Scheduler {
       isSupported: this.#rules.supports("step-limits"),
       lossesMax: isRecovery === true ? RECOVERIES_MAX : undefined,
     });
-    // A step that is due has just left room among the waits, and must not lose that to a later one.
+    // A step that is due has just ended a wait, and reuses that room at once. In `#queued`, it could lose the room to a later step.
     const isDue = state === "due" && (attempts > 0 || waitsFor !== undefined);
     return isDue ? this.#record(step, record) : this.#queue(step, record);
   }
 
-  /** A key protects only if the code of both attempts passes it on. */
+  /**
+   * The error of a step that must fail instead of running again, because an earlier attempt may have had its effect. A key prevents a
+   * second effect only if the code of both attempts passes it on. So `idempotent: false` counts whether it is in the record or the code.
+   */
   #whyNotAgain({ name, spec: { isIdempotent } }: Step): StepRecord["error"] {
     const { history } = this.#replay;
     const { state, isIdempotent: was } = history.steps.get(name) ?? {};
@@ -241,6 +278,7 @@ export class Scheduler {
     return isTakenBack && history.isInDoubt(name) ? NO_LONGER_IDEMPOTENT : undefined;
   }
 
+  /** Records a step that has no code: a value as succeeded at once, and anything else as a request that the server carries out. */
   #request(step: Step, work: Partial<NewStepRecord>): undefined {
     const { kind } = step.spec;
     if ((isPost(kind) || isOutgoing(kind)) && !this.#rules.supports("messages"))
@@ -255,13 +293,20 @@ export class Scheduler {
     return this.#queue(step, step.record(fields, { ...work, idempotencyKey }));
   }
 
-  /** Records the start of a step whose effect must be accounted for, whatever happens to this worker. @returns whether it does */
+  /**
+   * Announces a step: records its start, and defers its code until that is committed. If this worker then dies, the history still shows
+   * that the step may have had its effect, so it is undone or listed as unresolved, and not silently repeated.
+   *
+   * @returns whether the step was announced or failed, so that its code must not run now
+   */
   #announce(start: NonNullable<Entry["start"]>): boolean {
     const { step } = start;
     const { undo, compensates, isRecovery = false, isIdempotent } = step.spec;
     const { attempts = 0, isInDoubt } = this.#replay.history.steps.get(step.name) ?? {};
-    // Without its record, older code would repeat it in place of pausing.
+    // A renamed step is announced too. After a crash and a rollback, older code would otherwise see no record, and would run the step again
+    // under its old name and key. With the record, it pauses.
     const isRenamed = this.#replay.cursor.hasNewName(step.name);
+    // A later attempt needs no announcement while the records already leave the step in doubt.
     const isFirst =
       (isRenamed || (undo ?? compensates) !== undefined) && (attempts === 0 || isInDoubt === false);
     if (!isFirst && !isRecovery && isIdempotent !== false) return false;
@@ -279,7 +324,8 @@ export class Scheduler {
 
   #record(step: Step, record: NewStepRecord, start = this.#permitted(step, record)): undefined {
     const { state, isIdempotent } = this.#replay.history.steps.get(step.name) ?? {};
-    // The server must plan by the declaration under which the attempt ran.
+    // A deployment may have declared the step idempotent after an attempt that was not. The server must plan by the declaration under which
+    // that attempt ran, or it would order a recovery that repeats the effect.
     if (record.record && state === "running" && isIdempotent === false)
       record.record.isIdempotent = false;
     step.move("record");
@@ -287,7 +333,7 @@ export class Scheduler {
     this.#outbox.push(start === undefined ? { record, step } : { record, step, start });
   }
 
-  /** What follows if the server grants the permits for which a record asks. */
+  /** The command that runs the step if the server grants the permits for which this record asks. */
   #permitted(step: Step, { limits }: NewStepRecord): Entry["start"] {
     const { work: code } = step.spec;
     if (limits === undefined || !("run" in code)) return undefined;
@@ -296,6 +342,7 @@ export class Scheduler {
   }
 }
 
+/** How many records fit into one checkpoint. The first always does, however large it is. */
 function batchSize(outbox: readonly Entry[]): number {
   let bytes = 0;
   const end = outbox.findIndex(({ record: { record, request } }, index) => {

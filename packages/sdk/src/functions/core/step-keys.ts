@@ -75,7 +75,10 @@ export class StepKeys {
     [this.#replay, this.#rules] = [replay, rules];
   }
 
-  /** Whether a job that ends so has left no step unrecorded. See `isClean` in docs/protocol.md. */
+  /**
+   * Whether a job that ends with this kind of result has left no step unrecorded. The next job may then set the marker. A job that ends as
+   * `held` qualifies only if it has got past the records after which an earlier job may have run a step. See `isClean` in docs/protocol.md.
+   */
   isCleanAfter(kind: string): boolean {
     if (!this.#rules.mayMark || this.#hasLongKey) return false;
     return kind === "suspended" || (kind === "held" && this.#replay.after > this.#doubtedTo);
@@ -95,12 +98,17 @@ export class StepKeys {
     if (!mayMark || fitsHeader(step.name) || !KEYED_KINDS.has(kind)) return false;
     if (cursor.marker(SHORT_KEYS) === true) return false;
     const isDoubted = step.after <= this.#doubtedTo;
+    // A lost worker may have come this far, so the marker cannot be set here. But a call takes effect only through its record, so this one
+    // can begin with a short key of its own.
     if (isDoubted && this.#mayBeginShort(step)) return false;
+    // The marker changes the keys of all steps of the run. If one of them may have used its long key, the marker would give it a second
+    // key, and it could take effect twice.
     this.#hasLongKey ||=
       isDoubted || !isSupported() || [...history.hasShortKey.values()].includes(false);
     return !this.#hasLongKey && cursor.mark(SHORT_KEYS);
   }
 
+  /** The idempotency key of a step that starts. */
   of(step: Step): string {
     return keyOf(this.#rules.prefix, this.#replay, keyOwner(step), this.#mayBeginShort(step));
   }
@@ -113,12 +121,15 @@ export class StepKeys {
   }
 }
 
-/** Whether no worker has to compute the key of this step again. */
+/**
+ * Whether the server keeps this step's key, so that no worker has to compute it again. That holds for the call of a task, unless a
+ * compensation by key needs the key, or the call is itself a recovery.
+ */
 function isKeptByServer({ spec: { kind, undo, isRecovery } }: Step): boolean {
   return kind === "task" && undo?.by !== "key" && isRecovery !== true;
 }
 
-/** A recovery is another attempt of the step that it recovers. */
+/** The name of the step whose key this step uses. A recovery is another attempt of the step that it recovers. */
 export function keyOwner({ name, spec: { isRecovery, compensates = name } }: Step): string {
   return isRecovery === true ? compensates : name;
 }

@@ -8,10 +8,13 @@ import type { Step } from "./step.ts";
 const ASK_AGAIN = '{"wait":{"forMs":10000}}';
 const UNSUPPORTED =
   "A step with a limit has waited for a server that supports it. Upgrade all servers.";
-/** As for jobs. The server cannot tell: to it, each request for permits is progress. */
+/**
+ * How often a limited step may lose its worker, as for jobs. The worker counts this itself: to the server, each request for permits is
+ * progress, so it would restart a step that kills its workers for ever.
+ */
 const LOSSES_MAX = 10;
 
-/** @returns the failure of the step, if it was lost too often */
+/** The record that asks for the permits of a step's next attempt. If the step was lost too often, the record fails it instead. */
 export function permitRequest(
   step: Step,
   limits: string,
@@ -20,6 +23,7 @@ export function permitRequest(
 ): NewStepRecord {
   const { state, attempts = 0, losses = 0 } = history.steps.get(step.name) ?? {};
   const isInDoubt = history.isInDoubt(step.name) || undefined;
+  // The step is recorded as running and is starting again, so its attempt was lost. The new attempt gets the same number.
   const isLost = state === "running";
   if (isLost && losses + 1 >= lossesMax) {
     const error = wireError("lost_too_often", `its worker was lost ${lossesMax} times`);
@@ -31,7 +35,7 @@ export function permitRequest(
   );
 }
 
-/** To a server that knows no limits of steps, it only says that the step has run. */
+/** The record that gives an attempt's permits back. To a server that knows no limits of steps, it only says that the step has run. */
 export function permitRelease(step: Step, attempts: number, closesMs = 0): NewStepRecord {
   const release = { closesMs: Math.ceil(closesMs) };
   return step.record({ state: "running", attempts, durationMs: 1 }, { release });

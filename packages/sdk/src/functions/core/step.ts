@@ -1,4 +1,7 @@
-/** One step of a running function, from its creation until its result is delivered. */
+/**
+ * One step of a running function, from its creation until its result is delivered: what the code has declared about it (`StepSpec`), and
+ * its state in this worker (`TRANSITIONS`). That state exists only in memory, and is not the `state` of the step's records.
+ */
 import { AsyncResource } from "node:async_hooks";
 
 import type { NewStepRecord, StepRecord } from "../../gen/baton/v1/function.ts";
@@ -10,7 +13,7 @@ import { brief } from "./needed-time.ts";
 
 /** The state that each event leads to. Any other event is a bug in Baton. */
 export const TRANSITIONS = {
-  /** It must be started or cancelled. */
+  /** The scheduler has yet to start or cancel the step. */
   ready: {
     queue: "queued",
     record: "recording",
@@ -20,9 +23,9 @@ export const TRANSITIONS = {
     end: "ended",
     drop: "settled",
   },
-  /** Its request needs room among the waits of the run. */
+  /** The step's request waits in the worker, until the run has fewer waits than the server allows. */
   queued: { record: "recording", wait: "waiting", resume: "queued", end: "ended", drop: "settled" },
-  /** Its next record waits for a checkpoint. Earlier ones can arrive meanwhile. */
+  /** The step's next record waits for a checkpoint. Its earlier records can arrive meanwhile, and must not make it start again. */
   recording: {
     send: "waiting",
     wait: "recording",
@@ -30,9 +33,9 @@ export const TRANSITIONS = {
     end: "ended",
     drop: "settled",
   },
-  /** The server adds its next record. */
+  /** The step's next record comes from the server: the answer to a checkpoint, or the end of a call or wait. */
   waiting: { record: "recording", wait: "waiting", resume: "ready", end: "ended", drop: "settled" },
-  /** Its code runs in this worker, which can note that in the history. */
+  /** The step's code runs in this worker. A `running` record of this attempt can arrive meanwhile, and changes nothing. */
   running: {
     queue: "queued",
     record: "recording",
@@ -41,9 +44,9 @@ export const TRANSITIONS = {
     end: "ended",
     drop: "settled",
   },
-  /** Its final record waits for its turn, and may have overtaken one that is still to be sent. */
+  /** The step's final record waits for its delivery. It may have arrived while another record of the step is still to be sent. */
   ended: { send: "ended", deliver: "settled", drop: "settled" },
-  /** The code has its outcome. After `drop`, no record has given that. */
+  /** The code has the step's outcome. After `drop`, that outcome is a cancellation without a record. */
   settled: { send: "settled" },
 } as const;
 
@@ -63,16 +66,16 @@ export interface StepSpec {
   readonly undo?: Undo | undefined;
   readonly isIdempotent?: boolean | undefined;
   readonly compensates?: string | undefined;
-  /** It repeats the step that it compensates, under that step's key. */
+  /** The step is a recovery: it repeats the step in `compensates` under that step's key, to get its result. */
   readonly isRecovery?: boolean | undefined;
-  /** Of a compensation: its step stays in doubt unless the result says that the key is settled. */
+  /** The step is a compensation by key of a step without a result. That step stays in doubt unless this one returns `{ settled: true }`. */
   readonly mustSettle?: boolean | undefined;
   readonly arrival?: number | undefined;
   readonly losers?: string[] | undefined;
-  /** Of a wait: how long it can take. */
+  /** How long a wait can take. */
   readonly forMs?: number | undefined;
   readonly dueMs?: number | undefined;
-  /** Of a signal: its result at its timeout, in place of a failure. */
+  /** The result that a wait for a signal gives at its timeout, instead of failing. */
   readonly fallback?: { readonly value: unknown } | undefined;
   /** @default the recorded output */
   readonly resultOf?: ((record: StepRecord) => unknown) | undefined;
@@ -84,9 +87,9 @@ export interface StepCode {
   readonly run: (step: StepContext) => unknown;
   readonly maxAttempts: number;
   readonly retry?: RetryPolicy | undefined;
-  /** 0: none. */
+  /** The timeout of one attempt, or 0 for none. */
   readonly timeoutMs: number;
-  /** Before a deadline, if users cannot set its timeout. */
+  /** The time that a worker with a deadline must have left to start the step, where users cannot set a timeout. See needed-time.ts. */
   readonly neededMs?: number | undefined;
   /** JSON, see `NewStepRecord`. */
   readonly limits?: string | undefined;
@@ -106,7 +109,7 @@ export type Undo =
       readonly call: (input: unknown) => Omit<StepSpec, "name">;
     };
 
-/** Where a function stands: the number of the latest delivered record, and how many were delivered. */
+/** Where a replay stands: `after` is the number of the latest delivered record, and `turn` is the replay tick. */
 export interface Position {
   readonly after: number;
   readonly turn: number;
@@ -114,17 +117,17 @@ export interface Position {
 
 export class Step implements Position {
   readonly spec: StepSpec;
-  /** With its number, if it is repeated. */
+  /** The name in the history. A repeated name has its number, as in `poll~2`. */
   readonly name: string;
   readonly after: number;
   readonly turn: number;
   /** The async context in which it was created. Its code and its compensation run in it. */
   readonly context = new AsyncResource("BatonStep", { requireManualDestroy: true });
-  /** Why the function no longer wants it. */
+  /** Why the function no longer wants the step: a `stop`, a `throw` in another branch, or a lost `race`. */
   cancellation: string | undefined;
-  /** A stop does not cancel it. */
+  /** The step is clean-up, so a stop neither cancels nor refuses it. */
   isCleanUp = false;
-  /** Sent with its records. */
+  /** What goes to the server with the step's record: returned signals and a warning. */
   attached: Partial<NewStepRecord> | undefined;
   state: StepState = "ready";
 
@@ -144,6 +147,7 @@ export class Step implements Position {
     this.state = next;
   }
 
+  /** Builds the step's next record. The server sets its number and time. @param rest what accompanies the record, such as a request */
   record(fields: Partial<StepRecord>, rest: Partial<NewStepRecord> = {}): NewStepRecord {
     const { name, after, spec } = this;
     const { kind, target = "", compensates = "", undo, dueMs, arrival, isIdempotent } = spec;
@@ -194,10 +198,10 @@ export const isAction = kinds("step", "task", "workflow", "send", "ask");
 /** Whether the function goes on without waiting for steps of this kind. */
 export const isPost = kinds("reply", "publish");
 export const isOutgoing = kinds("send", "ask", "join");
-/** Their order does not matter, so concurrent ones can share a name. */
+/** Whether steps of this kind only record a value. Their order does not matter, so concurrent ones can share a name. */
 export const isValue = kinds("now", "random", "uuid");
 
-/** A function that receives is likely to be asked again soon. */
+/** Whether the step is a `ctx.receive`. Another message is then likely to come soon, so the server may delay its answer for it. */
 export function isReceive(step: Step | undefined): boolean {
   return step?.spec.kind === "signal" && step.spec.resultOf !== undefined;
 }

@@ -1,4 +1,8 @@
-/** What follows the code of a function: the record of its failure, and the compensations that the server plans. */
+/**
+ * What follows when the code of a function is over: it records the failure, asks the server for a plan, and runs the planned recoveries and
+ * compensations one at a time. The server plans from the records. The code of each compensation comes from the replay, so only a step that
+ * the code has reached can be undone.
+ */
 import type { PlannedUndo, PlanRequest } from "../../gen/baton/v1/function.ts";
 import type { Failure } from "./failure.ts";
 import { FAILURE, STOP, UNDOABLE } from "./fold-record.ts";
@@ -23,7 +27,7 @@ export type FunctionEnd =
   | { readonly kind: "stopped"; readonly warning?: string | undefined }
   | { readonly kind: "failed"; readonly error: Pick<Failure, "code" | "message" | "stack"> };
 
-/** All but `plan` ask for a step of the runtime, which `replay.enter` gets. */
+/** `plan` asks the server what to undo. Each other command asks the caller to create a step, and to pass it to `replay.enter`. */
 export type UndoCommand<Own> =
   | { readonly kind: "plan"; readonly request: PlanRequest }
   | { readonly kind: "record"; readonly spec: StepSpec }
@@ -43,7 +47,9 @@ export class Undoing<Own extends Step> {
   readonly #replay: Replay<Own>;
   readonly #undoable: ReadonlyMap<string, Own>;
   readonly #closing: Closing;
+  /** The failure, until the command for its record was given. */
   #failure: Closing["failure"];
+  /** What is left to undo, with the next entry last. Undefined until the server has answered. */
   #plan: PlannedUndo[] | undefined;
   /** The first compensation that has failed. It does not stop the others. */
   #problem: RecordedStep | undefined;
@@ -54,10 +60,12 @@ export class Undoing<Own extends Step> {
     if (closing.request === undefined || undoable.size === 0) this.#plan = [];
   }
 
+  /** Takes the server's plan, which is in the order of execution. */
   planned(plan: readonly PlannedUndo[]): void {
     const { steps } = this.#replay.history;
     const planned = new Set(plan.map(({ step }) => step));
-    // The record of a race lacks the losers that had ended, and had no compensation then.
+    // The record of a race does not list a loser that had already ended and had no compensation. If a deployment has since added one, the
+    // server cannot know that the step has lost. Such steps are undone after the server's plan.
     const unlisted = [...(this.#closing.request?.isKept ? this.#undoable.values() : [])]
       .filter(({ name, cancellation }) => cancellation === "race" && !planned.has(name))
       .filter(({ name }) => steps.has(UNDOABLE + name) && steps.get(name)?.state === "succeeded")
@@ -65,6 +73,7 @@ export class Undoing<Own extends Step> {
     this.#plan = [...unlisted, ...plan.toReversed()];
   }
 
+  /** The next command. Undefined while a step or marker is under way, and when `end` is set. */
   next(): UndoCommand<Own> | undefined {
     const replay = this.#replay;
     for (let ended = replay.upcoming; ended !== undefined; ended = replay.upcoming) {
@@ -73,6 +82,7 @@ export class Undoing<Own extends Step> {
     }
     if (replay.open.size > 0) return undefined;
     if (this.#plan === undefined && this.#markAdded()) return undefined;
+    // `(failure)` is committed before any compensation, so that no later replay lets the function go on with undone effects.
     if (this.#failure !== undefined) {
       const { target, summary } = this.#failure;
       this.#failure = undefined;
@@ -84,11 +94,12 @@ export class Undoing<Own extends Step> {
     for (let next = this.#plan.pop(); next !== undefined; next = this.#plan.pop()) {
       const step = this.#undoable.get(next.step);
       if (step === undefined) continue;
-      // The plan follows the records, and a deployment may have taken `idempotent` back.
+      // The plan follows the records, but a deployment may have withdrawn `idempotent`. A recovery could then repeat the effect.
       if (next.isRecovery && step.spec.kind === "step" && step.spec.isIdempotent === false)
         continue;
       if (next.isRecovery) return { kind: "recover", step };
       if (step.spec.undo?.by === "key") return { kind: "compensate", step, result: undefined };
+      // The compensation needs a result, from the step or from its recovery. Without one it is left out, and the step stays unresolved.
       const result = [step.name, `${step.name}.recover`]
         .map((name) => replay.history.steps.get(name))
         .find((one) => one?.state === "succeeded");
@@ -98,7 +109,11 @@ export class Undoing<Own extends Step> {
     return undefined;
   }
 
-  /** The server plans by the records. @returns whether they still lack compensations that a deployment has added */
+  /**
+   * Marks the recorded steps to which a deployment has added a compensation. The server plans from the records, and would leave them out.
+   *
+   * @returns whether there are such steps, so that the plan must wait for their markers
+   */
   #markAdded(): boolean {
     const { cursor, history } = this.#replay;
     const added = [...this.#undoable.keys()].filter(
@@ -116,6 +131,8 @@ export class Undoing<Own extends Step> {
         kind: "stopped",
         warning: `Cannot undo ${undo}: the code does not reach that step.`,
       };
+    // A failed compensation changes the outcome only if the function has failed or was stopped. In the other cases, the server lists the
+    // step as unresolved.
     if (this.#problem === undefined || isKept || undo !== undefined) return end;
     const { name, error } = this.#problem;
     const cause = end.kind === "failed" ? end.error : this.#replay.history.steps.get(STOP)?.error;

@@ -1,4 +1,9 @@
-"""The past of a run is closed: finds code that departs from it, and says how to mend that."""
+"""Finds code that departs from the history of its run, and says how to mend that.
+
+The past of a run is closed: the code must create every recorded step, and no new step before one. A
+renamed step would otherwise repeat its effect under a new key, and an added check would run after
+the payment that it was meant to guard.
+"""
 
 import json
 import re
@@ -12,7 +17,7 @@ from .kept_effects import KeptEffects, offer_to_accept, shifted_loop
 from .replay import Replay
 from .step import Step
 
-#: The reason of a pause has at most 1,000 characters.
+#: These keep the reason of a pause within its limit of 1,000 characters.
 _ROWS_MAX = 3
 _NAME_CHARACTERS_MAX = 40
 
@@ -20,7 +25,8 @@ _NAME_CHARACTERS_MAX = 40
 class ClosedPast:
     """No step may start before a recorded one."""
 
-    #: The latest turn in which the code has created a recorded step, and that step.
+    #: The latest replay tick in which the code has created a recorded step, and that step. All
+    #: earlier ticks are the closed past.
     _closed_turn = 0
     _closing = ""
 
@@ -43,15 +49,21 @@ class ClosedPast:
         """
         history, unrecorded = self._history, self._replay.unrecorded.values()
         is_behind = self._cursor.first_missed() is not None
+        # While a step is missed, the code may just not have come to its `ctx.patched` call, so the
+        # missed step is the better explanation.
         if not is_behind and (patch := self._cursor.ignored_patch()):
             return _explain_patch(patch, self._cursor.is_removed(patch))
         may_intrude = unrecorded and next(iter(unrecorded)).turn < self._closed_turn
         if not (is_behind or may_intrude or history.resets):
             return None
+        # A cancelled step never starts, and a step with a reset was there before its repair.
+        # Neither was added by a deployment.
         added = [s for s in unrecorded if not s.cancellation and s.name not in history.resets]
         if is_behind:
             missed = [one.first for one in self._cursor.missed()]
             return _explain(missed, added, instead, may_be_removed=not has_raised)
+        # The scheduler records all older open steps before a later one. So an unrecorded step in
+        # the past is new, and not cut off by a crash.
         for step in added:
             if step.turn < self._closed_turn and not self._replaces(step):
                 return _explain([history.of(self._closing).first], [step], may_be_renamed=False)
@@ -63,7 +75,10 @@ class ClosedPast:
         return None
 
     def _replaces(self, step: Step) -> bool:
-        """Whether it stands where a step began that is declared as removed."""
+        """Whether a step is created where a removed step was.
+
+        It may then have followed that step, and only looks early without it.
+        """
         cursor = self._cursor
         return any(
             one.after == step.after and cursor.is_removed(one.name) for one in cursor.unused()
@@ -109,7 +124,8 @@ def _explain(
         f"Roll back, or let older runs keep their path: if ctx.patched({now}): new code, "
         "else: old code",
     ]
-    # Both declarations are about all steps of a name, and the code has reached an earlier one.
+    # `renamed` and `removed` apply to all steps of a name. Neither fits a step such as `pay~2`,
+    # because the code still has the first `pay`.
     if base_of(old.name) != old.name:
         return "\n".join(lines)
     if step is None and may_be_removed:

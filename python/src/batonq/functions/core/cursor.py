@@ -1,4 +1,12 @@
-"""The replay cursor: the names that a replay has given, its markers, and what it has missed."""
+"""The replay cursor: the names that a replay has given, its markers, and what it has missed.
+
+A step's name selects its record and is part of its idempotency key. So a step that got another name
+in a later replay would run again under a new key. For that reason, a run that began before a rename
+keeps the old names.
+
+In this file, `given` is the name that the code passes to `ctx`, and `name` is the name in the
+history, such as `poll~2`.
+"""
 
 import re
 from collections import OrderedDict
@@ -36,7 +44,10 @@ class Cursor:
                 yield step
 
     def missed(self) -> list[Recorded]:
-        """The unused steps that unchanged code would reach, the earliest first."""
+        """The recorded steps that the code has not created, although unchanged code would.
+
+        The earliest is first.
+        """
         return [self._history.steps[name] for name in self._ahead if self._is_missed(name)]
 
     def first_missed(self) -> Recorded | None:
@@ -49,9 +60,10 @@ class Cursor:
         return None
 
     def ignored_patch(self) -> str | None:
-        """A patch whose recorded answer is not the path that code without it takes.
+        """A recorded patch that the code has not asked for, although the run took the other path.
 
-        That is the old path, or the new one if the patch is in `removed`.
+        Code without the `ctx.patched` call takes the old path, or the new path if it lists the
+        patch in `removed`.
         """
         for name in self._unasked:
             patch = self._history.steps.get(name)
@@ -73,21 +85,31 @@ class Cursor:
         return matches_any(given, self._renamed) and not self.has_new_name(given)
 
     def has_both_names(self, given: str) -> bool:
-        """Whether the history has one step under this new name, and another under its old one."""
+        """Whether the history has one step under this new name, and another under its old name.
+
+        Either record could then belong to the code's step, and the wrong choice would give it the
+        key or result of another step.
+        """
         old = self._old_name(given)
         if old == given or old in self.reached or self.is_removed(old) or not self._is_known(given):
             return False
         return old in self._history.steps or self._history.is_in_doubt(old)
 
     def expect(self, name: str) -> None:
-        """Notes a step of the history."""
+        """Notes a recorded step or patch, which the code is expected to reach."""
         if name not in self.reached and not is_marker(name):
             self._ahead[name] = None
         elif name.startswith(PATCH) and name != SHORT_KEYS and name not in self._asked:
             self._unasked[name] = None
 
     def name_of(self, given: str, offset: int = 0) -> str:
-        """The recorded name of the next step that the code calls so; with -1, of the last one."""
+        """The name in the history of the next step with this given name.
+
+        A renamed step gets its old name, unless the history has the new one, or the run has the
+        marker `(renamed)`.
+
+        An `offset` of -1 asks for the previous step with this given name.
+        """
         count = self._counts.get(given, 0) + 1 + offset
         name = self._old_name(given) if self._renamed and not self._is_known(given) else given
         return name if count == 1 else f"{name}~{count}"
@@ -108,12 +130,24 @@ class Cursor:
         self._counts[given] = self._counts.get(given, 0) + 1
 
     def use_new_names(self) -> None:
-        """Only for a new run. Any other may have an old name in a key, even without a record."""
+        """Lets the run use the new names of `renamed`.
+
+        Call it only for a run that no other code has begun. In any other run, a lost worker may
+        have run a step under its old name without leaving a record, and the new name would repeat
+        that effect under a new key.
+        """
         for name in self._renamed.values():
             self.mark(f"(renamed) {name}")
 
     def is_patched(self, name: str, after: int, *, is_past: bool = False) -> bool:
-        """False if older code has taken the run past the record `after`, as `is_past` knows."""
+        """The answer of `ctx.patched`.
+
+        The first answer is stored as a marker, so every replay takes the same path. It is false if
+        older code may have passed this point: a recorded step lies ahead, or a repair has left an
+        effect that the code has not reached.
+
+        `after` is the latest delivered record. `is_past`: the run is known to have gone on from it.
+        """
         marker = PATCH + name
         self._asked.add(marker)
         self._unasked.pop(marker, None)
@@ -145,7 +179,13 @@ class Cursor:
         return self._history.is_certain(step) and not self.is_removed(name)
 
     def _is_known(self, name: str) -> bool:
-        """A cancel records the step at which a run has paused. `renamed` must still mend that."""
+        """Whether the run has used this name, so that the step must keep it in spite of `renamed`.
+
+        There is one exception. Suppose that a deployment renames a step without declaring it, the
+        run pauses, and an operator cancels it. The cancel records the step under its new name,
+        although it never began. After a retry, that reset must not count as a use: `renamed` could
+        then no longer lead the step back to its old record and key.
+        """
         history = self._history
         reset, earlier = history.resets.get(name), history.discarded.get(name)
         if name in history.steps or reset is None:

@@ -6,7 +6,7 @@ from typing import Literal, NamedTuple
 from ...gen.wire import JobError
 from ...job_error import job_error
 
-#: Of runs that have ended with unfinished compensations.
+#: The error codes of runs that have ended with unfinished compensations.
 LEFTOVER_CODES = frozenset({"compensation_failed", "child_compensation_failed"})
 
 

@@ -1,4 +1,11 @@
-"""A function's history as its worker knows it: always a prefix of what the server has."""
+"""The worker's copy of a run's history, folded from records into steps.
+
+It is always a prefix of the history on the server.
+
+A repair discards steps, but their effects stay in the world. So this file also remembers what the
+discarded steps were, which code versions knew them, and which lists they returned. kept_effects.py
+uses that to pause a run before it repeats such an effect.
+"""
 
 from __future__ import annotations
 
@@ -14,9 +21,10 @@ SECOND_STOP = "(stop)~2"
 UNWIND = "(unwind)"
 HALT = "(halt)"
 FAILURE = "(failure)"
-#: Before the name of a step that has got its compensation from a later deployment.
+#: The prefix of a marker that says that a later deployment has given the named step a compensation.
 UNDOABLE = "(undoable) "
-#: Before the name of a step: its effect stays, although the function may not come back to it.
+#: The prefix of a marker by which an operator accepts that the named step's effect stays, even if
+#: the code never reaches it again.
 ACCEPTED = "(accepted) "
 #: All steps of the run whose names fit no header have short keys, see step_keys.py. It has the form
 #: of a patch, because a worker that does not know it pauses the run, and shows this name.
@@ -43,7 +51,11 @@ class IsCodeChanged(Protocol):
 
 
 class Recorded:
-    """A step as its records leave it: what it is comes from the first, the rest from the last."""
+    """All records of one step, folded into one.
+
+    Its target, `after` and compensation come from the `first` record, and its state from the
+    `last`.
+    """
 
     def __init__(
         self, record: StepRecord, before: Recorded | None = None, reset: StepRecord | None = None
@@ -61,7 +73,9 @@ class Recorded:
         self.attempts: int = record.attempts
         self.failures: int = int(has("error"))
         self.is_in_doubt: bool | None = record.is_in_doubt if has("is_in_doubt") else None
-        #: A record since the latest reset has stated the doubt.
+        #: A record since the step's latest reset says that the step is in doubt. In contrast,
+        #: `is_in_doubt` is also true if only that reset says so, and then the step need not have
+        #: begun again.
         self._has_own_doubt: bool = record.is_in_doubt
         self.is_undone_by_key: bool = record.is_undone_by_key
         self.is_idempotent: bool | None = record.is_idempotent if has("is_idempotent") else None
@@ -81,7 +95,8 @@ class Recorded:
                 self.is_undone_by_key = before.is_undone_by_key
             if not has("is_in_doubt"):
                 self._has_own_doubt = before._has_own_doubt
-            # A statement that it had no effect holds until it runs again.
+            # A statement that the step had no effect holds only until it runs again, because the
+            # new attempt may have one.
             if self.is_in_doubt is None and (before.is_in_doubt or self.state != "running"):
                 self.is_in_doubt = before.is_in_doubt
         elif reset and reset.is_in_doubt:
@@ -90,12 +105,15 @@ class Recorded:
 
     @property
     def has_begun(self) -> bool:
-        """Whether its code or its job may have run."""
+        """Whether the step's code or job may have run.
+
+        A `due` or `cancelled` record alone can belong to a step that never started.
+        """
         return self.state not in ("due", "cancelled") or self.attempts > 0 or self._has_own_doubt
 
     @property
     def arrival(self) -> int | None:
-        """The place of its signal among those of the run."""
+        """The position of its signal in the run's order of arrival."""
         return self.last.arrival if self.last.HasField("arrival") else None
 
 
@@ -103,7 +121,10 @@ _UNRECORDED = Recorded(StepRecord())
 
 
 class MessagesTooLarge(Exception):
-    """A function may keep all its messages, and each replay would end another worker."""
+    """The messages of a history would not fit into memory.
+
+    A function may keep them all, so without this error each replay would kill another worker.
+    """
 
 
 class History:
@@ -115,36 +136,48 @@ class History:
         self.resets: dict[str, StepRecord] = {}
         #: The steps that repairs have discarded, as they last ran.
         self.discarded: dict[str, Recorded] = {}
-        #: By step whose key or result a repair has kept, an earlier one with another list now.
+        #: Maps a step whose key or result a repair has kept to an earlier step that ran again and
+        #: returned a different list.
+        #:
+        #: Suppose that `list` returned [Ann, Bob], and that a loop paid them in the steps `pay` and
+        #: `pay~2`. After a repair, `list` returns [Bob]. Bob would now get the step `pay`, with
+        #: Ann's key or result. `shifted_loop` reads this map, and pauses the run instead.
         self.behind_other_list: dict[str, str] = {}
-        #: By discarded step, the number of its last record before its first reset.
+        #: For each discarded step, the number of its last record before its first reset.
         self._first_ends: dict[str, int] = {}
         #: The discarded results that may contain a list.
         self._lists: dict[str, bytes] = {}
-        #: By the numbers of the records since the first repair. See `passed_at`.
+        #: The answers of `passed_at` for the records since the first repair.
         self._passed: dict[int, int] = {}
-        #: Of the code that has made the records. Workers of earlier releases report none.
+        #: All code versions that have added records. Workers of earlier releases report none.
         self.code_versions: set[str] = set()
-        #: Of the code that has last recorded a step. It has fitted all records before.
+        #: The code version that has last recorded a step. To get that far, it has replayed all
+        #: earlier records without a mismatch.
         self.code_version = ""
-        #: The number of the last record during which each version was `code_version`.
+        #: For each code version, the number of the last record at which it was `code_version`. It
+        #: fitted the history up to there.
         self._fitted_to: dict[str, int] = {}
-        #: By discarded step, the versions that have fitted it.
+        #: For each discarded step, the code versions that have run or replayed it, and so know it
+        #: under this name.
         self._known_to: dict[str, list[str]] = {}
-        #: Steps under whose current key an attempt has timed out. Its code may still run.
+        #: The steps with an attempt that has timed out under their current key. The code of that
+        #: attempt may still run, so a fatal error of a later attempt does not prove that the step
+        #: had no effect.
         self.timed_out: set[str] = set()
         #: For the steps whose names fit no header, and whose keys may have been used: whether a
         #: call has recorded a short key.
         self.has_short_key: dict[str, bool] = {}
         #: The number of the latest record.
         self.last_number = 0
-        #: The latest that a worker has recorded.
+        #: The rules that the run follows: `durable`, or `strict` or `lenient` for the older form.
+        #: The latest record with rules counts.
         self.rules = ""
         self.revision = 0
         self.memory_bytes = 0
         self._message_bytes = 0
         self.waiting_count = 0
-        #: The function has reacted to all records before this one.
+        #: The highest `after` of a recorded step: an earlier execution has received that record,
+        #: and has gone on. -1 without steps.
         self.reacted_to = -1
         self._first_discarded = math.inf
         #: The number of the latest record of a repair.
@@ -177,13 +210,20 @@ class History:
         if record.state == "reset":
             self.resets[name] = record
             self.last_reset = record.number
+            # A reset without doubt leaves no effect open under the step's key, so what was noted
+            # about that key is obsolete.
             if not record.is_in_doubt:
                 self.timed_out.discard(name)
                 self.behind_other_list.pop(name, None)
             if before:
                 del self.steps[name]
+                # A step can run, be discarded, be cancelled before it begins again, and be
+                # discarded again. The entry of the time when it ran must stay, or the step would
+                # count as new.
                 if before.has_begun or name not in self.discarded:
                     self.discarded[name] = before
+                # A loop can also run over a list inside an object, so any `[` in the JSON counts. A
+                # false match can only pause a run.
                 if b"[" in before.last.output:
                     self._lists[name] = before.last.output
                 self._first_ends.setdefault(name, before.number)
@@ -207,6 +247,11 @@ class History:
         return True
 
     def _note_key(self, record: StepRecord) -> None:
+        """Remembers the form of a step's key, also across resets.
+
+        A step that changed the form could take effect twice. A call keeps the form of its latest
+        request, and other steps keep that of their first record.
+        """
         if fits_header(record.name) or is_marker(record.name):
             return
         if record.kind == "task" and record.state == "waiting":
@@ -215,6 +260,11 @@ class History:
             self.has_short_key.setdefault(record.name, bool(record.has_short_key))
 
     def _note_list(self, record: StepRecord, first_end: int) -> None:
+        """Fills `behind_other_list` when a discarded step returns another result than before.
+
+        Only the steps that were created after its first result can belong to a loop over that
+        result.
+        """
         if self._lists.get(record.name) in (None, record.output):
             return
         effects = [
@@ -229,7 +279,8 @@ class History:
     def _note_version(self, record: StepRecord, before: Recorded | None) -> None:
         if record.code_version:
             self.code_versions.add(record.code_version)
-            # Code that does not fit can still set markers and undo a step.
+            # Code that does not fit the history can still set markers and undo a step, so those
+            # records do not prove that it knows the steps.
             if not is_marker(record.name) and not record.compensates:
                 self.code_version = record.code_version
         if self.code_version:
@@ -249,8 +300,8 @@ class History:
     ) -> bool | None:
         """Whether other code has made some of the records; None if they have no version.
 
-        `is_original`: this process has begun the run.
-        `discarded` asks whether only other code has known this step.
+        `is_original` says that this process has begun the run. With the name of a `discarded` step,
+        the question is whether this version has never run or replayed that step.
         """
         if version is None:
             return not is_original
@@ -277,11 +328,16 @@ class History:
         return has_work or (step.attempts > 0 and step.state != "failed")
 
     def passed_at(self, number: int) -> int:
-        """How far the branch of this record has come, in numbers from before the repairs."""
+        """Translates the number of a record into the numbers from before the repairs.
+
+        A step that runs again gets a record at the end of the history, although its branch is only
+        as far as when the step first ended. The result can be compared with the `after` of older
+        steps.
+        """
         return self._passed.get(number, number)
 
     def is_kept_ahead(self, step: Recorded) -> bool:
-        """Whether a repair has kept its result behind a step that runs again."""
+        """Whether a repair has kept the step's result, and the code may not come back to it."""
         return (
             step.state == "succeeded"
             and not self.is_certain(step)
@@ -289,7 +345,12 @@ class History:
         )
 
     def is_certain(self, step: Recorded) -> bool:
-        """Whether unchanged code must reach a step. After a repair, it can take another path."""
+        """Whether unchanged code reaches this step in every replay, so it must not be missed.
+
+        That holds for steps created before the earliest discarded result, and for steps that
+        workers have recorded since the latest repair. Any other step may follow a result that is
+        different this time, and the code may then rightly take another path.
+        """
         return step.after < self._first_discarded or (
             step.first.number > self.last_reset and step.state != "skipped"
         )

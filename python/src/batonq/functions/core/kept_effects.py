@@ -1,7 +1,13 @@
-"""After a repair, the effects that were not undone lie ahead of the function.
+"""Keeps a repaired run from repeating an effect under another name.
 
-A new step that starts before the code has come back to them may be one of them under another name,
-and so under another key.
+Suppose that `charge` has timed out, an operator retries the run, and a deployment has meanwhile
+renamed the step to `pay`. The reset of `charge` keeps its key, but `pay` has another key, and would
+charge the card again. The check for missed steps does not see this, because after a repair the code
+may rightly take another path.
+
+So this file tracks the effects that lie ahead: discarded steps whose effects may stay, and steps
+that are kept ahead. A new step that could be one of them waits. If no branch is on its way to the
+effect, the run pauses until the code fits or an operator accepts it.
 """
 
 from collections.abc import Iterator
@@ -20,7 +26,7 @@ class KeptEffects:
         self._replay = replay
         self._history = replay.history
         self._is_code_changed = is_code_changed
-        #: The earliest is last.
+        #: The effects that the code had not reached when they were listed. The earliest is last.
         self._ahead: list[Recorded] = []
         self._listed_at = 0
 
@@ -28,27 +34,35 @@ class KeptEffects:
         """The effects that a step could repeat."""
         passed = self._history.passed_at(step.after)
         for one in self._unreached() if self._is_new(step) else ():
-            # Other results can lead unchanged code past a step. Changed code may have moved it.
+            # If the step's branch has not gone past the point where the effect was created, the
+            # step may be that effect. Beyond that point, new results can have led unchanged code
+            # around it. But changed code may have moved a succeeded step further down.
             if one.after >= passed or (
                 one.state == "succeeded" and self._is_code_changed(one.name)
             ):
                 yield one
 
     def must_wait(self, step: Step) -> bool:
-        """Whether it could repeat any."""
+        """Whether a step must not start yet, because it could repeat an effect that lies ahead."""
         return self._history.last_reset > 0 and any(self.displaced_by(step))
 
     def dead_end(self) -> tuple[Recorded, Step] | None:
-        """A step that must wait, when no other branch is on its way to the effect."""
+        """A step that must wait, with the effect that it could repeat, if waiting cannot help.
+
+        The run must then pause.
+        """
         if not self._history.last_reset or not any(self._unreached()):
             return None
         steps = self._replay.open.values()
         earlier = (self._history.discarded.get(step.name) for step in steps)
+        # An open step that repeats a step which had ended before the repair may still lead the code
+        # to the effect.
         if any(one and one.state in ("succeeded", "failed") for one in earlier):
             return None
         return next(((one, step) for step in steps for one in self.displaced_by(step)), None)
 
     def _is_new(self, step: Step) -> bool:
+        """Whether a step outside of clean-up is about to have an effect under an unused name."""
         if (
             step.state != "ready"
             or step.spec.kind not in ACTIONS
@@ -96,9 +110,12 @@ def offer_to_accept(replay: Replay[Any], problem: str, effect: Recorded) -> str:
 def shifted_loop(replay: Replay[Any]) -> str | None:
     """Why the run must pause, if the steps of a loop share a name and its list has changed.
 
-    No plan can see this beforehand: a loop that has failed at its first item looks like one step.
+    Such steps are matched by position, so one item would get the key or result of another (see
+    `History.behind_other_list`). The server's plan of the repair cannot see this beforehand: a loop
+    that has failed at its first item looks like a single step.
     """
     history, steps = replay.history, replay.history.steps
+    # A run that is ending starts no further item, and a pause would only block its clean-up.
     if STOP in steps or FAILURE in steps:
         return None
     for name, source in history.behind_other_list.items():

@@ -1,6 +1,11 @@
-"""The rules of `@durable`. Its methods are the events of the code, and `next` gives a command.
+"""The rules of `@durable`, as a synchronous state machine.
 
-It never runs that code. The cases of test/conformance/core-cases.yaml specify it.
+It decides which record the code gets next, whether open steps may start, and how the function ends:
+with success, with a pause, or with a failure or stop and the compensations.
+
+durable_program.py reports what the code does (`created`, `awaited`, `raced`, `ended`), and carries
+out the commands of `next`. This module never runs that code. The cases of
+test/conformance/core-cases.yaml specify it.
 """
 
 from collections.abc import Iterable, Sequence
@@ -20,7 +25,9 @@ from .signals import Signals
 from .step import POSTS, UNORDERED, WAITS, Request, Spec, Step
 from .undoing import Closing, End, UndoCommand, Undoing
 
-#: Ends a loop that catches every refusal.
+#: After a stop, each new step is refused: it raises at once. Code that catches this in a loop would
+#: spin for ever, so after this many refusals the steps no longer raise, and a stopped function
+#: counts as ended.
 REFUSALS_MAX = 10_000
 LEFT_BEHIND = "Step {} has failed after the function had gone on without it."
 HAS_FAILED = "The run has failed and begun its compensations, but the code no longer fails."
@@ -56,15 +63,21 @@ Command = Start | Settle | Cancel | UndoCommand
 
 
 class Lifecycle(Generic[Own]):
-    """With `undo`, the run has ended, and only this step is undone."""
+    """The state machine of one replay.
 
-    #: Why the run must pause, unless the code still moves.
+    With `undo`, the run has ended, and only the step of that name is undone.
+    """
+
+    #: How the code departs from the history at the moment. Unlike `Replay.mismatch`, this is
+    #: provisional: the code may await something that is no step, and create the missing step
+    #: afterwards. The run pauses only if the code does nothing more.
     departure: str | None = None
-    #: Of the delivered stop.
+    #: The message of the first stop that was delivered. None until then.
     stop_reason: str | None = None
     delivered: Recorded | None = None
     ending: Ending | None = None
-    #: It fails the function, whatever the code does.
+    #: The first failure that the code cannot catch, such as a misuse of `ctx`. It fails the
+    #: function even if that returns.
     fault: Failure | None = None
     _undoing: Undoing[Own] | None = None
     _has_started = False
@@ -83,13 +96,16 @@ class Lifecycle(Generic[Own]):
         self._undoable: dict[str, Own] = {}
         #: Open steps that the code awaits.
         self._awaited: set[Step] = set()
-        #: Open steps that a function which has returned waits for.
+        #: The open steps that must end before the function can succeed: all but the waits outside
+        #: of clean-up.
         self._work: set[Step] = set()
-        #: Failures that the code has not seen.
+        #: The failed steps that the code has not awaited. If it never does, they fail the run
+        #: although the function has returned.
         self._unseen: dict[Step, Failure] = {}
-        #: Failures of awaited steps after the code has ended, which `gather` takes without telling.
+        #: The awaited steps that have failed after the code had ended. They only give a warning,
+        #: because a `gather` that has already raised swallows their errors without a sign.
         self._late: dict[Step, Failure] = {}
-        #: Steps that are cancelled without a record.
+        #: The refused steps, which the next command cancels. They never start, and get no record.
         self._refused: list[Own] = []
 
     @property
@@ -112,7 +128,11 @@ class Lifecycle(Generic[Own]):
 
     @property
     def is_failing(self) -> bool:
-        """By its records. Earlier releases fail a run for any late failure; a replay must agree."""
+        """Whether the history shows that the function has failed.
+
+        Workers of earlier releases fail a run for any late failure of a step. The replay of such a
+        run must fail too, or it would pause as code that no longer fails.
+        """
         steps = self._history.steps
         return UNWIND in steps or (FAILURE in steps and STOP not in steps)
 
@@ -122,9 +142,14 @@ class Lifecycle(Generic[Own]):
         return self._has_started and not (self.replay.open or self._refused or self._undoing)
 
     def created(self, step: Own, is_lost: bool = False) -> None:
-        """Its name is from `Replay.name_of`. `is_lost`: its branch has lost a race."""
+        """The code has created a step, with a name from `Replay.name_of`.
+
+        `is_lost` says that the step is in a branch that has lost its race.
+        """
         replay, cursor = self.replay, self.replay.cursor
         has_continued = self.ending and self.ending.kind == "continued"
+        # Branches can go on running after the function is over. Their steps are ignored: they never
+        # start and never settle.
         if self._undoing or (has_continued and not step.is_cleanup):
             return
         if not step.is_cleanup and (self.stop_reason or is_lost):
@@ -138,6 +163,8 @@ class Lifecycle(Generic[Own]):
         self._moved(step)
         if step.spec.kind == "signal" and (doubt := self._signals.doubt(step.given)):
             self.misused(misuse(doubt, "doubt"))
+        # An unwanted step that has a record was started by an earlier execution. It must be opened,
+        # so that its real end is delivered.
         if step.cancellation and step.name not in self._history.steps:
             return self._refused.append(step)
         if step.is_work:
@@ -181,7 +208,12 @@ class Lifecycle(Generic[Own]):
         self.fault = self.fault or failure
 
     def failing(self, failure: Failure) -> None:
-        """The code fails. Pauses the run if that may turn a bad deployment or typo into refunds."""
+        """The code fails.
+
+        This pauses the run if the cause may be a bad deployment, or a typo in a result that an
+        operator has given: a failure runs the compensations, which would turn that mistake into
+        refunds.
+        """
         if self.is_ending:
             return
         if failure.kind == "bug" and (given := correctable_steps(self.replay)):
@@ -208,7 +240,10 @@ class Lifecycle(Generic[Own]):
             self._undoing.planned(plan)
 
     def next(self) -> Command | None:
-        """Call it when the code has come to rest. Returns None if only steps can go on."""
+        """The next command, or None if the function has ended or must wait.
+
+        Call it only when the code has reacted to the previous command, and waits again.
+        """
         replay = self.replay
         if replay.mismatch:
             return None
@@ -220,11 +255,17 @@ class Lifecycle(Generic[Own]):
         if self._refused:
             return self._refuse()
         upcoming, missed = replay.upcoming, replay.cursor.first_missed()
-        # Waits that a function has left behind are not delivered.
+        # In the first execution, a missed step existed before any later record was delivered. If
+        # the code has not created the step by now, it has changed, and further results could lead
+        # it to effects that the run never had.
+        # Once the function has succeeded, the waits that it has left open get no record. Their
+        # signals stay unread.
         if upcoming and (upcoming.number < missed.first.number if missed else not self._is_done()):
             return self._deliver(upcoming)
         if (missed or FAILURE in self._history.steps) and self._refuse_unrecorded():
             return self._refuse()
+        # For an operator's undo, the replay only had to find the step's compensation. The function
+        # itself must not go on.
         if self._undo:
             return self._close(Closing({"kind": "stopped"}, PlanRequest(undo=self._undo)))
         instead = "(returns)" if self.ending else "(leaves it out)"
@@ -234,16 +275,21 @@ class Lifecycle(Generic[Own]):
         return None if self.departure else self._conclude()
 
     def intent_of(self, step: Step) -> Intent:
-        """For the scheduler."""
+        """Tells the scheduler what to do with an open step."""
         if self._undoing:
             return "start"
         steps = self._history.steps
+        # No step may start in a run that has begun its compensations, or while the code does not
+        # fit the history. In the second case, the step could be a recorded one under another name,
+        # and would repeat its effect under a new key.
         if self._undo or FAILURE in steps or self.departure or self.replay.cursor.first_missed():
             return "hold"
         if self._effects.must_wait(step):
             return "hold"
         if not step.cancellation:
             return "hold" if self._signals.losing and step.state == "ready" else "start"
+        # When another branch has raised, begun work may finish, so that it has a result for its
+        # compensation. A stop from outside aborts it.
         return "finish" if step.cancellation == "raise" and STOP not in steps else "cancel"
 
     def _moved(self, step: Step | None = None) -> None:
@@ -251,7 +297,11 @@ class Lifecycle(Generic[Own]):
         self._signals.moved(self.replay.turn, step)
 
     def _require_unique(self, earlier: Step | None) -> None:
-        """`earlier` is open under the name of a new step, whose number would depend on timing."""
+        """Fails the function if two steps of one name are open together.
+
+        Their numbers would depend on timing, so in a replay each could get the other's result and
+        key.
+        """
         if not earlier or earlier.cancellation or earlier.spec.kind in UNORDERED | {"race"}:
             return
         advice = f'Give each its own name, such as f"{earlier.given} {{item.id}}".'
@@ -266,7 +316,12 @@ class Lifecycle(Generic[Own]):
             self.replay.changed[step.name] = step
 
     def _refuse_unrecorded(self) -> bool:
-        """Without a step that is `removed`, the next one is open at a stop that had refused it.
+        """Refuses the open steps that a stop has cancelled and that have no record.
+
+        Suppose that a stop came during step A, so that the following step B was refused, and that a
+        deployment then removes A. In the replay, B is already open when the stop is delivered. It
+        would wait for a `cancelled` record, but nothing is recorded while a step is missed or after
+        `(failure)`. So the code would never reach its recorded clean-up.
 
         Returns whether there are such steps.
         """
@@ -293,11 +348,14 @@ class Lifecycle(Generic[Own]):
         step = replay.take()
         is_continued = self.ending is not None and self.ending.kind == "continued"
         is_wanted = step is not None and not step.is_cleanup and not step.cancellation
-        # No step could follow the signal any more, so it stays unread for the next generation.
+        # After `continue_as_new`, no step could act on the signal any more. So it stays unread, and
+        # goes to the next generation.
         if is_continued and is_wanted and recorded.kind == "signal":
             return Cancel()
         replay.after, replay.turn, self.delivered = recorded.number, replay.turn + 1, recorded
         self._signals.delivered(step)
+        # The record is a stop. The steps that it cancels settle later, each through its own final
+        # record.
         if step is None:
             reason = error.message or "Another branch of the function has failed."
             self.stop_reason = self.stop_reason or reason
@@ -310,9 +368,12 @@ class Lifecycle(Generic[Own]):
         self._awaited.discard(step)
         is_fallback = step.spec.fallback and error.code == "signal_timed_out"
         is_done = is_fallback or recorded.state in ("succeeded", "skipped")
-        # A stop hides no result: the code may have to release what the step has taken.
+        # A step that has succeeded in spite of a stop gives its result, because the code may have
+        # to release what the step has acquired. The losers of races and cancelled waits give none.
         if is_done and (not why or (why != "race" and recorded.kind not in WAITS)):
             return Settle(step, recorded, has_result=True)
+        # The code cannot handle two kinds of failure, so they fail the run: that of a reply or a
+        # published value, and that of a cancelled child run whose compensations have failed.
         is_leftover = recorded.kind == "workflow" and error.code in LEFTOVER_CODES
         if is_leftover if why else recorded.kind in POSTS:
             self.misused(failure_of_step(step.name, error))
@@ -334,6 +395,7 @@ class Lifecycle(Generic[Own]):
         )
 
     def _conclude(self) -> Command | None:
+        """With nothing left to deliver, lets the function succeed, fail, pause or keep waiting."""
         replay, ending = self.replay, self.ending
         has_failed = FAILURE in self._history.steps
         if ending and not ending.failure and self._unseen:
@@ -342,6 +404,8 @@ class Lifecycle(Generic[Own]):
         if failure:
             self.failing(failure)
         elif not (ending and self._is_stopped()):
+            # Some effects may be undone already. Code that went on would, for example, ship an
+            # order whose charge was refunded.
             if has_failed:
                 replay.reject(HAS_FAILED)
             elif ending and self._is_done():
@@ -349,6 +413,9 @@ class Lifecycle(Generic[Own]):
             return None
         if replay.mismatch:
             return None
+        # Open steps must end before the compensations are planned, or an effect could arrive after
+        # them. Unless a stop has cancelled those steps, the marker `(unwind)` does, at the same
+        # point in every replay.
         if has_failed or not replay.open:
             return self._fail(failure)
         if not self.stop_reason:
@@ -360,16 +427,21 @@ class Lifecycle(Generic[Own]):
         end = {"kind": ending.kind, "value": value, "unread": list(self._signals.unread)}
         if self._late:
             end["warning"] = LEFT_BEHIND.format(next(iter(self._late)).name)
-        # A deployment may have removed a wait.
+        # A deployment may have removed a wait that has received a signal. `unread` lacks that wait,
+        # so the server must check for itself.
         if self._signals.doubt() or any(s.kind == "signal" for s in self.replay.cursor.unused()):
             end["isUnsure"] = True
         has_losers = any(step.cancellation == "race" for step in self._undoable.values())
+        # This makes the server read the history and list the unresolved steps, which it otherwise
+        # skips for a run that succeeds.
         if has_losers or any(map(self._history.is_in_doubt, self._undoable)):
             end["isUnsettled"] = True
         return self._close(Closing(end, PlanRequest(is_kept=True) if has_losers else None))
 
     def _fail(self, failure: Failure | None) -> Command | None:
         """Without a `failure`, the function was stopped and has returned."""
+        # Code that only re-raises the `Cancelled` of a stop has no failure of its own. The run ends
+        # with the reason of the stop.
         is_own = failure and not (failure.kind == "stop" and STOP in self._history.steps)
         error = failure.error if failure and is_own else None
         causes = list(failure.causes) if failure else []
@@ -389,5 +461,5 @@ class Lifecycle(Generic[Own]):
 
 
 def _text_of(failure: Failure) -> str:
-    """The message of a `KeyError` is only its key."""
+    """The error with its code, because the message of a `KeyError` is only its key."""
     return f"{failure.error.code}: {failure.error.message}"

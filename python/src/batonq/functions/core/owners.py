@@ -1,8 +1,13 @@
-"""A record and its key belong to one step.
+"""Makes sure that a record and its idempotency key stay with the step that made them.
 
-Steps of one name are matched by their count, which a deployment shifts when it removes or renames
-only some of them. The steps that have followed a record show whose it is. Where they do not, the
-run pauses.
+Steps of one name are matched by their count: `pay`, `pay~2`. Suppose that a deployment removes the
+first of two `pay` steps, and declares `removed=["pay"]`. The remaining step is now counted first.
+With the first record, it would return another payment's result and never pay. After a rollback, the
+reverse shift can make it pay twice.
+
+The evidence is in the followers of a record: the steps that the code created when that record was
+delivered (their `after` is its number). Where the followers do not show which step owns a record,
+the run pauses.
 """
 
 import json
@@ -14,8 +19,9 @@ from .cursor import Cursor, base_of, matches_any
 from .history import History, Recorded, is_marker
 from .step import ACTIONS, POSTS, Request, Step
 
-#: A marker, before the name of a step that has begun under code which declares that name as gone.
-#: Its output is that code's `removed`.
+#: The prefix of a marker for a step that has begun under code which declares its name as removed,
+#: or as an old name. The marker shows that the record belongs to the remaining step. Its output is
+#: that code's `removed`.
 _REUSED = "(reused) "
 
 
@@ -26,18 +32,21 @@ class _Links(NamedTuple):
 
 
 class Owners:
-    """Of the records of one replay."""
+    """Decides, for one replay, which step owns each record."""
 
     _cached = _Links(0, {}, {})
 
     def __init__(self, history: History, cursor: Cursor) -> None:
-        #: Names under which a step has taken a record that began earlier, as the older form allows.
+        #: The names, without numbers, of steps that the code creates later than their records were
+        #: created. Only the older form reads it.
         self.moved: set[str] = set()
         self._history = history
         self._cursor = cursor
-        #: Removed steps whose followers the code has reached without them.
+        #: The recorded steps that the code has bypassed: it has reached their followers without
+        #: creating them.
         self._passed: set[str] = set()
-        #: By follower, the record that a step has taken on its evidence.
+        #: For each witness (see `_witness_of`), the record that a step was given because this
+        #: witness follows it.
         self._vouched: dict[str, Recorded] = {}
         self._unmarked: set[Step] = set()
 
@@ -48,19 +57,27 @@ class Owners:
             return False
         if name in self._passed:
             return True
-        # It may only be late because of an added step, and must not repeat an effect then.
+        # A step that is created later than its record was is usually another step. But it may be
+        # the same one, behind an added step. With the next number, it would repeat its effect or
+        # lose its signal, so these records are not skipped. Nor is one with `(reused)`.
         if recorded.kind in ACTIONS or _holds_signal(recorded) or self._is_marked(name):
             return False
         return self._is_late(recorded, after)
 
     def claim(self, step: Step) -> str | None:
-        """Why its name may be that of another step. Call it before the cursor reaches it."""
+        """Why the run must pause, if a new step's name may be that of another step.
+
+        Call it before the cursor reaches the step.
+        """
         name, cursor = step.name, self._cursor
         if name in cursor.reached or cursor.has_both_names(step.given):
             return f"The code has two steps for the record {name}. Remove its entry from renamed."
+        # An earlier step was given a record because this step followed that record. But the code
+        # creates this step before the record is delivered, so the evidence was wrong.
         if (vouched := self._vouched.get(name)) and step.after < vouched.number:
             return explain_owner(vouched.name)
         recorded = self._history.steps.get(name)
+        # This step is refused, so it uses no record and no key.
         if recorded is None and step.cancellation:
             return None
         if recorded and cursor.removed:
@@ -68,6 +85,8 @@ class Owners:
         if matches_any(name, cursor.removed):
             is_own = self._is_marked(name) or self._takes(step, recorded)
             return None if is_own else explain_owner(name)
+        # The code has renamed one step of this name and kept another. The marker lets the code of a
+        # rollback see that the count has shifted.
         if cursor.is_old_name(step.given):
             if recorded is None:
                 self._unmarked.add(step)
@@ -92,16 +111,20 @@ class Owners:
         return True
 
     def _takes(self, step: Step, recorded: Recorded | None) -> bool:
-        """For a step whose name is declared as removed."""
+        """Whether a step may have this name, although the code declares the name as removed."""
         spec = step.spec
         if recorded is None:
             self._unmarked.add(step)
             earlier = self._cursor.name_of(step.given, -1)
             if spec.kind in ACTIONS and earlier in self._passed:
-                # It may be the removed step itself, moved, and would repeat its effect.
+                # The code has bypassed the previous record of this name. This may be that same
+                # step, moved down, and it would repeat its effect.
                 return False
+            # A discarded step of this name may be the removed one, and this step would inherit its
+            # key.
             return step.name not in self._history.resets
-        # The function does not wait for these, so they have no followers.
+        # The function does not wait for the records of races, replies and published values, so they
+        # have no followers that could be evidence.
         if spec.kind == "race":
             return True
         if spec.kind in POSTS and isinstance(spec.work, Request):
@@ -109,20 +132,32 @@ class Owners:
         if witness := self._witness_of(recorded, self._cursor.removed):
             self._vouched[witness.name] = recorded
             return True
-        # A signal that nothing has read is due to the next wait anyway. A deadline is not.
+        # Without a witness, only a wait for a signal may take the record: a signal that no step has
+        # followed would go to the next wait anyway. That does not hold for an open wait with a
+        # timeout, because the deadline may be that of the removed step.
         self._unmarked.add(step)
         is_unread = _holds_signal(recorded) and recorded.number not in self._links.by_after
         has_deadline = recorded.due_ms or spec.for_ms < math.inf
         return is_unread and (recorded.is_final or not has_deadline)
 
     def _may_be_rolled_back(self, step: Step, recorded: Recorded | None) -> bool:
-        """Code without the declaration has outlived it, or is older, and numbers otherwise."""
+        """Whether a step of code without the declaration may collide with a `(reused)` step.
+
+        Such code is either newer, and has dropped a declaration that it no longer needs, or it is
+        the older code after a rollback. In the older code, the marked number belongs to the removed
+        step, and the remaining step would run again under the next number.
+        """
         steps, kind = self._history.steps, step.spec.kind
         if self._is_marked(step.name):
+            # This step would run its code under the key of the marked step.
             if recorded is None or (kind == "step" and not recorded.is_final):
                 return True
+            # The code creates this step earlier than the marked one was created. Only the removal
+            # of the step in between explains that.
             cause = step.after < recorded.after and self._links.by_number.get(recorded.after)
             return not self._cursor.is_removed(cause.name) if cause else False
+        # What is left to check is a new, numbered step directly after a marked one. Without a
+        # witness, it may be that step a second time.
         if recorded or step.name == step.given or kind in POSTS or kind == "race":
             return False
         previous = steps.get(self._cursor.name_of(step.given, -1))
@@ -140,7 +175,12 @@ class Owners:
         return all(one.first.number < dropped_at for one in followers)
 
     def _witness_of(self, recorded: Recorded, removed: Sequence[str]) -> Recorded | None:
-        """A remaining step that has followed it, with no other of its name before or beside it."""
+        """A witness that a record belongs to the remaining step of its name.
+
+        That is a follower which the code still has, directly or behind removed steps. If another
+        unmarked step of the same name is among those followers, the record may be that of either,
+        and there is no witness.
+        """
         causes, witnesses = [recorded], []
         for cause in causes:
             for one in self._links.by_after.get(cause.number, ()):
@@ -153,6 +193,10 @@ class Owners:
         return witnesses[0] if witnesses else None
 
     def _pass_causes_of(self, recorded: Recorded) -> None:
+        """The code has reached this record.
+
+        Notes the steps that once led to it, and that the code has not created, as bypassed.
+        """
         by_number = self._links.by_number
         cause = by_number.get(recorded.after)
         while cause and cause.name not in self._cursor.reached and cause.name not in self._passed:
@@ -160,6 +204,7 @@ class Owners:
             cause = by_number.get(cause.after)
 
     def _is_late(self, recorded: Recorded, after: int) -> bool:
+        """Whether the code creates a step after a later delivery than the one of its record."""
         is_later = after > recorded.after and not recorded.is_added
         return is_later and self._history.is_certain(recorded)
 

@@ -23,13 +23,17 @@ STOPS = frozenset({STOP, UNWIND, HALT})
 
 
 class Replay(Generic[Own]):
-    """Its steps are kept by their names in the history."""
+    """One execution of the code against a history.
 
-    #: The number of the latest delivered record, and how many were delivered.
+    It keeps the steps by their names in that history.
+    """
+
+    #: The number of the latest delivered record, and the replay tick: how many were delivered.
     after = turn = 0
     #: Why the code does not fit the history.
     mismatch: str | None = None
-    #: The mismatch would pause a deterministic and unchanged function too.
+    #: The mismatch comes from an error that the code raises, so it is no sign of non-determinism.
+    #: Only test doubles use this.
     is_mismatch_steady = False
 
     def __init__(self, history: History, cursor: Cursor) -> None:
@@ -44,7 +48,8 @@ class Replay(Generic[Own]):
         self.unrecorded: OrderedDict[str, Own] = OrderedDict()
         #: Recorded steps to which the code adds a compensation, or from which it drops one.
         self.changed_undos: dict[str, None] = {}
-        #: By each reason that `offer` has made, its parts. The server writes a command from them.
+        #: For each pause reason that `offer` has made, its text and its step. The server builds the
+        #: operator's command from them.
         self._offers: dict[str, dict[str, str]] = {}
         #: A heap of the stops, and of the final records of open steps.
         self._ready: list[tuple[int, int, str]] = []
@@ -52,17 +57,21 @@ class Replay(Generic[Own]):
 
     @property
     def is_replaying(self) -> bool:
-        """Whether the function has been here before."""
+        """Whether an earlier execution has already gone on from the latest delivered record."""
         return self.after <= self.history.reacted_to
 
     @property
     def upcoming(self) -> Recorded | None:
-        """The next record to deliver. A stop that finds no step would reach no task."""
+        """The next record to deliver.
+
+        A stop waits until a step is open: the code learns of it only through a step that raises.
+        """
         while self._ready and self.open:
             _, number, name = self._ready[0]
             if (recorded := self.history.of(name)).number == number:
                 return recorded
-            # A page can end between a stop and the repair that has discarded it.
+            # The history arrives in pages, so a stop can be queued before the reset that discards
+            # it is read. Delivering that stop would cancel a run that an operator has retried.
             heapq.heappop(self._ready)
         return None
 
@@ -77,7 +86,10 @@ class Replay(Generic[Own]):
         self._notice(names)
 
     def name_of(self, given: str) -> str:
-        """The recorded name of the next step that the code calls so."""
+        """The name in the history of the next step with this name in the code.
+
+        It skips numbers that belong to removed steps.
+        """
         while self.owners.is_left_behind(name := self.cursor.name_of(given), self.after):
             self.cursor.skip(given)
         return name
@@ -146,6 +158,11 @@ class Replay(Generic[Own]):
                 self.cursor.expect(name)
 
     def _match(self, step: Own) -> None:
+        """Moves an open step to the state that its records show.
+
+        A record of another kind or target is a mismatch: the code would otherwise get the result of
+        different work that has the same name.
+        """
         name, spec = step.name, step.spec
         recorded = self.history.steps.get(name)
         if recorded is None:
@@ -161,6 +178,8 @@ class Replay(Generic[Own]):
             return
         if self.history.is_undoable(name) != (spec.undo is not None):
             self.changed_undos[name] = None
+        # The attached signals and warnings went out with the step's record, and must not be sent
+        # twice. A `due` record carries no signals.
         if recorded.state != "due":
             step.attached = {}
         if recorded.is_final:

@@ -1,4 +1,15 @@
-"""Starts and cancels the open steps of a function: which records to commit, which code to run."""
+"""Starts and cancels the open steps of a function: which records to commit, which code to run.
+
+It has no I/O or clock.
+
+execution.py drives it in a loop. `schedule` puts records into an outbox or returns commands, `send`
+takes the records of the next checkpoint, `acknowledged` applies the server's answer, and
+`attempted` reports that the code of a step has ended.
+
+An ordinary step runs first and is recorded afterwards. A step that must not be forgotten or
+repeated after a crash is announced: its code runs only once the server has committed a `running`
+record.
+"""
 
 from collections import OrderedDict
 from collections.abc import Callable
@@ -12,7 +23,8 @@ from .step import OUTGOING, POSTS, Code, Request, Step
 from .step_keys import is_short_key
 from .step_permits import RECOVERIES_MAX, permit_release, permit_request
 
-#: The server's limits. Further waits queue here.
+#: These three keep a worker within the server's limits. Further waits and records queue in the
+#: worker.
 _WAITS_MAX = 1_000
 _CHECKPOINT_RECORDS_MAX = 1_000
 _CHECKPOINT_BYTES_MAX = 1024 * 1024
@@ -21,8 +33,8 @@ _RECORDED_AT_ONCE = POSTS | {"race", "step", "failure"}
 _WORKER_LOST = "its worker was lost while it ran, and it is not declared idempotent"
 _NO_LONGER_IDEMPOTENT = "an earlier attempt is in doubt, and it is no longer declared idempotent"
 
-#: What the function wants of a step. `hold`: nothing yet. `finish`: it ends if it has begun, and
-#: is cancelled otherwise.
+#: What the function wants of an open step. `hold` means that nothing happens yet. `finish` lets a
+#: step that has begun run to its end, and cancels one that has not.
 Intent = Literal["start", "hold", "finish", "cancel"]
 
 
@@ -54,7 +66,10 @@ class Scheduling(NamedTuple):
 
 
 class _Entry(NamedTuple):
-    """`step` waits for the answer, and `start` follows if the server records it as running."""
+    """A record in the outbox.
+
+    `step` waits for the server's answer, and `start` follows if that shows the step as running.
+    """
 
     new: NewStepRecord
     step: Step | None = None
@@ -62,14 +77,17 @@ class _Entry(NamedTuple):
 
 
 class Scheduler:
-    """`running` also has steps that an operator has skipped, whose code has not ended."""
+    """The scheduler of one replay.
+
+    `running` has the steps whose code runs, including those that an operator has skipped.
+    """
 
     def __init__(self, replay: Replay[Any], run: Scheduling) -> None:
         self.running: dict[Step, None] = {}
         self._replay = replay
         self._history = replay.history
         self._run = run
-        #: Records that make the server wait, until it has room for them.
+        #: The records that would add a wait. They stay here while the run has `_WAITS_MAX` waits.
         self._queued: OrderedDict[Step, NewStepRecord] = OrderedDict()
         self._outbox: list[_Entry] = []
         #: What may follow the answer to the checkpoint that is on its way.
@@ -86,8 +104,13 @@ class Scheduler:
         return not (self.running or self._queued or self._starts)
 
     def schedule(self) -> list[Run | Abort]:
-        """Call it when no record is left to deliver, so that a replay starts nothing."""
+        """Starts or cancels the steps that have changed.
+
+        Call it only when no record is left to deliver, so that a replay starts nothing.
+        """
         replay = self._replay
+        # Markers are committed before any further step. Otherwise a step could run on a path, or
+        # under a name, that a replay does not take.
         if replay.cursor.unsent:
             self._note_markers()
             return []
@@ -95,7 +118,8 @@ class Scheduler:
             return []
         commands: list[Run | Abort] = []
         for step in list(replay.changed.values()):
-            # The result of a step that is recording may be on its way.
+            # A step that is recording may have its result in the outbox. A cancellation must wait,
+            # so that it does not replace that result.
             intent = "hold" if step.state == "recording" else self._run.intent_of(step)
             if intent == "hold":
                 continue
@@ -106,6 +130,8 @@ class Scheduler:
             command = self._start(step) if intent == "start" else self._stop(step, intent)
             if command:
                 commands.append(command)
+            # A run command can still be deferred below. Its step stays in `changed` until `_begin`,
+            # so that the next call finds it again.
             if not isinstance(command, Run):
                 del replay.changed[step.name]
         if replay.mismatch:
@@ -113,12 +139,15 @@ class Scheduler:
         if self._queued:
             self._fill_room()
         left = [one for one in commands if isinstance(one, Abort) or not self._announce(one)]
-        # First the requests: the code may tell others of them, as with the link of an approval.
+        # While records wait, no code starts. The code may tell others about a request, as by
+        # sending the link of an approval, so the request must be committed first.
         return self._begin([one for one in left if isinstance(one, Abort) or not self._outbox])
 
     def attempted(self, step: Step, record: NewStepRecord | None) -> None:
         """An attempt has ended. Without a record, it was aborted and counts for nothing."""
         del self.running[step]
+        # The step has ended in another way meanwhile, for example by an operator's skip, so this
+        # outcome is not recorded.
         if step.state != "running":
             return
         if record is None or step.cancellation:
@@ -139,6 +168,8 @@ class Scheduler:
         history, rules, version = self._history, self._run.rules, self._run.code_version
         count = _batch_size(self._outbox)
         notes = self._overtaken(self._outbox[:count]) if rules == "durable" else []
+        # The `due` records must not come after the records that pass them. If both do not fit, the
+        # `due` records go alone.
         count = count if len(notes) + count <= _CHECKPOINT_RECORDS_MAX else 0
         sent = notes[:_CHECKPOINT_RECORDS_MAX] + self._outbox[:count]
         del self._outbox[:count]
@@ -147,14 +178,22 @@ class Scheduler:
                 step.move("send")
             if version and version != history.code_version:
                 new.record.code_version = version
-            # Markers can precede the input, which a run that has rules no longer validates.
+            # A run with recorded rules counts as begun, and its input is not validated again. A
+            # marker can be committed before the input is, so only the records of steps carry the
+            # rules.
             if history.rules != rules and (step or not is_marker(new.record.name)):
                 new.record.rules = rules
         self._starts = [one.start for one in sent if one.start]
         return [one.new for one in sent]
 
     def acknowledged(self, ack: CheckpointAck, may_start: bool) -> list[Run | Abort]:
-        """Takes one page of the answer. `may_start`: the worker still has its lease."""
+        """Applies one page of the answer to a checkpoint.
+
+        Code starts only after the last page, because a later record may end its step.
+
+        `may_start` says that this worker still has its lease. Without it, another worker may
+        already run the same steps.
+        """
         history = self._history
         self._replay.add(ack.records)
         history.revision = ack.revision
@@ -164,12 +203,15 @@ class Scheduler:
             return []
         skipped = (step for step in self.running if history.of(step.name).state == "skipped")
         commands: list[Run | Abort] = [Abort(step, "The step was skipped.") for step in skipped]
-        # Even after a stop: a step that is recorded as running and does not run would be in doubt.
+        # An announced step starts even if a stop has come meanwhile. If it were recorded as running
+        # and never ran, it would be in doubt.
         for start in self._starts if may_start else ():
             recorded = history.of(start.step.name)
             if start.step.state == "ready" and recorded.state == "running":
                 commands.append(start)
             elif start.has_permits and recorded.state == "skipped":
+                # The step got its permits and was skipped before it could start. No attempt will
+                # give the permits back, so this record does.
                 self.note(permit_release(start.step, recorded.attempts))
         self._starts = []
         return self._begin(commands)
@@ -178,15 +220,18 @@ class Scheduler:
         replay = self._replay
         for name, output in replay.cursor.unsent:
             marker = StepRecord(name=name, kind="step", state="succeeded", output=output)
-            # That marker holds for the whole run, also after a repair.
+            # The marker of short keys applies to the whole run. It follows no record, so that a
+            # repair which discards earlier records keeps it.
             marker.after = 0 if name == SHORT_KEYS else replay.after
             self.note(NewStepRecord(record=marker))
         replay.cursor.unsent.clear()
 
     def _overtaken(self, batch: list[_Entry]) -> list[_Entry]:
-        """Steps without a record that a later one would pass.
+        """Makes `due` records for the unrecorded steps of earlier replay ticks than this batch.
 
-        Recording them first lets a replay tell them from steps that new code has added.
+        Suppose that step A still runs, a step B of a later tick is recorded, and the worker dies.
+        Without a record of A, the replay would take A for a step that a deployment has added to the
+        past, and would pause the run. See closed_past.py.
         """
         oldest = next(iter(self._replay.unrecorded.values()), None)
         if oldest is None or oldest.turn == self._replay.turn:
@@ -246,11 +291,13 @@ class Scheduler:
             lost = step.record("failed", attempts=recorded.attempts, error=error, is_in_doubt=True)
             self._record(step, lost)
         elif isinstance(work, Code) and (work.limits or recorded.has_queued):
-            # If a deployment has removed its limits, it still gives up its place in their lines.
+            # A step that has queued for permits asks again even if a deployment has removed its
+            # limits. The empty request takes it out of the queues of those limits.
             record = permit_request(step, work.limits or "[]", self._history)
             if not self._run.supports("step-limits"):
                 record.warning = "A step with a limit waits for a server that supports it."
-            # It has just left room among the waits, and must not lose that to a later step.
+            # A step that is due has just ended a wait, and reuses that room at once. In `_queued`,
+            # it could lose the room to a later step.
             is_due = recorded.state == "due" and (recorded.attempts or recorded.has_queued)
             (self._record if is_due else self._queue)(step, record)
         else:
@@ -258,7 +305,11 @@ class Scheduler:
         return None
 
     def _why_not_again(self, step: Step) -> JobError | None:
-        """A key protects only if the code of both attempts passes it on."""
+        """The error of a step that must not run again, because it may have had its effect.
+
+        A key prevents a second effect only if the code of both attempts passes it on. So
+        `idempotent=False` counts whether it is in the record or in the code.
+        """
         recorded = self._history.of(step.name)
         was, now = recorded.is_idempotent, step.spec.is_idempotent
         if recorded.state == "running" and False in (was, now):
@@ -283,12 +334,21 @@ class Scheduler:
             self._queue(step, record)
 
     def _announce(self, start: Run) -> bool:
-        """Records the start of an effect that must be accounted for, even if this worker dies."""
+        """Announces a step: records its start, and defers its code until that is committed.
+
+        If this worker then dies, the history still shows that the step may have had its effect, so
+        it is undone or listed as unresolved, and not silently repeated.
+
+        Returns whether the step was announced or failed, so that its code must not run now.
+        """
         step, spec = start.step, start.step.spec
         recorded = self._history.of(step.name)
         attempts = recorded.attempts
-        # Without its record, older code would repeat it in place of pausing.
+        # A renamed step is announced too. After a crash and a rollback, older code would otherwise
+        # see no record, and would run the step again under its old name and key. With the record,
+        # it pauses.
         is_renamed = self._replay.cursor.has_new_name(step.name)
+        # A later attempt needs no announcement while the records already leave the step in doubt.
         is_first = (is_renamed or spec.undo or spec.compensates) and (
             not attempts or recorded.is_in_doubt is False
         )
@@ -307,7 +367,9 @@ class Scheduler:
 
     def _record(self, step: Step, record: NewStepRecord, start: Run | None = None) -> None:
         recorded = self._history.of(step.name)
-        # The server must plan by the declaration under which the attempt ran.
+        # A deployment may have declared the step idempotent after an attempt that was not. The
+        # server must plan by the declaration under which that attempt ran, or it would order a
+        # recovery that repeats the effect.
         if recorded.state == "running" and recorded.is_idempotent is False:
             record.record.is_idempotent = False
         if record.limits:

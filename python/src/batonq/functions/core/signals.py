@@ -1,4 +1,15 @@
-"""Which signals a function has read: those that it has awaited, unless the wait was cancelled."""
+"""Tracks which signals a function has read, so that none is lost.
+
+The server gives a signal to one wait only, even if the code has given up on that wait. A delivered
+signal counts as read if the code has awaited the wait, and the wait was not cancelled.
+
+- A signal that reaches the loser of a `ctx.race` goes back to the server's buffer, with the record
+  of the race.
+- The signals of waits that the code never awaited are reported as unread when the function ends.
+- If the code awaits a wait, goes on without it, and does not react to its signal, the signal may be
+  lost. A further wait of that name could then wait for ever, so the lifecycle fails or pauses the
+  run.
+"""
 
 from collections.abc import Sequence
 
@@ -15,6 +26,8 @@ _RIGHT_FORMS = (
 class Signals:
     """Its methods are events of the lifecycle."""
 
+    #: The wait that the latest delivery has made doubtful. If the code reacts before the next
+    #: delivery, it has read the signal after all.
     _latest: Step | None = None
     _moved_turn = 0
 
@@ -25,9 +38,11 @@ class Signals:
         #: Cancelled waits that have not ended, with the races that they have lost. A signal can
         #: reach one before its cancellation does, and no later wait may start until it is back.
         self.losing: dict[Step, Step] = {}
-        #: The latest turn in which the code has awaited each open wait.
+        #: The latest replay tick in which the code has awaited each open wait.
         self._awaited_turns: dict[Step, int] = {}
-        #: Waits that the function went past, and to whose signals it has not reacted.
+        #: By name, the waits that the function went past, and to whose signals it has not reacted.
+        #: The code may have given up on such a wait, and its signal is lost. The wait may also be
+        #: in a `gather`, which is harmless, but the two look the same from here.
         self._doubtful: dict[str, Step] = {}
         #: By name, the warning for the next wait after a signal that a loser has read.
         self._spent: dict[str, str] = {}
@@ -53,7 +68,10 @@ class Signals:
                 step.attached = {**step.attached, "warning": warning}
 
     def read_by_loser(self, steps: Sequence[Step], race: str) -> None:
-        """The code has seen these signals and may have kept them, so they cannot go back."""
+        """Prepares a warning about the signals that a branch had read before it lost a race.
+
+        The code has seen them and may have kept them, so they cannot go back to the buffer.
+        """
         # A branch that acts on a signal, or waits for the next one, has used it.
         later: set[str] = set()
         for step in reversed(steps):
@@ -78,7 +96,7 @@ class Signals:
             self._account_for(step)
 
     def delivered(self, step: Step | None) -> None:
-        """None is a stop."""
+        """A record was delivered. `step` is None if the record is a stop."""
         self._latest = None
         if step is None:
             return
@@ -87,6 +105,8 @@ class Signals:
             self._give_back(step, race)
         elif awaited_turn is not None and not step.cancellation:
             self.unread.pop(step.name, None)
+            # The signal is doubtful only if the code has gone on in a later tick than the one in
+            # which it awaited this wait.
             if awaited_turn < self._moved_turn and self._history.of(step.name).state == "succeeded":
                 self._latest = self._doubtful[step.given] = step
 
@@ -105,6 +125,10 @@ class Signals:
             del self._doubtful[step.given]
 
     def _give_back(self, step: Step, race: Step) -> None:
+        """Attaches what a losing wait has received to the record of its race.
+
+        The server then buffers the signal in the same commit.
+        """
         self._account_for(step)
         recorded = self._history.of(step.name)
         if not (payload := recorded.last.output):
@@ -113,6 +137,7 @@ class Signals:
             own = ReturnedSignal(name=step.spec.target, payload=payload, arrival=recorded.arrival)
             race.attached = {**race.attached, "returned": [*race.attached.get("returned", ()), own]}
         else:
-            # A later request may be about something else, so a decision cannot pass to it.
+            # An approval does not go back: a later request may be about something else, and must
+            # not inherit the decision.
             warning = f"{step.name} was approved just after it had lost the race {race.name}."
             race.attached = {**race.attached, "warning": warning}

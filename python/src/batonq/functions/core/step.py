@@ -19,7 +19,7 @@ Event = Literal[
 
 #: The state that each event leads to. Any other event is a bug in Baton.
 TRANSITIONS: Mapping[State, Mapping[Event, State]] = {
-    # It must be started or cancelled.
+    # The scheduler has yet to start or cancel the step.
     "ready": {
         "queue": "queued",
         "record": "recording",
@@ -29,7 +29,7 @@ TRANSITIONS: Mapping[State, Mapping[Event, State]] = {
         "end": "ended",
         "drop": "settled",
     },
-    # Its request needs room among the waits of the run.
+    # The step's request waits in the worker, until the run has fewer waits than the server allows.
     "queued": {
         "record": "recording",
         "wait": "waiting",
@@ -37,7 +37,8 @@ TRANSITIONS: Mapping[State, Mapping[Event, State]] = {
         "end": "ended",
         "drop": "settled",
     },
-    # Its next record waits for a checkpoint. Earlier ones can arrive meanwhile.
+    # The step's next record waits for a checkpoint. Its earlier records can arrive meanwhile, and
+    # must not make it start again.
     "recording": {
         "send": "waiting",
         "wait": "recording",
@@ -45,7 +46,8 @@ TRANSITIONS: Mapping[State, Mapping[Event, State]] = {
         "end": "ended",
         "drop": "settled",
     },
-    # The server adds its next record.
+    # The step's next record comes from the server: the answer to a checkpoint, or the end of a call
+    # or wait.
     "waiting": {
         "record": "recording",
         "wait": "waiting",
@@ -53,7 +55,8 @@ TRANSITIONS: Mapping[State, Mapping[Event, State]] = {
         "end": "ended",
         "drop": "settled",
     },
-    # Its code runs in this worker, which can note that in the history.
+    # The step's code runs in this worker. A `running` record of this attempt can arrive meanwhile,
+    # and changes nothing.
     "running": {
         "queue": "queued",
         "record": "recording",
@@ -62,9 +65,11 @@ TRANSITIONS: Mapping[State, Mapping[Event, State]] = {
         "end": "ended",
         "drop": "settled",
     },
-    # Its final record waits for its turn, and may have overtaken one that is still to be sent.
+    # The step's final record waits for its delivery. It may have arrived while another record of
+    # the step is still to be sent.
     "ended": {"send": "ended", "deliver": "settled", "drop": "settled"},
-    # The code has its outcome. After `drop`, no record has given that.
+    # The code has the step's outcome. After `drop`, that outcome is a cancellation without a
+    # record.
     "settled": {"send": "settled"},
 }
 
@@ -74,7 +79,7 @@ ACTIONS = frozenset({"step", "task", "workflow", "send", "ask"})
 #: Steps that the function does not wait for.
 POSTS = frozenset({"reply", "publish"})
 OUTGOING = frozenset({"send", "ask", "join"})
-#: Their order does not matter, so concurrent ones can share a name.
+#: Steps that only record a value. Their order does not matter, so concurrent ones can share a name.
 UNORDERED = POSTS | {"now", "random", "uuid"}
 
 
@@ -90,7 +95,7 @@ class Code(NamedTuple):
     fatal: Sequence[Any] = ()
     #: It takes no time, so it fits before any deadline.
     is_instant: bool = False
-    #: Before a deadline, if users cannot set its timeout.
+    #: The time that a worker with a deadline must have left, where users cannot set a timeout.
     needed_ms: int | None = None
 
 
@@ -132,9 +137,11 @@ class Spec:
     target: str = ""
     is_idempotent: bool | None = None
     compensates: str = ""
-    #: It repeats the step that it compensates, under that step's key.
+    #: The step is a recovery: it repeats the step in `compensates` under that step's key, to get
+    #: its result.
     is_recovery: bool = False
-    #: Of a compensation: its step stays in doubt unless the result says that the key is settled.
+    #: The step is a compensation by key of a step without a result. That step stays in doubt unless
+    #: the result of this one says that the key is settled.
     must_settle: bool = False
     arrival: int | None = None
     losers: Sequence[str] = ()
@@ -153,13 +160,15 @@ class Spec:
 
 
 class Step:
-    """`given` is its name in the code, and `name` that in the history.
+    """One step in one replay.
 
-    `after` is the number of the record that was delivered last, and `turn` counts those records.
+    `given` is its name in the code, and `name` is its name in the history, such as `poll~2`.
+    `after` is the number of the record that was delivered last when the code created the step, and
+    `turn` is that replay tick.
     """
 
     state: State = "ready"
-    #: Why the function no longer wants it.
+    #: Why the function no longer wants the step: a `stop`, a `raise` elsewhere, or a lost `race`.
     cancellation: str | None = None
     #: A stop does not cancel it.
     is_cleanup = False
@@ -184,7 +193,10 @@ class Step:
 
     @property
     def is_receive(self) -> bool:
-        """A function that receives is likely to be asked again soon."""
+        """Whether the step is a `ctx.receive`.
+
+        Another message is then likely to come soon, so the server may delay its answer for it.
+        """
         return self.spec.kind == "signal" and self.spec.wrap is not None
 
     def move(self, event: Event) -> None:

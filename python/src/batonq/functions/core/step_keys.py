@@ -54,7 +54,10 @@ def key_of(prefix: str, history: History, name: str, *, may_begin_short: bool = 
 
 
 def key_owner(step: Step) -> str:
-    """A recovery is another attempt of the step that it recovers."""
+    """The name of the step whose key this step uses.
+
+    A recovery is another attempt of the step that it recovers.
+    """
     return step.spec.compensates if step.spec.is_recovery else step.name
 
 
@@ -96,8 +99,12 @@ class StepKeys:
         if not self._may_mark or fits_header(step.name) or step.spec.kind not in _KEYED_KINDS:
             return False
         is_doubted, is_supported = step.after <= self._doubted_to, self._is_supported()
+        # Where a lost worker may have come this far, the marker cannot be set. But a call takes
+        # effect only through its record, so it can begin with a short key of its own.
         if cursor.marker(SHORT_KEYS) or (is_doubted and self._may_begin_short(step)):
             return False
+        # The marker changes the keys of all steps of the run. If one of them may have used its long
+        # key, the marker would give it a second key, and it could take effect twice.
         if (
             self._has_long_key
             or is_doubted

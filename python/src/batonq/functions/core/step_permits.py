@@ -5,9 +5,12 @@ from ...job_error import job_error
 from .history import History
 from .step import Step
 
-#: A step in doubt may be what kills its workers, and must not hold up the other compensations.
+#: How often a recovery may start. The step in doubt may be what kills its workers, and must not
+#: block the other compensations.
 RECOVERIES_MAX = 2
-#: As for jobs. The server cannot tell: to it, each request for permits is progress.
+#: How often a limited step may lose its worker, as for jobs. The worker counts this itself: to the
+#: server, each request for permits is progress, so it would restart a step that kills its workers
+#: for ever.
 _LOSSES_MAX = 10
 
 
@@ -15,6 +18,8 @@ def permit_request(step: Step, limits: str, history: History) -> NewStepRecord:
     """Asks for permits, or fails a step that was lost too often."""
     recorded = history.of(step.name)
     is_in_doubt = history.is_in_doubt(step.name) or None
+    # The step is recorded as running and is starting again, so its attempt was lost. The new
+    # attempt gets the same number.
     is_lost = recorded.state == "running"
     losses_max = RECOVERIES_MAX if step.spec.is_recovery else _LOSSES_MAX
     if is_lost and recorded.losses + 1 >= losses_max:
@@ -29,7 +34,10 @@ def permit_request(step: Step, limits: str, history: History) -> NewStepRecord:
 
 
 def permit_release(step: Step, attempts: int, closes_ms: int = 0) -> NewStepRecord:
-    """To a server without limits of steps, it only says that the step has run."""
+    """The record that gives an attempt's permits back.
+
+    To a server that knows no limits of steps, it only says that the step has run.
+    """
     record = step.record("running", attempts=attempts, duration_ms=1)
     record.release.SetInParent()
     record.release.closes_ms = closes_ms

@@ -1,4 +1,9 @@
-"""What follows the code of a function: its failure's record, and the planned compensations."""
+"""What follows when the code of a function is over.
+
+It records the failure, asks the server for a plan, and runs the planned recoveries and
+compensations one at a time. The server plans from the records. The code of each compensation comes
+from the replay, so only a step that the code has reached can be undone.
+"""
 
 from collections.abc import Iterable, Mapping
 from typing import Any, Generic, NamedTuple
@@ -20,7 +25,10 @@ class Plan(NamedTuple):
 
 
 class RecordFailure(NamedTuple):
-    """Like the two below, it asks for a step of the runtime, which `Replay.enter` gets."""
+    """Records `(failure)`.
+
+    As for `Recover` and `Compensate`, the caller creates a step, and passes it to `Replay.enter`.
+    """
 
     spec: Spec
 
@@ -61,7 +69,7 @@ class Undoing(Generic[Own]):
         self._closing = closing
         self._failure = closing.failure
         self._request = closing.request if undoable else None
-        #: The next is last.
+        #: What is left to undo, with the next entry last.
         self._plan: list[PlannedUndo] = []
 
     def planned(self, plan: Iterable[PlannedUndo]) -> None:
@@ -69,7 +77,9 @@ class Undoing(Generic[Own]):
         history, request = self._replay.history, self._closing.request
         self._request, self._plan = None, list(plan)[::-1]
         planned = {one.step for one in self._plan}
-        # The record of a race lacks the losers that had ended, and had no compensation then.
+        # The record of a race does not list a loser that had already ended and had no compensation.
+        # If a deployment has since added one, the server cannot know that the step has lost. Such
+        # steps are undone after the server's plan.
         self._plan[:0] = [
             PlannedUndo(step=name)
             for name, step in (self._undoable.items() if request and request.is_kept else ())
@@ -78,7 +88,7 @@ class Undoing(Generic[Own]):
         ]
 
     def next(self) -> UndoCommand | None:
-        """None while a step is open, and at the `end`."""
+        """The next command. None while a step or marker is under way, and when `end` is set."""
         replay = self._replay
         while ended := replay.upcoming:
             replay.take()
@@ -86,6 +96,8 @@ class Undoing(Generic[Own]):
                 self._problem = self._problem or ended
         if replay.open or (self._request is not None and self._mark_added()):
             return None
+        # `(failure)` is committed before any compensation, so that no later replay lets the
+        # function go on with undone effects.
         if failure := self._failure:
             self._failure = None
             return RecordFailure(failure)
@@ -98,7 +110,12 @@ class Undoing(Generic[Own]):
         return None
 
     def _mark_added(self) -> bool:
-        """The server plans by the records. Returns whether they still lack added compensations."""
+        """Marks the recorded steps to which a deployment has added a compensation.
+
+        The server plans from the records, and would leave them out.
+
+        Returns whether there are such steps, so that the plan must wait for their markers.
+        """
         history = self._replay.history
         added = [n for n in self._undoable if n in history.steps and not history.is_undoable(n)]
         for name in added:
@@ -110,11 +127,14 @@ class Undoing(Generic[Own]):
         if step is None:
             return None
         if planned.is_recovery:
-            # The plan follows the records, and a deployment may have taken `idempotent` back.
+            # The plan follows the records, but a deployment may have withdrawn `idempotent`. A
+            # recovery could then repeat the effect.
             is_unsafe = step.spec.kind == "step" and step.spec.is_idempotent is False
             return None if is_unsafe else Recover(step)
         if step.spec.is_undone_by_key:
             return Compensate(step, None)
+        # The compensation needs a result, from the step or from its recovery. Without one it is
+        # left out, and the step stays unresolved.
         results = map(self._replay.history.of, (step.name, f"{step.name}.recover"))
         return next((Compensate(step, one) for one in results if one.state == "succeeded"), None)
 
@@ -123,6 +143,8 @@ class Undoing(Generic[Own]):
         if request is not None and request.undo and request.undo not in self._undoable:
             warning = f"Cannot undo {request.undo}: the code does not reach that step."
             return {"kind": "stopped", "warning": warning}
+        # A failed compensation changes the outcome only if the function has failed or was stopped.
+        # In the other cases, the server lists the step as unresolved.
         if self._problem is None or request is None or request.is_kept or request.undo:
             return end
         error = self._problem.last.error

@@ -1,4 +1,9 @@
-/** What follows when the job that runs a durable function has ended. docs/protocol.md lists its results. */
+/**
+ * Decides what follows when an activation, the job that runs a durable function, has ended: the run waits, pauses, ends or begins a new
+ * generation. docs/protocol.md lists the results of that job.
+ *
+ * A branch that returns without ending or suspending the run makes `isDue` start the next activation, because `seenRevision` is still 0.
+ */
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
@@ -14,9 +19,12 @@ import { waitsOf, type Activation } from "./function-state.ts";
 import { FAILURE, TOO_LARGE } from "./history.ts";
 import { moveChecked } from "./pins.ts";
 
-/** A worker that connects checks at once. These find a fitting one after a rollout in which others were still connected. */
+/**
+ * The intervals between the probes of a run that is paused for a mismatch. A worker that connects triggers a probe at once. But during a
+ * rollout an old worker can take that probe, so later ones must follow.
+ */
 const PROBE_MS = { min: 1_000, max: 600_000 };
-/** As long as a worker lets a function await something that is no step. */
+/** The longest linger. It equals the time for which a worker lets a function await something that is no step. */
 const LINGER_MS_MAX = 60_000;
 const STOP_PAUSED =
   "The run was stopped, and waits for code that can clean up. A cancel with force ends it without that.";
@@ -30,6 +38,7 @@ export function activationEnded(run: FunctionDraft, job: Activation, ended: Ende
   const { state, attempt, result, error } = ended;
   run.own.job = undefined;
   if (run.own.move?.jobId === job.id) return moveChecked(run, run.own.move, ended);
+  // If the run itself has stopped the job, the job's outcome is disregarded. Otherwise a cancelled job cancels its run.
   if (job.isStopping !== true && state === "cancelled")
     cancel(run, { kind: "cancelled", reason: "The job of its function was cancelled." });
   else if (job.isStopping !== true && job.isProbe === true)
@@ -37,18 +46,20 @@ export function activationEnded(run: FunctionDraft, job: Activation, ended: Ende
   else if (job.isStopping !== true && state === "succeeded")
     return returned(run, readJson(result ?? "null"));
   const { ending } = run.state;
-  // No code has run, so there is nothing to clean up.
+  // The run's first job was stopped before any attempt. No code has run, so there is nothing to clean up.
   if (ending !== undefined && job.isFirst && attempt === 0) return abort(run, ending);
   if (job.isStopping === true || state !== "dead") return;
   const hasFailed = run.facts.steps.has(FAILURE);
   const isBlocked = error?.code === BLOCKED.code;
-  // Lost workers count against a job. A function that makes progress in between is not their cause.
+  // A job dies when it has lost too many workers. If the function has recorded something during this job, it is probably not the cause, and
+  // it gets a new job. The same holds for a blocked event loop once the function has failed, so that its compensations can finish.
   const hasProgressed = run.facts.revision > job.revision + 1;
   if (hasProgressed && (error?.code === "lost_too_often" || (isBlocked && hasFailed))) return;
   if (run.own.undoing !== undefined) noteUndoProblem(run, error?.message);
-  // The function's own error ends its job as a refusal, and only after the compensations.
+  // A worker reports the function's own error as a fatal one, and only after it has tried the compensations.
   else if (hasFailed && ended.isRefused === true) run.own.hasCleanedUp = true;
   if (hasFailed) return fail(run, error);
+  // The job has died without a recorded failure, so no compensation has run. If there are steps, the function gets a chance to undo them.
   const end = run.facts.steps.size === 0 ? fail : failAfterCleanUp;
   end(run, isBlocked ? BLOCKED : error);
 }
@@ -59,19 +70,26 @@ function noteUndoProblem({ own }: FunctionDraft, problem: unknown): void {
     own.lastUndo = { step: own.undoing, problem: shortened(problem) };
 }
 
+/** Fails a run that cannot go on. One whose history is full can still clean up, because an ending run has extra room. */
 export function broken(run: FunctionDraft, error: JobError): void {
   if (error.code === TOO_LARGE.code) failAfterCleanUp(run, error);
   else fail(run, error);
 }
 
-/** For a failure that the function does not know of. It gets one chance to clean up. */
+/**
+ * Fails a run for a reason that its code has not seen. The function is stopped, so that it can clean up and compensate. It gets only one
+ * such chance: a run that is already ending fails at once, or it could start activations for ever.
+ */
 function failAfterCleanUp(run: FunctionDraft, error: JobError | undefined): void {
   if (run.state.ending !== undefined || run.own.undoing !== undefined) return fail(run, error);
   stop(run, { state: "failed", error });
   stopAgain(run);
 }
 
-/** A suspended function has gone on by itself. Its next jobs wait for that. */
+/**
+ * Handles a worker's report that a suspended function has gone on by itself, because it awaited something that is no step. A new activation
+ * starts, and later ones linger long enough for that await. Otherwise each could suspend too early again.
+ */
 export function wokenByWorker(run: FunctionDraft, { awaitedMs }: WakeUp): void {
   const { own, state, facts } = run;
   const message = `The function awaits something that is no step beside a wait. Move it into a step: await ctx.step("name", () => …).`;
@@ -82,6 +100,7 @@ export function wokenByWorker(run: FunctionDraft, { awaitedMs }: WakeUp): void {
   warn(state, message);
 }
 
+/** Takes the result of a probe. If the run was resumed meanwhile, the result does not matter. */
 function probed(run: FunctionDraft, result: unknown): void {
   if (!run.facts.isMismatched) return;
   if (isJsonObject(result) && result["kind"] === "fits") run.isResumed = true;
@@ -105,6 +124,7 @@ function nextStepOf(given: unknown): NextStep | undefined {
   };
 }
 
+/** Applies the result of an activation that has succeeded. A result that is malformed or makes no sense fails the run. */
 function returned(run: FunctionDraft, given: unknown): void {
   const { own, state } = run;
   const result = isJsonObject(given) ? given : {};
@@ -113,7 +133,7 @@ function returned(run: FunctionDraft, given: unknown): void {
   const closing = {
     isKept: true,
     unread: Array.isArray(unread) ? unread.map(String) : [],
-    // Workers of earlier releases list nothing.
+    // Workers of earlier releases send no `unread`, so any message that a wait has received may be unread.
     isUnsure: state.mailbox !== undefined && (unread === undefined || result["isUnsure"] === true),
   };
   const hasReadAll = closing.unread.length === 0 && !closing.isUnsure;
@@ -121,7 +141,7 @@ function returned(run: FunctionDraft, given: unknown): void {
   own.isDurable ||= result["rules"] === "durable" || undefined;
   own.cleanJobId = result["isClean"] === true ? own.jobId : undefined;
   if (kind === "held") {
-    // What the function has not seen yet may cancel that step.
+    // The worker had no time for a step. The next job goes to one that has, unless there are unread records, which may cancel that step.
     if (typeof revision === "number" && own.newsRevision <= revision)
       run.nextStep = nextStepOf(result["nextStep"]);
     return;
@@ -130,17 +150,21 @@ function returned(run: FunctionDraft, given: unknown): void {
     [own.seenRevision, own.probe] = [revision, undefined];
     own.hasCaught = result["hasCaught"] === true || undefined;
     own.keepsKeys = result["keepsKeys"] === true || undefined;
+    // Records have arrived that the worker had not read, so the next activation starts at once.
     if (own.newsRevision > revision) return;
     const waits = waitsOf(own);
-    // A worker that does not know the second stop would go on for ever.
-    const isDeaf = state.isCancelledAgain === true && result["isUnwinding"] !== true;
-    if (isDeaf && state.ending && waits.every(([, { name }]) => !name.endsWith(".compensate")))
+    // A worker that does not know the second stop would let the function go on for ever. The server ends the run instead, unless a
+    // compensation is under way.
+    const ignoresSecondStop = state.isCancelledAgain === true && result["isUnwinding"] !== true;
+    if (ignoresSecondStop && state.ending && waits.every(([, { name }]) => !name.endsWith(".compensate")))
       return abort(run, state.ending);
+    // Without a wait, nothing would ever wake the function, so that case fails below.
     if (waits.length > 0) return;
   } else if (own.undoing !== undefined) {
     noteUndoProblem(run, kind === "mismatch" ? value : warning);
     return endAgain(run);
   } else if (kind === "mismatch" && typeof value === "string") {
+    // A stopped run of the older form ends here. One of `durable` pauses, so that its compensations are not lost to a bad deployment.
     if (state.ending !== undefined && own.isDurable !== true)
       return fail(run, { code: "history_mismatch", message: value });
     own.isStopPaused = state.ending !== undefined || undefined;
@@ -149,18 +173,19 @@ function returned(run: FunctionDraft, given: unknown): void {
   } else if (state.ending !== undefined) {
     if (kind === "stopped") own.hasCleanedUp = true;
     const { error } = state.ending;
-    const told = error &&
+    const errorWithWarning = error &&
       typeof warning === "string" && {
         ...error,
         message: `${error.message} ${warning.slice(0, 500)}`,
       };
-    return abort(run, { ...state.ending, error: told || error });
+    return abort(run, { ...state.ending, error: errorWithWarning || error });
   } else if (kind === "returned") {
     const output = JSON.stringify(value);
     close(run, { state: "succeeded", output, error: undefined }, isUnsettled);
     if (state.mailbox !== undefined && !hasReadAll) run.closing = closing;
     return;
   } else if (kind === "continued") {
+    // An optimisation: if no effect or signal can be left over, the history is discarded without being read.
     const isClean = !isUnsettled && own.isRepaired !== true && hasReadAll;
     return beginAgain(run, JSON.stringify(value), isClean ? undefined : closing);
   }

@@ -1,4 +1,7 @@
-/** Says which declaration would have settled an unresolved step of a `durable` function. */
+/**
+ * Words the advice that is shown with an unresolved step: which declaration in the code would have let Baton settle the step by itself. It
+ * is only text, and no decision depends on it.
+ */
 import { isFinal, isUnsettled, type RecordHead } from "./history.ts";
 
 interface Aftermath {
@@ -19,17 +22,20 @@ const WITHOUT_ERROR: ReadonlySet<string> = new Set([
 ]);
 const UNSTORABLE: ReadonlySet<string> = new Set(["invalid_result", "payload_too_large"]);
 
+/** The advice for a step that declares whether it is idempotent, as the steps with a compensation of `durable` do. */
 export function adviceFor(step: RecordHead, { undo, recovery, isKept }: Aftermath): string {
   if (isUnsettled(undo))
     return "byKey has run, but a late request can still take effect. Return { settled: true } from it once it has undone the effect or blocked the key.";
   if (undo?.state === "failed")
     return "A higher maxAttempts or a longer retry of the step lets its compensation outlast an outage.";
+  // The step's declarations already allow a compensation or a recovery, so advice to declare more would be wrong.
   const wasDue = step.isUndoneByKey === true || (step.isIdempotent === true && !isFinal(recovery));
   if (step.state === "succeeded" || !isFinal(step) || undo !== undefined || (wasDue && !isKept))
     return "The run has ended without its compensation: by a forced cancel, before a retry came back to the step, or under code that no longer has the step with its compensate.";
   const { code = "worker_lost" } = recovery?.error ?? step.error ?? {};
   const hasThrown = step.state === "failed" && !WITHOUT_ERROR.has(code);
-  // A bare Error says nothing, and after an earlier attempt in doubt the last error does not decide.
+  // The advice names the error's code only where declaring it would have helped. A bare `Error` is too general to be fatal, and after
+  // several attempts, an earlier one may be in doubt whatever the last error was.
   const fatal =
     code === "Error" || (step.attempts ?? 0) > 1
       ? "If a class of errors means that nothing happened, declare it in fatal. It settles no earlier attempt that has timed out."

@@ -1,4 +1,4 @@
-/** A record from a worker, as the decider gets it. */
+/** A record from a worker's checkpoint, after `checkRecord` has validated it, with what it asks the server to do. */
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { JobRate } from "../../../engine/limits/domain/limit-view.ts";
 import type { NewRecord, RecordHead } from "./history.ts";
@@ -8,16 +8,16 @@ import type { Outgoing } from "../../runs/domain/message.ts";
 export interface CheckedRecord {
   readonly record: NewRecord;
   readonly request?: Request | undefined;
-  /** The step asks for the permits of these. */
+  /** The limits whose permits the step asks for. */
   readonly limits?: readonly StepLimit[] | undefined;
   /** The attempt only gives its permits back. See `PermitRelease` in proto. */
   readonly release?: { readonly closesMs: number } | undefined;
-  /** Signals that the function has not read. */
+  /** Signals that the function has received and not read. They go back to the buffer. */
   readonly returned?: readonly ReceivedSignal[] | undefined;
-  /** For the handler of a task. */
+  /** The key for the handler of a called task. */
   readonly idempotencyKey?: string | undefined;
   readonly warning?: string | undefined;
-  /** Of a cancelled call: a job goes on if an attempt has begun. */
+  /** On a cancelled call: its job goes on if an attempt has begun. */
   readonly sparesBegun?: boolean | undefined;
 }
 
@@ -32,7 +32,7 @@ export interface StepLimit {
 export interface ReceivedSignal {
   readonly name: string;
   readonly payload: unknown;
-  /** Unix time, made unique within the run. Absent or 0: before all others. */
+  /** The signal's position in the order of arrival: a Unix time that is made unique within the run. Absent or 0 sorts before all others. */
   readonly arrival?: number | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** What workers send about a durable function, and how it is checked. */
+/**
+ * Checkpoints, by which a worker appends to a history, and their validation. `checkRecord` validates each record and the worker's
+ * permissions before any transaction. `acceptedRecords` then drops, under the run's lock, what is repeated or must not start.
+ */
 import type { PlannedUndo, PlanRequest } from "@baton/sdk/internal";
 
 import { AppError } from "../../../base/errors.ts";
@@ -19,7 +22,7 @@ import { readOutgoing } from "./outgoing-request.ts";
 import { readStepLimits } from "./step-limit.ts";
 
 export interface SentRecord extends Omit<CheckedRecord, "limits" | "request"> {
-  /** Of a record that waits: a step of a definition. */
+  /** On a record with the state `waiting`: what the server must do, in the form of a step of a workflow definition. */
   readonly request?: unknown;
   readonly limits?: unknown;
   readonly fillsSecrets?: boolean | undefined;
@@ -27,7 +30,7 @@ export interface SentRecord extends Omit<CheckedRecord, "limits" | "request"> {
 
 export interface Checkpoint<Sent = CheckedRecord> extends AttemptRef {
   readonly runId: string;
-  /** The worker knows the history up to this one. */
+  /** The revision up to which the worker knows the history. */
   readonly revision: number;
   readonly records: readonly Sent[];
   /** The function only waits for calls, so the answer may wait for the end of one. */
@@ -42,7 +45,9 @@ export interface HistoryPage {
 }
 
 export interface CheckpointAck extends AttemptRef, HistoryPage {
+  /** The attempt no longer runs this function, and nothing was written. */
   readonly isStale: boolean;
+  /** The run is paused or its job is being stopped, so no step may start. */
   readonly isHeld: boolean;
   readonly plan?: readonly PlannedUndo[] | undefined;
 }
@@ -53,6 +58,7 @@ export function isPlain({
   returned = [],
   warning,
 }: CheckedRecord): boolean {
+  // These change the run's mailbox.
   if (kind === "reply" || kind === "publish") return false;
   return state !== "waiting" && state !== "cancelled" && returned.length === 0 && !warning;
 }
@@ -62,24 +68,35 @@ export function isLimited({ limits, release }: CheckedRecord): boolean {
   return (limits ?? release) !== undefined;
 }
 
-/** The records of a checkpoint that count. @param unknown those that its worker has not read @param isHeld no step may start */
+/**
+ * The records of a checkpoint that are applied. Dropping the others makes a repeated checkpoint harmless, and keeps a paused run from
+ * starting work. Results are kept in a paused run too, because their effects have happened.
+ *
+ * @param unknown the records of the history that the worker had not read when it sent the checkpoint
+ * @param isPausedOrStopping no step may start
+ */
 export function acceptedRecords(
   records: readonly CheckedRecord[],
   unknown: readonly StepRecord[],
-  isHeld: boolean,
+  isPausedOrStopping: boolean,
 ): readonly CheckedRecord[] {
   const byName = Map.groupBy(unknown, ({ name }) => name);
   return records.filter(({ record, request, limits, release }) => {
     if (release !== undefined) return true;
-    if (limits !== undefined) return !isHeld && !byName.has(record.name);
+    // Any unread record of this step may be the answer to this very request, so the worker must read it before it asks again.
+    if (limits !== undefined) return !isPausedOrStopping && !byName.has(record.name);
     if (byName.get(record.name)?.some((other) => isOvertaken(record, other)) === true) return false;
+    // A `running` record without a duration asks to start a step. With a duration, it only reports code that already runs.
     const isAnnounced = record.state === "running" && record.durationMs === undefined;
-    // The failed attempt of a step has happened, and must be counted.
-    return !isHeld || (!isAnnounced && (request === undefined || record.kind === "step"));
+    // A request with the kind `step` starts no work: it reports a failed attempt, which has happened and must be counted.
+    return !isPausedOrStopping || (!isAnnounced && (request === undefined || record.kind === "step"));
   });
 }
 
-/** A request that is invalid, or that the worker has no right to, fails its step. */
+/**
+ * Validates a worker's record. A request that is invalid, or that the worker has no permission for, becomes a failed record of its step.
+ * The function gets that error, and the other records of the checkpoint are not affected.
+ */
 export function checkRecord(
   sent: SentRecord,
   caller: Caller,
@@ -106,6 +123,7 @@ export function checkRecord(
   }
 }
 
+/** Reads the request of a waiting step. It runs with the worker's identity, which must be allowed to start that work directly. */
 function requestOf(sent: SentRecord, caller: Caller, payloadBytesMax: number): Request {
   const { kind } = sent.record;
   if (kind === "send" || kind === "ask" || kind === "join")
@@ -118,6 +136,7 @@ function requestOf(sent: SentRecord, caller: Caller, payloadBytesMax: number): R
     if (!isPermitted(caller, "jobs:submit") || caller.tasks?.has(task) === false)
       throw denied(caller, `jobs:submit for the task ${JSON.stringify(task)}`);
     const text = inputOf(step, payloadBytesMax);
+    // The input may come from an untrusted source. Unless the code asks for secrets, text that looks like a reference to one stays text.
     const input = sent.fillsSecrets === true ? step.input : withoutReferences(step.input, text);
     return { target: task, job: jobOf({ ...step, input }), delayMs: step.delayMs, keyOnFailure };
   }

@@ -1,8 +1,10 @@
 /**
- * Decides about the run of a durable function. Pure: the caller writes the draft.
+ * Decides about the run of a durable function. It has no I/O: function-decider.ts calls `takeEvent` for each run event, then `isDue` and
+ * `activate`, and writes the draft.
  *
- * The function runs as a job, an activation, whenever its history has new records. It has at most one at a time. An activation that
- * ends reports the last revision that it has read, so records that arrive meanwhile start the next one.
+ * The function runs as a job, an activation, whenever its history has new records. A run has at most one at a time, because two would run
+ * the same steps. An activation that ends reports the last revision that it has read. If records have arrived since, the next one starts at
+ * once, so no signal or result is overlooked.
  */
 import { readJson } from "../../../base/json/exact-json.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
@@ -16,7 +18,7 @@ import { repair, resolve, retryForParent } from "./repairs.ts";
 import { callEnded, checkpointed, signalled, timerDue } from "./waits.ts";
 import { currentMapping } from "../../../engine/deployments/domain/templates.ts";
 
-/** Of the JSON around the output in the result of an activation. */
+/** Room for the JSON around the output in the result of an activation. */
 const ENVELOPE_BYTES = 128;
 
 const REPAIRS: ReadonlySet<RunEvent["kind"]> = new Set([
@@ -32,81 +34,89 @@ export function isRepair({ kind }: RunEvent): boolean {
   return REPAIRS.has(kind);
 }
 
-export function needsHistory(own: FunctionState | undefined, happening: RunEvent): boolean {
-  if (isRepair(happening) || happening.kind === "resolved" || own?.undoing !== undefined)
+/** Whether the decision about an event must read the history: for repairs, undos, and an activation that has failed for good. */
+export function needsHistory(own: FunctionState | undefined, event: RunEvent): boolean {
+  if (isRepair(event) || event.kind === "resolved" || own?.undoing !== undefined)
     return true;
   return (
-    happening.kind === "ended" && happening.state === "dead" && happening.jobId === own?.job?.id
+    event.kind === "ended" && event.state === "dead" && event.jobId === own?.job?.id
   );
 }
 
-/** @throws RefusedChange, UnchangedRun */
-export function takeEvent(run: FunctionDraft, happening: RunEvent): void {
+/** Applies one run event to the draft. @throws RefusedChange, UnchangedRun */
+export function takeEvent(run: FunctionDraft, event: RunEvent): void {
   const { state } = run;
-  if (state.isStarted !== true && !begin(run, happening)) return;
-  switch (happening.kind) {
+  if (state.isStarted !== true && !begin(run, event)) return;
+  switch (event.kind) {
     case "started":
     case "handed":
     case "undone":
       return;
     case "woken":
+      // Runs are woken for other reasons too, so a probe starts only when it is due. The extra millisecond covers the timer's rounding.
       return void (run.isProbing ||= (run.own.probe?.dueMs ?? 0) <= run.facts.nowMs + 1);
     case "resumed":
-      // New code may no longer wait where the old one did.
+      // The function runs even without new records, because new code may no longer wait where the old code did. `isDue` turns this into a
+      // probe only if the run is still paused for a mismatch.
       Object.assign(run.own, { probe: undefined, seenRevision: 0 });
       return void (run.isProbing = true);
     case "checkpointed":
-      if (happening.wakeUp !== undefined) wokenByWorker(run, happening.wakeUp);
-      return checkpointed(run, happening.records);
+      if (event.wakeUp !== undefined) wokenByWorker(run, event.wakeUp);
+      return checkpointed(run, event.records);
     case "ended":
-      return happening.jobId !== undefined && happening.jobId === run.own.job?.id
-        ? activationEnded(run, run.own.job, happening)
-        : callEnded(run, happening);
+      return event.jobId !== undefined && event.jobId === run.own.job?.id
+        ? activationEnded(run, run.own.job, event)
+        : callEnded(run, event);
     case "due":
-      return happening.what === "run_timeout" ? timedOut(run) : timerDue(run, happening.step);
+      return event.what === "run_timeout" ? timedOut(run) : timerDue(run, event.step);
     case "signalled":
-      return signalled(run, happening);
+      return signalled(run, event);
     case "broken":
-      return broken(run, happening.error);
+      return broken(run, event.error);
     case "cancelled":
-      return cancel(run, happening);
+      return cancel(run, event);
     case "restarted":
-      return restart(run, happening.isLatest);
+      return restart(run, event.isLatest);
     case "continued":
     case "repeated":
-      return retryForParent(run, happening.kind === "repeated");
+      return retryForParent(run, event.kind === "repeated");
     case "resolved":
-      return resolve(run, happening);
+      return resolve(run, event);
     case "retried":
     case "redriven":
     case "rerun":
     case "skipped":
-      return repair(run, happening);
+      return repair(run, event);
     case "commanded":
       throw new RefusedChange("The run has no interpreter.");
   }
 }
 
-/** Ends a run whose work has stopped. @returns whether the function must run */
+/**
+ * Completes a decision. If the run was aborted and its last call has ended, this ends or restarts it.
+ *
+ * @returns whether an activation must start
+ */
 export function isDue(run: FunctionDraft): boolean {
   const { state, own, facts } = run;
   if (state.isClosed === true || own.job !== undefined) return false;
   if (state.isForced === true && state.ending !== undefined) {
+    // The cancelled calls may still succeed. Ending now would leave their effects out of the unresolved steps.
     if (waitsOf(own).length > 0) return false;
     if (state.isRestarting === true)
       beginAgain(run, undefined, { isKept: own.restarted?.isKept ?? false });
     else if (own.undoing !== undefined) endAgain(run);
     else close(run, { state: state.ending.state, output: undefined, error: state.ending.error });
   }
-  // A run that is stopped ends although it is paused.
+  // A pause does not keep a stopped run from cleaning up and ending, unless the run itself waits for code that can clean up.
   const canPause = state.ending === undefined || (own.isStopPaused === true && facts.isMismatched);
   const isPaused = facts.isPaused && canPause && !run.isResumed;
   run.isProbing &&= isPaused && facts.isMismatched;
-  const isHeld = facts.isWaiting || (isPaused && !run.isProbing) || run.pause !== undefined;
+  const mustWait = facts.isWaiting || (isPaused && !run.isProbing) || run.pause !== undefined;
   return (
     state.isStarted === true &&
     run.end === undefined &&
-    !isHeld &&
+    !mustWait &&
     own.newsRevision > own.seenRevision
   );
 }
@@ -116,8 +126,10 @@ export function activate(run: FunctionDraft, input: string, generation: number):
   const { state, own, facts, program } = run;
   const { action } = program.steps[FUNCTION_STEP] ?? {};
   if (action?.kind !== "job") throw new Error("the program of a function has no job");
+  // The worker of a first job need not read the history, and may use the new names of renamed steps.
   const isFirst = own.jobId === undefined && run.records.length === 0;
   const isClean = own.jobId !== undefined && own.jobId === own.cleanJobId;
+  // New records may cancel the step that needed more time, so any worker may take the job then.
   const nextStep = run.records.length === 0 ? run.nextStep : undefined;
   const job = {
     id: facts.newId(),
@@ -127,8 +139,9 @@ export function activate(run: FunctionDraft, input: string, generation: number):
     isProbe: run.isProbing || undefined,
     ...(nextStep && { hasNextStep: true }),
   };
+  // Only a `suspended` result sets `seenRevision` again. After any other end that leaves the run open, another activation follows.
   Object.assign(own, { job, jobId: job.id, seenRevision: 0 });
-  const told = {
+  const jobInput = {
     input: withoutReferences(readJson(input), input),
     generation,
     epoch: own.epoch,
@@ -141,18 +154,20 @@ export function activate(run: FunctionDraft, input: string, generation: number):
   };
   const spec = {
     ...action.job,
-    input: JSON.stringify(told),
+    input: JSON.stringify(jobInput),
     ...(state.mapping && { mapping: currentMapping(state.mapping, input) }),
     ...(nextStep && { nextStep }),
     resultBytesMax: facts.payloadBytesMax + ENVELOPE_BYTES,
   };
   run.jobs.push({ id: job.id, step: job.step, branch: undefined, job: spec, delayMs: undefined });
+  // The run's timeout counts from its first activation, and begins again after a repair or in a new generation.
   if (program.timeoutMs === undefined || state.timeoutAtMs !== undefined) return;
   state.timeoutAtMs = facts.nowMs + program.timeoutMs;
   run.timers.push({ step: 0, what: "run_timeout", dueMs: state.timeoutAtMs });
 }
 
 function timedOut(run: FunctionDraft): void {
+  // The timer may be left from before a repair, which has given the run its whole time again.
   if ((run.state.timeoutAtMs ?? Infinity) > run.facts.nowMs + 1) return;
   const message = `The run took longer than ${run.program.timeoutMs} ms.`;
   stop(run, { state: "failed", error: { code: "run_timed_out", message } });

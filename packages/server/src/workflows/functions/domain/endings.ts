@@ -1,4 +1,9 @@
-/** How the run of a durable function stops, ends and begins again. */
+/**
+ * How the run of a durable function stops, ends and begins again. There are three stages:
+ * - `stop` cancels the ordinary work and records `(stop)`. The function runs again, to clean up and to compensate.
+ * - `abort` cancels everything, including clean-up, and no more code runs. The run only waits for its calls to end (see `isDue`).
+ * - `close` ends the run.
+ */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { RunEvent, RunEnd } from "../../runs/domain/decision.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
@@ -8,25 +13,33 @@ import type { Closing, FunctionDraft } from "./function-draft.ts";
 import { CLEAN_UP_STEP, waitsOf } from "./function-state.ts";
 import { OUTPUT, SECOND_STOP, STOP } from "./history.ts";
 
+/** Cancels a run. It is a stop, unless it is forced or the function has already ended. */
 export function cancel(
   run: FunctionDraft,
   { reason, isForced }: Extract<RunEvent, { readonly kind: "cancelled" }>,
 ): void {
   const { state } = run;
   const error = { code: "run_cancelled", message: reason ?? "The run was cancelled." };
+  // A cancel overrides a restart that still waits for calls to end.
   delete state.isRestarting;
   if (isForced === true || state.isClosed === true || run.own.undoing !== undefined)
     return abort(run, state.ending ?? { state: "cancelled", error });
-  // Ancestors and limits cancel repeatedly. Only a caller means it the second time.
+  // Ancestors and limits repeat their cancels, and send `isForced: false`. Only a second cancel from a caller asks for the second stop.
   if (isForced === undefined && state.ending !== undefined) stopAgain(run);
   stop(run, { state: "cancelled", error });
 }
 
-/** @param isLatest the run had ended, and its state is new but for the part of its function */
+/**
+ * Aborts a run, so that `isDue` begins its next generation once its calls have ended. No compensations run.
+ *
+ * @param isLatest the run had ended, and restarts with the latest definition. Of its state, only `function` is left from before.
+ */
 export function restart(run: FunctionDraft, isLatest = false): void {
   const { state, own, facts } = run;
   const hasEnded = isLatest || (state.isClosed ?? own.undoing) !== undefined;
+  // The effects of a generation that has succeeded are wanted. Those of any other generation are listed as unresolved.
   const isKept = hasEnded && ((own.ended ?? state.ending)?.state ?? "succeeded") === "succeeded";
+  // The row already counts the next generation, but the keys of the discarded steps contain the previous one.
   own.restarted ??= { generation: facts.generation - 1, isKept };
   run.generation = own.restarted.generation;
   cancel(run, { kind: "cancelled", reason: "The run was restarted.", isForced: true });
@@ -34,10 +47,11 @@ export function restart(run: FunctionDraft, isLatest = false): void {
   own.arrivals = undefined;
 }
 
-/** Cancels what runs, and lets the function clean up. */
+/** Cancels the function's job and its waits outside of clean-up, and lets a new activation clean up. The first stop decides the outcome. */
 export function stop(run: FunctionDraft, ending: Ending): void {
   const { state, own } = run;
   if (state.ending !== undefined) return;
+  // A function that has never had a job has nothing to clean up.
   if (state.isForced === true || own.jobId === undefined) return abort(run, ending);
   state.ending = ending;
   recordStop(run, ending);
@@ -49,7 +63,10 @@ export function recordStop(run: FunctionDraft, ending: Ending): void {
   run.tell({ name: STOP, kind: "stop", state: "succeeded", error: ending.error });
 }
 
-/** Ends a function that has swallowed its stop, and those that it has called. Clean-up and compensations go on. */
+/**
+ * The second stop. It ends a function that has caught its stop and gone on, and the runs that it has called. Clean-up and compensations go
+ * on.
+ */
 export function stopAgain(run: FunctionDraft): void {
   const { state, own } = run;
   if (state.isForced === true) return;
@@ -85,7 +102,11 @@ function stopWork(run: FunctionDraft, isStopped: (step: number) => boolean): voi
   run.stopped.push(job.step);
 }
 
-/** @param isUnsettled the worker knows of effects that the function does not want */
+/**
+ * Ends the run. The history is searched for unresolved steps only if there can be any, so an ordinary success does not read it.
+ *
+ * @param isUnsettled the worker knows of effects that the function may not want
+ */
 export function close(run: FunctionDraft, end: RunEnd, isUnsettled = false): void {
   const { own, state } = run;
   const isKept = end.state === "succeeded";
@@ -95,7 +116,7 @@ export function close(run: FunctionDraft, end: RunEnd, isUnsettled = false): voi
   run.end = end;
 }
 
-/** Ends a run that was reopened for an unresolved step. */
+/** Ends a run that was reopened for an unresolved step, with the outcome and output that it had before. */
 export function endAgain(run: FunctionDraft): void {
   const { own, state, facts } = run;
   const { state: outcome = "failed", error } = own.ended ?? {};
@@ -106,11 +127,17 @@ export function endAgain(run: FunctionDraft): void {
   close(run, { state: outcome, output: facts.steps.get(OUTPUT)?.output, error }, true);
 }
 
-/** Discards the history. @param input JSON text; absent for a restart @param closing absent: nothing is left in it */
+/**
+ * Discards the history, and begins the next generation.
+ *
+ * @param input the JSON text from `continueAsNew`; absent for a restart
+ * @param closing absent if the history has no unresolved steps or unread signals
+ */
 export function beginAgain(run: FunctionDraft, input: string | undefined, closing?: Closing): void {
   const { own } = run;
   abandonWaits(run);
   revive(run);
+  // These records belong to the old history, so they are not written. `account` still needs them to find the unresolved steps.
   const discarded = run.records.splice(0);
   run.closing = closing && { ...closing, discarded };
   run.timers.length = 0;
@@ -127,7 +154,7 @@ export function beginAgain(run: FunctionDraft, input: string | undefined, closin
     own[name] = undefined;
 }
 
-/** Lets a run go on that has ended, with its whole time before it. */
+/** Lets a run go on that has ended, for a repair or a new generation. Its timeout begins again. */
 export function revive(run: FunctionDraft): void {
   const { state, own, facts } = run;
   for (const name of [
@@ -147,6 +174,7 @@ export function revive(run: FunctionDraft): void {
   delete own.hasCleanedUp;
   delete own.publishError;
   delete own.isStopPaused;
+  // A worker that has kept the suspended function must not continue it, because records that it has delivered are discarded.
   own.epoch += 1;
   own.seenRevision = 0;
   // A delayed run that was cancelled before its start waits for it again.
@@ -156,7 +184,10 @@ export function revive(run: FunctionDraft): void {
   run.timers.push({ step: 0, what: "wake", dueMs });
 }
 
-/** What the function has left behind: waits that nothing awaits, and calls that a deployment has removed from its code. */
+/**
+ * Ends the waits that the function has left behind: those that nothing awaits, and calls that a deployment has removed from its code. Their
+ * jobs and child runs are cancelled, and the run does not wait for them.
+ */
 function abandonWaits(run: FunctionDraft): void {
   for (const [step] of waitsOf(run.own)) {
     run.cancelWait(step);

@@ -1,4 +1,7 @@
-/** The run of a durable function during one decision: its state, and what must be written. */
+/**
+ * The run of a durable function during one decision. The files of this folder change the draft's state, and list the records, jobs, timers
+ * and child runs that must follow. function-decider.ts then writes them in the transaction that has locked the run.
+ */
 import { formatKey, isShortKey, SHORT_KEYS } from "@baton/sdk/internal";
 
 import type { NextStep } from "../../../engine/jobs/domain/time-fit.ts";
@@ -18,17 +21,18 @@ import type { FunctionState } from "./function-state.ts";
 import type { NewRecord, RecordedStep, StepRecord } from "./history.ts";
 import type { Outgoing } from "../../runs/domain/message.ts";
 
+/** What the caller has read for a decision. */
 export interface FunctionFacts extends Pick<
   RunFacts,
   "id" | "startedMs" | "nowMs" | "isPaused" | "isWaiting" | "payloadBytesMax"
 > {
-  /** The one that this decision writes. */
+  /** The revision that this decision writes. */
   readonly revision: number;
   readonly newId: () => string;
   readonly generation: number;
   /** The run has paused itself, because the code did not fit its history. */
   readonly isMismatched: boolean;
-  /** These two are read only where `needsHistory` says so. */
+  /** The steps of the history. This map and `resets` are empty unless `needsHistory` is true for an event of the decision. */
   readonly steps: ReadonlyMap<string, RecordedStep>;
   readonly resets: ReadonlyMap<string, StepRecord>;
   /** Read only for repairs: a child run that has ended with unfinished compensations. */
@@ -37,21 +41,25 @@ export interface FunctionFacts extends Pick<
   readonly isSameCode?: boolean;
 }
 
+/** What `account` needs to know when a run ends or its history is discarded. */
 export interface Closing {
-  /** The function has succeeded. */
+  /** The function has succeeded, so it wants the effects of its succeeded steps. */
   readonly isKept: boolean;
-  /** The last records of a history that is discarded. */
+  /** The records that this decision would have added to a history that is discarded. */
   readonly discarded?: readonly NewRecord[];
   /** Waits whose signals the function has not read. */
   readonly unread?: readonly string[];
-  /** There may be more of them. */
+  /** Other waits than those in `unread` may have unread signals too. */
   readonly isUnsure?: boolean;
 }
 
-/** Further calls keep their idempotency keys too, but not the ids of their jobs. Short keys have no limit: older workers cannot compute them. */
+/**
+ * How many jobs a run's state lists for continuing. A further call gets a new job, but keeps its idempotency key, because its worker
+ * computes the same key again. Calls with short keys are always listed, because an older worker cannot compute those.
+ */
 const CONTINUED_JOBS_MAX = 1_000;
 
-/** The idempotency key that a worker gives a step in this round. The `steps` of the run's history tell its form. */
+/** The idempotency key that a worker gives a step in this round. The history shows whether the key has the short form. */
 export function stepKeyOf(
   { id, generation, steps }: Pick<FunctionFacts, "id" | "generation" | "steps">,
   name: string,
@@ -71,37 +79,43 @@ export class FunctionDraft {
   readonly jobs: StartedJob[] = [];
   readonly runs: StartedChild[] = [];
   readonly timers: StartedTimer[] = [];
-  /** Places whose jobs and child runs must stop. */
+  /** The step addresses whose jobs and child runs must stop. */
   readonly stopped: number[] = [];
-  /** Places whose jobs must stop unless an attempt has begun. */
+  /** The step addresses whose jobs must stop unless an attempt has begun. */
   readonly withdrawn: number[] = [];
-  /** Places whose timers are of no use any more. */
+  /** The step addresses whose timers can be deleted. */
   readonly expired: number[] = [];
   /** Steps that send to, ask or join other runs. */
   readonly outgoing: (readonly [id: string, request: Outgoing])[] = [];
-  /** Messages may be among the buffered signals, or in `held`. */
+  /** Messages may be among the buffered signals or in `held`, so the mailbox must be brought up to date after the decision. */
   hasReturnedSignals = false;
   /** The arrivals of the signals that stay with their waits in a repair. */
   held: readonly number[] = [];
-  /** The arrivals of the signals that waits hold at an end: those that the function has not read, and those that it may not have. */
+  /** At an end: the arrivals of the messages that waits have received, and that the function has certainly not read. */
   unread: readonly number[] = [];
+  /** At an end: the arrivals of the messages that the function may not have read. The run warns about them. */
   doubted: readonly number[] = [];
   end: RunEnd | undefined;
-  /** The run had ended so before, and was only reopened for an unresolved step. */
+  /** The run had already ended with this outcome, and was only reopened for an unresolved step. */
   isEndedAgain = false;
   /** Effects may be left, so the caller must let `account` read the history. */
   closing: Closing | undefined;
-  /** That of the history. A restart has counted the next one already. */
+  /**
+   * The generation to which the history belongs, for the keys of its steps. During a restart, `facts.generation` is already the next one.
+   */
   generation: number;
   readonly plan: PlannedStep[] = [];
-  /** A worker checks whether its code fits. */
+  /** The activation that this decision starts is a probe. */
   isProbing = false;
-  /** For the job that this decision starts. It is not stored, because whatever happens later may change it. */
+  /** The step for which the worker of the next activation must have time. It is not stored, because a later event may make it obsolete. */
   nextStep: NextStep | undefined;
   isResumed = false;
   /** The reason for which the run pauses itself. */
   pause: Pause | undefined;
-  /** The history is discarded. With `input`, JSON text, the next generation begins; a restart has begun it already. */
+  /**
+   * Set if the history is discarded. `input` is the JSON text for `continueAsNew`. A restart has none, and has already counted its
+   * generation.
+   */
   anew: { readonly input: string | undefined } | undefined;
 
   /** @param state is changed */
@@ -118,7 +132,7 @@ export class FunctionDraft {
     return stepKeyOf({ id: this.facts.id, generation: this.generation, steps }, name, round);
   }
 
-  /** Lets the next call of a step go on with this job or child run. */
+  /** Lets the next call of a step continue this job or child run, so that its handler sees the same idempotency key. */
   keepWork({ name, kind, workId, key }: Pick<NewRecord, "name" | "kind" | "workId" | "key">): void {
     const { own } = this;
     if (workId === undefined) return;
@@ -128,6 +142,7 @@ export class FunctionDraft {
       own.continuedJobs.push([name, workId, key]);
   }
 
+  /** The job or child run that `keepWork` has kept for this step. */
   earlierWork(
     name: string,
     kind: string,
@@ -143,7 +158,10 @@ export class FunctionDraft {
     this.own.continuedJobs &&= this.own.continuedJobs.filter(([one]) => one !== name);
   }
 
-  /** A new place for a job, a timer or a child run. An endless function reuses numbers, so events are also checked by id or time. */
+  /**
+   * A new step address for a job, a timer or a child run. The counter wraps around in an endless function, so an event for an address is
+   * also checked by its id or time.
+   */
   nextPlace(step: number): number {
     this.state.executions = (this.state.executions % EXECUTIONS_MAX) + 1;
     return packStep({ step, execution: this.state.executions });
@@ -154,25 +172,29 @@ export class FunctionDraft {
     this.records.push(isAborted ? { ...record, isAborted } : record);
   }
 
-  /** Appends a record to which the function must react. */
+  /** Appends a record to which the function must react. Unlike `append`, it makes the run start an activation. */
   tell(record: NewRecord): void {
     this.append(record);
     this.own.newsRevision = this.facts.revision;
   }
 
-  /** Ends a wait. */
+  /** Ends the wait at this step address with a record. Does nothing if the wait has already ended. */
   settle(step: number, how: Omit<NewRecord, "name" | "kind">): void {
     const wait = this.own.waits[step];
     if (wait === undefined) return;
     const { name, kind, attempts, dueMs = 0 } = wait;
     delete this.own.waits[step];
     const unwritten = this.timers.findIndex((timer) => timer.step === step);
+    // A timer of this same decision is never written. A stored one is deleted, unless it is already due.
     if (unwritten >= 0) this.timers.splice(unwritten, 1);
     else if (dueMs > this.facts.nowMs) this.expired.push(step);
     this.tell({ name, kind, attempts, ...how });
   }
 
-  /** A call goes on until its job or child run has ended: it may still succeed, and then its result counts. */
+  /**
+   * Cancels a wait. A call stays open until its job or child run has really ended: it may still succeed, and its effect must then be
+   * recorded so that it can be undone.
+   */
   cancelWait(step: number, error?: JobError): void {
     const { kind } = this.own.waits[step] ?? {};
     if (kind === "task" || kind === "workflow") this.stopped.push(step);

@@ -1,16 +1,24 @@
-/** What the run of a durable function keeps in its state. Finished steps are only in its history. */
+/**
+ * What the run of a durable function keeps in its row: its current job, its waits, and what a repair carries over. Finished steps are only
+ * in the history, so most decisions need not read that.
+ */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { KeyOnFailure } from "../../definitions/domain/program.ts";
 import type { Retry } from "../../runs/domain/retry-plan.ts";
 import type { UnresolvedStep } from "../../runs/domain/unresolved.ts";
 import type { RecordHead } from "./history.ts";
 
-/** The numbers of steps by which jobs, timers and child runs name their place. See `packStep`. */
+/**
+ * The step number in the address of the function's own jobs and of its ordinary waits. Each address adds a counter to it, see `packStep`.
+ */
 export const FUNCTION_STEP = 0;
-/** It is past the program's `finallyFrom`, so child runs that start here survive the cancellation of their ancestors. */
+/**
+ * The step number in the addresses of clean-up and compensations. It is past the program's `finallyFrom`, so child runs that start here
+ * survive the cancellation of their ancestors.
+ */
 export const CLEAN_UP_STEP = 1;
 
-/** Calls, sleeps, signals and approvals that one run waits for at a time. Each decision writes them. */
+/** How many waits a run can have at a time. They are bounded because each decision writes all of them. */
 export const WAITS_MAX = 1_000;
 
 export interface FunctionState {
@@ -18,35 +26,36 @@ export interface FunctionState {
   epoch: number;
   /** The job that runs the function, while there is one. */
   job?: Activation | undefined;
-  /** Of the latest such job. */
+  /** The id of the latest activation, also after its end. Undefined if this generation has had none. */
   jobId?: string | undefined;
-  /** That of the latest job whose result had `isClean`, see docs/protocol.md. */
+  /** The id of the latest activation whose result had `isClean`: it has left no step unrecorded. See docs/protocol.md. */
   cleanJobId?: string | undefined;
-  /** The function must run if the server has added records since the revision at which it was suspended. */
+  /** The latest revision at which the server has added a record that the function must react to. */
   newsRevision: number;
+  /** The revision at which the function was suspended. It must run when `newsRevision` is higher, so 0 forces another activation. */
   seenRevision: number;
-  /** At that revision, its code had received each failure of a step, and went on. */
+  /** At `seenRevision`, steps had failed, and the code had received each failure and gone on. */
   hasCaught?: true | undefined;
   /** By the defaults of that code, a wait after a caught failure frees no ordered key. */
   keepsKeys?: true | undefined;
-  /** By their place, see `packStep`. */
+  /** The open waits, by step address (see `packStep`). */
   waits: Record<number, Wait>;
-  /** Child runs that go on when the function calls them again, as pairs of step name and run id. */
+  /** The child runs that go on when the function calls them again after a repair, instead of starting a second time. */
   continued?: (readonly [name: string, runId: string])[] | undefined;
-  /** The same for jobs, with their idempotency keys. */
+  /** The jobs that go on when the function calls them again or recovers them, with their idempotency keys. */
   continuedJobs?: (readonly [name: string, jobId: string, key?: string])[] | undefined;
-  /** Decisions that hold when a retry makes the same request again. */
+  /** The decisions of discarded approvals. Each applies again if the function makes the same request after the repair. */
   decisions?: KeptDecision[] | undefined;
-  /** From the retry of a run above it, until its parent continues it. */
+  /** The operator's answers from the retry of an ancestor. They are kept here until the parent continues this run. */
   fromParent?: Pick<Retry, "decisions" | "hasOuterReaction" | "isPlain"> | undefined;
-  /** Of the buffered signals, by name. See `ReceivedSignal`. */
+  /** The arrivals of the buffered signals, by name, in the order of `RunState.signals`. See `ReceivedSignal`. */
   arrivals?: Record<string, number[]> | undefined;
   lastArrival?: number | undefined;
-  /** The stop that the history tells of. */
+  /** The outcome for which the marker `(stop)` was recorded. */
   stop?: Outcome | undefined;
   /** How the run has ended, apart from its unresolved steps. */
   ended?: Outcome | undefined;
-  /** Unresolved steps whose records are discarded. */
+  /** The unresolved steps of earlier generations, whose records are deleted. */
   carried?: UnresolvedStep[] | undefined;
   /** The run was reopened only to undo this step. */
   undoing?: string | undefined;
@@ -54,28 +63,30 @@ export interface FunctionState {
   lastUndo?: { readonly step: string; readonly problem?: string | undefined } | undefined;
   /** After the function failed or was stopped, its worker has tried each compensation that the code had reached. */
   hasCleanedUp?: true | undefined;
-  /** While a restart waits for calls to end: what the history is that it discards. */
+  /** While a restart waits for calls to end: the generation that it discards, and whether that had succeeded. */
   restarted?: { readonly generation: number; readonly isKept: boolean } | undefined;
-  /** Its history has resets. */
+  /** The run was repaired, so its history can have resets, and its end must be checked for effects that were left behind. */
   isRepaired?: boolean | undefined;
   /** Why a value could not be published. */
   publishError?: JobError | undefined;
-  /** One of its steps has waited for permits. */
+  /** A step of the run has waited for permits, so the run may be in the queues of limits. */
   hasLimits?: boolean | undefined;
-  /** Its parent has given it another input since its steps ran. */
+  /** The parent has given the run another input since its steps ran, so a repair cannot keep their results. */
   isOutdated?: boolean | undefined;
-  /** While it is paused for a mismatch: when a worker next checks its code, and the interval before that. */
+  /** While the run is paused for a mismatch: when the next probe is due, and the interval before it. */
   probe?: { readonly dueMs: number; readonly intervalMs: number } | undefined;
-  /** It follows the rules of `durable`, under which a stop waits for code that can clean up. */
+  /** The run follows the rules of `durable`. If it is stopped while the code does not fit, it waits for code that can clean up. */
   isDurable?: boolean | undefined;
-  /** It was stopped, and is paused all the same, until such code comes. */
+  /** The run was stopped, and is nevertheless paused, because it waits for code that can clean up. */
   isStopPaused?: boolean | undefined;
   /** How long the function may await something that is no step before it is suspended. */
   lingerMs?: number | undefined;
   pin?: Pin | undefined;
-  /** The next records pin the run. `checkpointAppend` looks for this name in the text of the state. */
+  /**
+   * The next checkpoint with records pins the run. `checkpointAppend` searches the text of the state for this name, so do not rename it.
+   */
   awaitsPin?: true | undefined;
-  /** The latest one. */
+  /** The latest move to another code version. */
   move?: Move | undefined;
 }
 
@@ -93,7 +104,7 @@ export interface Move {
   readonly isDryRun: boolean;
   /** The job that checks it. */
   jobId?: string | undefined;
-  /** Absent: it is under way. */
+  /** Absent while the check is under way. An end without a refusal means that the code fits. */
   end?: { readonly refusal?: string | undefined } | undefined;
 }
 
@@ -104,26 +115,28 @@ interface Outcome {
 
 interface KeptDecision {
   readonly name: string;
-  /** Of its title, details and approvers. */
+  /** The hash of the request's title, details and approvers. */
   readonly hash: string;
   readonly decision: NonNullable<RecordHead["decision"]>;
 }
 
+/** A job that runs the function. */
 export interface Activation {
   readonly id: string;
   readonly step: number;
-  /** Of the run, when the job was inserted. */
+  /** The revision of the run when the job was inserted. */
   readonly revision: number;
-  /** The history was empty then. */
+  /** The history was empty when the job was inserted. */
   readonly isFirst: boolean;
-  /** It only checks whether the code fits the history. */
+  /** The job is a probe: it starts no step, and only checks whether the code fits the history. */
   readonly isProbe?: boolean | undefined;
-  /** It was made for a worker that has time for a certain step. */
+  /** The job goes only to a worker that has time for a step which did not fit before the previous worker's deadline. */
   readonly hasNextStep?: boolean | undefined;
   /** The run has cancelled the job, and disregards its outcome. */
   isStopping?: boolean;
 }
 
+/** A step whose next record the server adds: a call, sleep, signal, approval or message, or a step that waits for a retry or permits. */
 export interface Wait extends Pick<
   RecordHead,
   | "name"
@@ -142,11 +155,11 @@ export interface Wait extends Pick<
 > {
   readonly sinceMs: number;
   readonly keyOnFailure?: KeyOnFailure | undefined;
-  /** Of a step that sends to, asks or joins another run. */
+  /** The id of the request of a step that sends to, asks or joins another run. */
   readonly outgoingId?: string | undefined;
-  /** It continues an earlier job or child run. */
+  /** The wait continues an earlier job or child run. */
   readonly isAgain?: boolean | undefined;
-  /** Its job or child run. */
+  /** The id of its job or child run. */
   workId?: string | undefined;
 }
 

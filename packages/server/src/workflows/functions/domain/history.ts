@@ -1,4 +1,8 @@
-/** The history of a durable function: records of changes of its steps. docs/protocol.md is the specification. */
+/**
+ * The history of a durable function on the server: the types and limits of its records, and how they fold into steps. A record is one
+ * change of one step. The rules of folding come from the SDK, so that servers and workers see the same steps. docs/protocol.md is the
+ * specification.
+ */
 import {
   FAILURE,
   foldDoubt,
@@ -75,9 +79,9 @@ export {
   STOP,
   UNWIND,
 } from "@baton/sdk/internal";
-/** A marker, as those above. */
+/** The marker that keeps the output of a succeeded run with unresolved steps, because the run loses its output when it is reopened. */
 export const OUTPUT = "(output)";
-/** A repair discards these. The others tell which code a run follows. */
+/** The markers that say how a run has ended. A repair discards them. It keeps the other markers, which say which code the run follows. */
 export const MARKERS_OF_ENDS: ReadonlySet<string> = new Set([
   STOP,
   SECOND_STOP,
@@ -109,15 +113,15 @@ export interface RecordHead {
   readonly isAdded?: boolean | undefined;
   readonly isCleanUp?: boolean | undefined;
   readonly arrival?: number | undefined;
-  /** The arrivals of the signals that went back to the buffer with it. */
+  /** The arrivals of the signals that went back to the buffer with this record. */
   readonly returned?: readonly number[] | undefined;
-  /** Of a skipped compensation: the effect of its step stays. */
+  /** On a skipped compensation: an operator has decided that the effect of its step stays. */
   readonly isDismissed?: boolean | undefined;
-  /** An operator has given its result. */
+  /** An operator has given the step's result. */
   readonly isDecided?: boolean | undefined;
-  /** That of its job. Absent: the id of the job, as with workers that send none. */
+  /** The idempotency key of the step's job. If it is absent, as with workers that send none, the key is the job's id. */
   readonly key?: string | undefined;
-  /** Its job or child run. */
+  /** The id of the step's job or child run. */
   readonly workId?: string | undefined;
   readonly dueMs?: number | undefined;
   readonly waitsFor?: string | undefined;
@@ -128,7 +132,7 @@ export interface RecordHead {
   readonly decision?:
     | { readonly isApproved: boolean; readonly by: string; readonly comment: string }
     | undefined;
-  /** It was cancelled with its run, not as the loser of a race. */
+  /** The step was cancelled with its run, and not as the loser of a race. A retry therefore repeats it. */
   readonly isAborted?: boolean | undefined;
 }
 
@@ -140,7 +144,7 @@ export interface NewRecord extends RecordHead {
 export interface StepRecord extends NewRecord {
   readonly number: number;
   readonly atMs: number;
-  /** Of an output that was too large to be read with it. */
+  /** The size of an output that was not read with the record. */
   readonly outputBytes?: number | undefined;
   /** The first characters of such an output, from which the decider tells its JSON type. */
   readonly outputStart?: string | undefined;
@@ -149,7 +153,7 @@ export interface StepRecord extends NewRecord {
 /** A step as its records leave it. `number` and `atMs` are those of the last one. */
 export interface RecordedStep extends StepRecord {
   readonly startedMs: number;
-  /** See `ReplayOrder`. */
+  /** The name of the step whose final record is `after`. See `ReplayOrder`. */
   readonly afterName?: string | undefined;
 }
 
@@ -182,30 +186,32 @@ export function inOrder(steps: ReadonlyMap<string, RecordedStep>): readonly Reco
 }
 
 /**
- * The steps that an earlier repair has kept behind one that ran again, and their followers. Their `after` can be lower than the numbers
- * of steps that precede them in the code.
+ * The steps that are kept ahead: an earlier repair has kept them, and has discarded the record that they followed. Their followers are
+ * included. The `after` of such a step can be lower than the numbers of steps that precede it in the code, so it must not be used to decide
+ * what the step depends on.
  */
 export function stepsKeptAhead(
   steps: ReadonlyMap<string, RecordedStep>,
 ): ReadonlySet<RecordedStep> {
-  const placed = new Set([0]);
+  // The numbers of the records that an unbroken chain of `after` connects to the start of the function.
+  const inSequence = new Set([0]);
   const keptAhead = new Set<RecordedStep>();
   for (const step of inOrder(steps)) {
-    if (isMarker(step.name) || step.state === "skipped" || placed.has(step.after ?? 0))
-      placed.add(step.number);
+    if (isMarker(step.name) || step.state === "skipped" || inSequence.has(step.after ?? 0))
+      inSequence.add(step.number);
     else keptAhead.add(step);
   }
   return keptAhead;
 }
 
-/** What the worker of a function that has ended must run. */
+/** The recoveries and compensations that the worker must run when the code of a function has ended, in their order. */
 export function planOf(
   records: readonly StepRecord[],
   request: PlanRequest,
 ): readonly PlannedUndo[] {
   const [resets, recorded] = [resetsOf(records), stepsOf(records)];
   const steps = new Map<string, StepRecord>([...resets, ...recorded]);
-  // They are undone in the order of the code, not of their records.
+  // Steps are undone in the reverse order of the code. After a repair, that is not the order of their records.
   const order = new ReplayOrder(recorded);
   for (const step of recorded.values())
     steps.set(step.name, { ...step, number: order.endOf(step) });
@@ -233,10 +239,16 @@ export function stepsOf(records: readonly StepRecord[]): ReadonlyMap<string, Rec
   return steps;
 }
 
-/** Whether a record repeats or contradicts one that its worker did not know when it sent it. */
+/**
+ * Whether a worker's record must be dropped, because the history has a record of that step which the worker had not read. That happens when
+ * a checkpoint is repeated after a lost response, or when the server has ended the step meanwhile. Appending it would start a call twice,
+ * or count an attempt twice.
+ */
 export function isOvertaken(record: RecordHead, unknown: RecordHead): boolean {
   if (isFinal(unknown)) return true;
+  // A step that has not ended can still be cancelled, and a later attempt is always new.
   if (record.state === "cancelled" || (unknown.attempts ?? 0) < (record.attempts ?? 0))
     return false;
+  // Otherwise the only thing that can be new is the outcome of an attempt that is recorded as running.
   return unknown.state !== "running" || record.state === "running";
 }

@@ -1,6 +1,7 @@
 /**
- * Accounts for the effects of a durable function when its run ends or its history is discarded. It needs only the records, so it also
- * holds when no worker could clean up.
+ * Lists the unresolved steps when a run ends or its history is discarded: the steps with a compensation whose effects may remain, although
+ * the run does not want them. It needs only the records, so no effect is forgotten even if no worker could clean up, as after a forced
+ * cancel. It also settles the run's final error, and what happens to unread signals.
  */
 import { unresolvedSteps } from "@baton/sdk/internal";
 
@@ -35,10 +36,11 @@ import { accountForMessages } from "./unread-messages.ts";
 const NO_PROBLEM_REPORTED =
   "It was cancelled, or the step is in doubt and its code no longer declares it idempotent.";
 
-/** Completes a decision that has set `closing`. @param stored the history before it */
+/** Completes a decision that has set `closing`. @param stored the history before this decision */
 export function account(run: FunctionDraft, stored: readonly StepRecord[]): void {
   const { state, own, facts, closing, end } = run;
   if (closing === undefined) return;
+  // The records of this decision are not written yet, but they count: one may be the late success of a cancelled call.
   const added = (closing.discarded ?? run.records).map((record, index) => ({
     ...record,
     ...{ number: stored.length + index + 1, atMs: facts.nowMs },
@@ -50,9 +52,11 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
   if (!isDurable) warnOfLateRequests(run, steps);
   if (closing.isKept) warnOfBypassed(run, records, steps);
   const unread = (closing.unread ?? []).flatMap((name) => steps.get(name) ?? []);
+  // Without an end, the run begins a new generation, which gets the unread signals.
   if (end === undefined) returnSignals(run, unread);
   if (state.mailbox !== undefined) accountForMessages(run, steps, closing);
   if (end === undefined) {
+    // The records are about to be deleted, so the list moves to the run's state. No replay can reach these steps to undo them.
     const earlier = unresolved.map((one) => {
       return { ...one, step: `${one.step} (generation ${run.generation})`, canUndo: false };
     });
@@ -70,11 +74,13 @@ export function account(run: FunctionDraft, stored: readonly StepRecord[]): void
   const { state: outcome, error } = causeOf(run, end, steps.get(FAILURE));
   own.ended = { state: outcome, error: error && { code: error.code, message: error.message } };
   if (end.state === "succeeded") {
-    // The run gives up its output when an operator reopens it.
+    // A run loses its output when an operator reopens it for an unresolved step. `endAgain` restores it from this marker.
     if (state.unresolvedCount !== undefined && !steps.has(OUTPUT))
       run.append({ name: OUTPUT, kind: "step", state: "succeeded", output: end.output });
     return;
   }
+  // The run has the code `compensation_failed` only while a failed compensation is unresolved. Once an operator has settled the last one,
+  // the run shows its original outcome again.
   if (unresolved.every(({ reason }) => reason !== COMPENSATION_FAILED))
     return void (run.end = { ...end, state: outcome, error, failedStep: failedStepIn(steps) });
   const isKnown = end.error?.code === COMPENSATION_FAILED;
@@ -93,13 +99,16 @@ function failedStepIn(steps: ReadonlyMap<string, RecordedStep>): RunEnd["failedS
   const summary = readJson(output);
   const causes: unknown = isJsonObject(summary) && summary["causes"];
   if (!Array.isArray(causes)) return undefined;
-  // Without a cause, the target is only the last failure that the code has caught.
+  // Without a cause, the target is only the last failure that the code has caught, and did not fail the run.
   const step = causes[0] === target ? steps.get(target) : undefined;
   if (step === undefined) return null;
   return { name: step.name, child: step.kind === "workflow" ? step.workId : undefined };
 }
 
-/** Those with a compensation are unresolved instead. */
+/**
+ * Warns of effects that a repair has discarded, and that the function has bypassed since. Steps with a compensation need no warning,
+ * because they are listed as unresolved.
+ */
 function warnOfBypassed(
   { state }: FunctionDraft,
   records: readonly StepRecord[],
@@ -115,7 +124,10 @@ function warnOfBypassed(
     );
 }
 
-/** In the older form, `byKey` counts as undone without saying whether it has blocked the key. */
+/**
+ * Warns of steps in doubt that were undone by their keys in the older form. There, `byKey` does not say whether it has blocked the key, so
+ * a late request can still take effect.
+ */
 function warnOfLateRequests(
   { state }: FunctionDraft,
   steps: ReadonlyMap<string, RecordedStep>,
@@ -144,7 +156,11 @@ function causeOf(
   return own.stop === undefined ? end : { state: own.stop.state, error: own.stop.error };
 }
 
-/** @param isKept the function has succeeded, and wants the effects of the steps that have */
+/**
+ * The unresolved steps as operators see them: each with its key, its error, advice, and whether an undo can work.
+ *
+ * @param isKept the function has succeeded, and wants the effects of its succeeded steps
+ */
 function unresolvedIn(
   run: FunctionDraft,
   records: readonly StepRecord[],
@@ -158,13 +174,14 @@ function unresolvedIn(
     const { name, state, round } = step;
     const hasUndoBegun = (undo ?? recovery) !== undefined;
     const hasResult = state === "succeeded" || recovery?.state === "succeeded";
-    // Only a second attempt could give the result, and nothing says that it is safe.
+    // The compensation needs a result. Only a second attempt could give one, and that could repeat the effect.
     const mustNotRun = !hasResult && step.isIdempotent === false && step.isUndoneByKey !== true;
     // A compensation is known only to code that has reached its step. If a retry has kept the step's result and the worker has
     // cleaned up without it, then the retry ended earlier, and so would each replay for an undo.
     const isPassedOver =
       isDurable && hasCleanedUp === true && state === "succeeded" && keptAhead.has(step);
     const isReachable = hasUndoBegun || (state !== "reset" && !isPassedOver);
+    // An operator's undo has ended without running anything. The entry says why, or it would look as if the undo had been ignored.
     const isUndoIdle = lastUndo?.step === name && !hasRun(undo) && !hasRun(recovery);
     return {
       step: name,

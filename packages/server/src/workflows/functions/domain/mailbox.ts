@@ -1,7 +1,7 @@
 /** What the state of a run says about its messages. A run that uses none has no mailbox, and pays no statement for them. */
 
 export interface Mailbox {
-  /** Of the unread messages. */
+  /** The number and the total size of the unread messages. */
   readonly count: number;
   readonly bytes: number;
   readonly lastArrival?: number;
@@ -15,7 +15,7 @@ export interface Mailbox {
 
 export const EMPTY_MAILBOX: Mailbox = { count: 0, bytes: 0 };
 
-/** Of the unread messages of a run. */
+/** The limits of a run's unread messages. */
 export const MAILBOX_COUNT_MAX = 10_000;
 export const MAILBOX_BYTES_MAX = 64 * 1024 * 1024;
 

@@ -40,7 +40,11 @@ const PERMISSIONS: Readonly<Record<Outgoing["kind"], readonly Permission[]>> = {
   join: ["runs:read", "payloads:read"],
 };
 
-/** @throws AppError invalid_argument, payload_too_large, permission_denied, run_not_found */
+/**
+ * Validates the request, and checks that the worker has the permissions that a client would need for the same call.
+ *
+ * @throws AppError invalid_argument, payload_too_large, permission_denied, run_not_found
+ */
 export function readOutgoing(
   kind: Outgoing["kind"],
   sent: { readonly request?: unknown; readonly idempotencyKey?: string | undefined },
@@ -52,6 +56,7 @@ export function readOutgoing(
     const { path = [], message = "" } = error.issues[0] ?? {};
     throw new AppError("invalid_argument", `${path.join(".") || "request"}: ${message}`);
   }
+  // The message's id defaults to the step's idempotency key, so that the receiver drops the duplicate if a retry sends it again.
   const { runId, name, payload, id = sent.idempotencyKey ?? "", timeoutMs, ...keyed } = data;
   const to = runId ?? keyed;
   const needed = PERMISSIONS[kind].concat(startOf(to) ? "runs:start" : []);

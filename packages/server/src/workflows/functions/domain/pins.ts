@@ -13,13 +13,14 @@ import type { Ended } from "../../runs/domain/decision.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import type { Move } from "./function-state.ts";
 
-/** The run waits for the check, so it must not wait for ever. Below the default timeout of a client's call. */
+/** The deadline of a check. The run does nothing else meanwhile. It is below the default timeout of a client's call. */
 export const CHECK_MS_MAX = 20_000;
 const CHECK_OPTIONS = { maxAttempts: 1, deadlineMs: CHECK_MS_MAX, cancelGraceMs: 1_000 };
 
-/** Follows the happenings of a decision. @returns whether the check of a move must start */
+/** Updates the pin and the move after the events of a decision. @returns whether the check of a move must start */
 export function updatePin(run: FunctionDraft): boolean {
   const { own, state, program } = run;
+  // A new generation has an empty history, so any version can begin it, and is then pinned.
   if (run.anew !== undefined) own.pin = undefined;
   own.awaitsPin = (program.isPinned === true && own.pin === undefined) || undefined;
   const { move, job } = own;
@@ -29,7 +30,7 @@ export function updatePin(run: FunctionDraft): boolean {
     move.end = { refusal: "The run was stopped or restarted during the check." };
     return false;
   }
-  // A job that waits for the old version gives way. Another one follows the check.
+  // The run can have only one job, so the job that waits for the old version is cancelled. Another one follows the check.
   if (job !== undefined && move.jobId === undefined && job.isStopping !== true) {
     job.isStopping = true;
     run.stopped.push(job.step);
@@ -37,7 +38,10 @@ export function updatePin(run: FunctionDraft): boolean {
   return job === undefined;
 }
 
-/** Starts the check of a move as a probe, which leaves what the function has seen, and its timeout, as they are. */
+/**
+ * Starts the check of a move as a probe. A check must leave no trace if it fails or is a dry run. So this restores what `activate` changes:
+ * the latest job, the revision that the function has seen, and the run's timeout.
+ */
 export function startCheck(run: FunctionDraft, activate: () => void): void {
   const { own, state, timers } = run;
   const [{ jobId, seenRevision, move }, { timeoutAtMs }, timerCount] = [own, state, timers.length];
@@ -71,13 +75,15 @@ export function moveChecked(run: FunctionDraft, move: Move, ended: Ended): void 
   const refusal = refusalOf(move, ended);
   move.end = { refusal: refusal && storableText(cutText(refusal, REASON_CHARACTERS_MAX)) };
   const isMoved = refusal === undefined && !move.isDryRun;
+  // The function runs at once on its new version, which may no longer wait where the old one did.
   if (isMoved) Object.assign(run.own, { pin: move.to, seenRevision: 0 });
   if (!run.facts.isMismatched) return;
   if (isMoved) run.isResumed = true;
-  // Its own probe may have given way.
+  // The run stays paused. The check may have cancelled its regular probe, and without a new one no further probe would be planned.
   else run.isProbing = true;
 }
 
+/** Why the run cannot move. Undefined if the target version fits its history. */
 function refusalOf({ to }: Move, { state, result, error }: Ended): string | undefined {
   const version = JSON.stringify(to.version);
   if (state === "cancelled") return "The check was cancelled. Repeat the move.";

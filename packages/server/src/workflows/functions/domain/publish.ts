@@ -3,11 +3,16 @@ import { EMPTY_MAILBOX } from "./mailbox.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import type { NewRecord } from "./history.ts";
 
-/** Each decision writes the names, and one response has all values. */
+/** Published values are bounded because each decision writes their names, and one response has all values. */
 const NAMES_MAX = 100;
 const BYTES_MAX = 2 * 1024 * 1024;
 
-/** Once a value is refused, later values and replies fail too: a reply promises all that was published. @returns the record to append */
+/**
+ * Checks the record of a published value or a reply; others pass unchanged. Once a value is refused, later values and replies fail too,
+ * because a reply promises its caller that everything before it was published.
+ *
+ * @returns the record to append
+ */
 export function posted(run: FunctionDraft, record: NewRecord): NewRecord {
   if (record.kind !== "publish" && record.kind !== "reply") return record;
   const error = run.own.publishError;
@@ -18,7 +23,7 @@ export function posted(run: FunctionDraft, record: NewRecord): NewRecord {
   return checked;
 }
 
-/** @param record without an output, it deletes its value */
+/** Counts a value against the limits, and fails its record beyond them. A record without an output deletes its value. */
 function published({ state, facts }: FunctionDraft, record: NewRecord): NewRecord {
   const { target = "", output } = record;
   if (record.state !== "succeeded") return record;

@@ -1,4 +1,10 @@
-/** The buffer of a function's signals. Each keeps its place in the order of arrival, also when it comes back unread. */
+/**
+ * The buffer of the signals that no wait of a function has received. `RunState.signals` has their payloads by name, and
+ * `FunctionState.arrivals` their arrivals in the same order.
+ *
+ * A signal can come back to the buffer: from the loser of a race, from a wait that a repair discards, or at `continueAsNew`. Its arrival
+ * identifies it, so it gets its old position again, and is never buffered twice.
+ */
 import { readJson } from "../../../base/json/exact-json.ts";
 import { buffer, bufferOf, handed } from "../../graphs/domain/wait.ts";
 import type { ReceivedSignal } from "./checked-record.ts";
@@ -10,12 +16,15 @@ export function nextArrival({ own, state, facts }: FunctionDraft): number {
   return (own.lastArrival = arrivalAt(state, facts.nowMs));
 }
 
-/** Of the next signal or message. */
+/** The arrival of the next signal or message: the time, raised where needed so that it is above all earlier arrivals of the run. */
 export function arrivalAt({ function: own, mailbox }: Partial<RunState>, nowMs: number): number {
   return Math.max(nowMs, (own?.lastArrival ?? 0) + 1, (mailbox?.lastArrival ?? 0) + 1);
 }
 
-/** Of the buffered signals of a name. Servers of schema 0121 buffer and take signals without them. */
+/**
+ * The arrivals of the buffered signals of a name. Servers of schema 0121 change the buffer without updating the arrivals. If the two lists
+ * differ in length, the arrivals are therefore unknown, and all are 0.
+ */
 export function arrivalsOf({ own, state }: FunctionDraft, name: string): number[] {
   const known = Object.hasOwn(own.arrivals ?? {}, name) ? (own.arrivals?.[name] ?? []) : [];
   const payloads = bufferOf(state, name);
@@ -27,7 +36,7 @@ function setArrivals({ own }: FunctionDraft, name: string, arrivals: number[]): 
   if (arrivals.length === 0) delete own.arrivals[name];
 }
 
-/** @throws RefusedChange */
+/** Buffers a new signal. @throws RefusedChange if the buffer is full */
 export function keepSignal(run: FunctionDraft, name: string, payload: unknown): void {
   setArrivals(run, name, [...arrivalsOf(run, name), nextArrival(run)]);
   buffer(run, name, payload);
@@ -42,9 +51,10 @@ export function handSignal(run: FunctionDraft, step: number, name: string): void
   run.settle(step, { state: "succeeded", output: JSON.stringify(signal.payload), arrival });
 }
 
-/** It was accepted once, so the limits of the buffer do not apply. */
+/** Puts a signal back at its position in the buffer. It was accepted once, so the limits of the buffer do not apply. */
 export function giveBack(run: FunctionDraft, { name, payload, arrival = 0 }: ReceivedSignal): void {
   const { state } = run;
+  // The message has gone to a later run of the same key. Reading it here too would handle it twice.
   if (state.mailbox?.forwarded?.includes(arrival) === true) return;
   run.hasReturnedSignals = true;
   const arrivals = arrivalsOf(run, name);
@@ -62,9 +72,10 @@ export function returnSignals(run: FunctionDraft, steps: readonly RecordedStep[]
 }
 
 /**
- * For a repair: afterwards each signal is either with a wait that is kept, or in the buffer.
+ * Sorts out the signals in a repair. Afterwards each signal is either with a wait that is kept, or in the buffer, and never in both.
  *
- * @param steps all, in the order of their ends @param rerun waits for another signal
+ * @param steps all steps, in the order of their ends
+ * @param rerun the step that an operator reruns. If it is a wait, it must get a new signal, so its old one does not go back.
  */
 export function restoreSignals(
   run: FunctionDraft,
@@ -73,20 +84,26 @@ export function restoreSignals(
   rerun: RecordedStep | undefined,
 ): void {
   const losers = unnumberedLosers(run, steps);
-  const held = new Set<number>();
+  const keptArrivals = new Set<number>();
   for (const { arrival, kind, returned = [] } of steps.filter((one) => !discarded.has(one))) {
-    for (const one of returned) held.delete(one);
-    if (arrival && kind === "signal") held.add(arrival);
+    // A race has returned these signals, so the earlier wait that received them no longer counts as their reader.
+    for (const one of returned) keptArrivals.delete(one);
+    if (arrival && kind === "signal") keptArrivals.add(arrival);
   }
   returnSignals(
     run,
     [...discarded].filter((step) => step !== rerun && !losers.has(step)),
   );
-  dropSignals(run, held);
-  [run.held, run.hasReturnedSignals] = [[...held], true];
+  // A signal that a discarded wait has just given back may also have reached a later wait that is kept.
+  dropSignals(run, keptArrivals);
+  [run.held, run.hasReturnedSignals] = [[...keptArrivals], true];
 }
 
-/** Whether a wait was left behind with a message that has since gone to a later run. After a repair the function could read it. */
+/**
+ * Whether a wait has received a message that the function never used, and that has since gone to a later run of the same key. If a repair
+ * kept this wait, the function could read the message, and both runs would handle it. A message counts as used if a step has followed the
+ * wait, or if a race has returned it.
+ */
 export function hasForwardedMessage(
   { state, facts }: FunctionDraft,
   { arrival = 0, number }: RecordedStep,
@@ -115,8 +132,11 @@ export function dropSignals(run: FunctionDraft, dropped: ReadonlySet<number | un
 }
 
 /**
- * The waits whose signals a race has already given back, where arrivals cannot tell. The record of a race follows the last of its
- * branches, which all began together, and of which the first has won.
+ * The waits whose signals a race has already given back, for histories with signals that have no arrivals. `giveBack` cannot recognise such
+ * a signal, and would buffer it a second time.
+ *
+ * The losers are inferred from the order of the records. The branches of a race have the same `after`, the first to end has won, and the
+ * record of the race follows the last of them.
  */
 function unnumberedLosers(run: FunctionDraft, steps: readonly RecordedStep[]): Set<RecordedStep> {
   const received = steps.filter(({ kind, state }) => kind === "signal" && state === "succeeded");

@@ -24,7 +24,7 @@ const LIMITS = z.array(
   }),
 );
 
-/** A run's state has this text for each of up to 1,000 waits. */
+/** Bounds the text that names a step's limits, because a run's state has it for each of up to 1,000 waits. */
 const SHOWN_CHARACTERS_MAX = 200;
 
 /** @throws StepProblem invalid_argument */
@@ -48,12 +48,15 @@ export function readStepLimits(given: unknown): readonly StepLimit[] {
   return limits;
 }
 
-/** Unique within a namespace. */
+/** The identity of a limit's key within a namespace. */
 export function keyOf({ name, key }: StepLimit): string {
   return JSON.stringify([name, key]);
 }
 
-/** The record that takes the place of a request for permits. */
+/**
+ * The record that is appended for a request for permits. If they are granted, the step is recorded as running in the same commit, and its
+ * worker must start it. Otherwise the step waits, and `waitsFor` names its limits.
+ */
 export function answerTo(
   { record, limits = [], returned, warning }: CheckedRecord,
   isGranted: boolean,

@@ -1,4 +1,7 @@
-/** The steps of a durable function as callers see them. */
+/**
+ * Turns the history of a durable function into what the API and the dashboard show: its steps, the attempts of one step, and its failures
+ * and approvals. The views have the same shape as those of a graph. No decision depends on them.
+ */
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { AttemptView } from "../../../engine/jobs/domain/job-view.ts";
 import { unpackStep, FUNCTION_NAME } from "../../definitions/domain/program.ts";
@@ -16,6 +19,7 @@ import {
   type StepRecord,
 } from "./history.ts";
 
+/** The kind of graph step that each kind of record is shown as. Undefined ones are not shown. */
 const KINDS: Readonly<Record<RecordKind, StepKind | undefined>> = {
   step: "step",
   task: "job",
@@ -36,10 +40,14 @@ const KINDS: Readonly<Record<RecordKind, StepKind | undefined>> = {
   failure: undefined,
 };
 
-/** The kind of their steps does not say what they do. */
+/** These are shown as a plain `pass` or `wait`, so the view names what they do in `action`. */
 const ACTIONS: ReadonlySet<RecordKind> = new Set(["reply", "publish", "send", "ask", "join"]);
 
-/** @param task of the function */
+/**
+ * The steps of a run, after a first entry for the function's own job. A step `needs` the step whose result made the code create it.
+ *
+ * @param task the task of the function's own jobs
+ */
 export function viewFunction(
   run: Pick<RunSummary, "state" | "error">,
   task: string | undefined,
@@ -95,12 +103,18 @@ export function viewFunction(
   return [whole, ...views];
 }
 
+/** A step that has no final record when its run has ended is shown as cancelled, because it would otherwise seem to run for ever. */
 function stateOf({ state }: RecordedStep, isLive: boolean): StepState {
   if (state === "succeeded" || state === "failed" || state === "skipped") return state;
   return state === "cancelled" || !isLive ? "cancelled" : "running";
 }
 
-/** The attempts of a step's code, also those before a repair. @param records of that step @param isOpen it has not ended */
+/**
+ * The attempts of a step's code, including those before a repair.
+ *
+ * @param records the records of that step
+ * @param isOpen the step has not ended
+ */
 export function attemptsIn(
   records: readonly StepRecord[],
   isOpen: boolean,
@@ -108,11 +122,14 @@ export function attemptsIn(
   const attempts: AttemptView[] = [];
   let running: AttemptView | undefined;
   for (const { state, attempts: attempt = 0, atMs, durationMs = 0, error, waitsFor } of records) {
+    // Waiting for permits is no attempt.
     if (waitsFor !== undefined) continue;
     const own = { attempt, startedAt: new Date(atMs - durationMs) };
     const finishedAt = new Date(atMs);
+    // `waiting` ends an attempt that is followed by another: a retry if it has an error, and otherwise a snooze.
     const isEnd = state === "waiting" || state === "succeeded" || state === "failed";
     const isAttempt = isEnd || state === "running";
+    // The running attempt has no record of its end. If another attempt follows, its worker was lost. Otherwise it was cancelled.
     if (running !== undefined && (!isAttempt || running.attempt !== attempt))
       attempts.push({ ...running, finishedAt, outcome: isAttempt ? "lost" : "cancelled" });
     running = state === "running" ? own : undefined;
@@ -130,6 +147,7 @@ export function incidentsIn(records: readonly StepRecord[]): readonly RunHistory
   return records.flatMap((record): RunHistoryEntryView[] => {
     const { name, kind, state, decision, error, workId } = record;
     const entry = { at: new Date(record.atMs), step: name, isEdited: false };
+    // The record of a decision lacks the title and details, which are in the request before it.
     if (state === "waiting") asked.set(name, record);
     if (decision !== undefined) {
       const { title, details } = asked.get(name) ?? {};

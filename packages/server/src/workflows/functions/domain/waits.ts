@@ -1,4 +1,8 @@
-/** What a durable function waits for on the server: calls, timers, signals and approvals. */
+/**
+ * Opens and ends the waits of a durable function: calls, timers, signals and approvals. A worker's request opens a wait in the same commit
+ * as its record, and each wait ends with one record that wakes the function. The order of those records decides the function's races, so
+ * waits that end in one decision end in the order of their causes.
+ */
 import { hash } from "node:crypto";
 
 import { readDecision, requireApprover } from "../../approvals/domain/approvers.ts";
@@ -24,30 +28,33 @@ type Signalled = Extract<RunEvent, { readonly kind: "signalled" }>;
 
 /** Applies the records of a checkpoint. */
 export function checkpointed(run: FunctionDraft, records: readonly CheckedRecord[]): void {
-  const places = new Map(waitsOf(run.own).map(([step, { name }]) => [name, step]));
+  const addresses = new Map(waitsOf(run.own).map(([step, { name }]) => [name, step]));
   for (const checked of records) {
     const { record, request, returned = [], warning } = checked;
-    const place = places.get(record.name);
-    // It is in a line, also if its wait is refused below.
+    const address = addresses.get(record.name);
+    // The step is already in the queue of a limit, even if its wait is refused below. The run must know that, so that it leaves the queue.
     if (record.kind === "step" && request?.waitsFor !== undefined) run.own.hasLimits = true;
-    if (place !== undefined) {
-      if (checked.sparesBegun === true && record.kind === "task") run.withdrawn.push(place);
-      else if (record.state === "cancelled") run.cancelWait(place);
+    // The step already waits, so the record can only cancel it. A second request must not start a second job.
+    if (address !== undefined) {
+      if (checked.sparesBegun === true && record.kind === "task") run.withdrawn.push(address);
+      else if (record.state === "cancelled") run.cancelWait(address);
     } else if (request === undefined) {
       run.append(posted(run, record));
-    } else if (places.size >= WAITS_MAX) {
+    } else if (addresses.size >= WAITS_MAX) {
       const message = `A function can wait for at most ${WAITS_MAX} steps at a time.`;
       run.append({ ...record, state: "failed", error: { code: "resource_exhausted", message } });
     } else if (run.own.job?.isStopping !== true) {
-      places.set(record.name, openWait(run, checked, request));
+      // A job that is being stopped opens no wait. The next activation asks again if the function still wants the step.
+      addresses.set(record.name, openWait(run, checked, request));
     } else if (record.kind !== "step") continue;
+    // In reverse, because each signal without an arrival goes to the front of the buffer.
     for (const signal of returned.toReversed()) giveBack(run, signal);
     if (warning !== undefined) warn(run.state, warning);
   }
   endReadyWaits(run);
 }
 
-/** @returns its place */
+/** Opens a wait: appends its record, and starts its job, child run, message or timer. @returns its step address */
 function openWait(
   run: FunctionDraft,
   { record, idempotencyKey }: CheckedRecord,
@@ -56,10 +63,13 @@ function openWait(
   const { own, state, facts } = run;
   const { name, kind, attempts, isUndoable, isIdempotent, isUndoneByKey, compensates } = record;
   const { job, delayMs, run: child, outgoing, forMs, untilMs, keyOnFailure, ...shown } = request;
+  // A stop does not cancel the waits at the addresses of clean-up.
   const isCleanUp = state.ending !== undefined || compensates !== undefined || record.isCleanUp;
   const step = run.nextPlace(isCleanUp ? CLEAN_UP_STEP : FUNCTION_STEP);
   const dueMs = record.dueMs ?? (forMs === undefined ? untilMs : facts.nowMs + forMs);
   const isRecovery = compensates !== undefined && name !== compensationOf(compensates);
+  // A call that a repair repeats, or that is recovered, continues its earlier job or child run under the earlier key. New work with another
+  // key could have the effect a second time.
   const { id: earlierId, key } = run.earlierWork(isRecovery ? compensates : name, kind) ?? {
     id: undefined,
     key: idempotencyKey,
@@ -93,7 +103,8 @@ function openWait(
       idempotencyKey: key,
       step,
       branch: undefined,
-      // Workers of 0.3 say so only in the record, where `compensate` alone also gives false.
+      // Workers of 0.3 state `idempotent: false` only in the record, and not in the request. The record also has false for a step that
+      // merely has `compensate`, and such a job keeps the retries of its task.
       job: isIdempotent === false && !isUndoable ? { ...job, idempotent: false } : job,
       delayMs,
     });
@@ -105,6 +116,7 @@ function openWait(
         : ({ childId: earlierId, order: "repeated", isRequired: true } as const);
     run.runs.push({ ...child, step, branch: undefined, earlier });
   }
+  // A decision from before a repair applies only to an identical request. An approval of one amount must not approve another.
   const kept = kind === "approval" ? own.decisions?.find((one) => one.name === name) : undefined;
   if (kept !== undefined && kept.hash === hashOf(shown)) settleApproval(run, step, kept.decision);
   else if (dueMs !== undefined && dueMs > facts.nowMs)
@@ -112,19 +124,23 @@ function openWait(
   return step;
 }
 
-/** Ends the waits that have a buffered signal or are overdue, in the order in which those came: that decides races. */
+/** Ends the waits that have a buffered signal or are overdue, in the order of those arrivals and due times. That order decides races. */
 function endReadyWaits(run: FunctionDraft): void {
   const { nowMs } = run.facts;
   const ready = waitsOf(run.own).flatMap(([step, { kind, target = "", dueMs = Infinity }]) => {
     const [arrival] = kind === "signal" ? arrivalsOf(run, target) : [];
     if (arrival !== undefined) return { atMs: arrival, end: () => handSignal(run, step, target) };
+    // A wait of length zero ends last, so that a race between it and a buffered signal goes to the signal.
     const atMs = dueMs < nowMs ? dueMs : Number.MAX_SAFE_INTEGER;
     return dueMs <= nowMs ? { atMs, end: () => waitOver(run, step) } : [];
   });
   for (const { end } of ready.toSorted((a, b) => a.atMs - b.atMs)) end();
 }
 
-/** Timers that are overdue together come in any order, so earlier ones go first: they decide races. */
+/**
+ * Handles a wait's timer. Timers that are overdue together fire in any order, so this first ends the waits that were due earlier. Otherwise
+ * a sleep of two minutes could win a race against a sleep of one.
+ */
 export function timerDue(run: FunctionDraft, step: number): void {
   const { dueMs = 0 } = run.own.waits[step] ?? {};
   if (dueMs === 0) return;
@@ -142,7 +158,8 @@ export function wakeLimitedSteps(run: FunctionDraft, names: readonly string[]): 
 
 function waitOver(run: FunctionDraft, step: number): void {
   const wait = run.own.waits[step];
-  // A timer keeps microseconds, and the time of a decision is in whole milliseconds.
+  // A timer can be left from an earlier wait at this address, so the time is checked. It gets one millisecond of slack, because a timer
+  // keeps microseconds, and the time of a decision is in whole milliseconds.
   if (wait?.dueMs === undefined || wait.dueMs > run.facts.nowMs + 1) return;
   if (wait.kind === "step") return run.settle(step, { state: "due" });
   if (wait.kind === "sleep") return run.settle(step, { state: "succeeded" });
@@ -152,16 +169,20 @@ function waitOver(run: FunctionDraft, step: number): void {
   run.settle(step, { state: "failed", error });
 }
 
+/** Ends the wait of a call with the outcome of its job or child run. */
 export function callEnded(
   run: FunctionDraft,
   { step, state, jobId, childId, result, error, cause, isInDoubt, isRefused, isAtMostOnce }: Ended,
 ): void {
   const wait = run.own.waits[step];
   const { workId } = wait ?? {};
-  // A child that cannot start has no id, and a job gets a new one if its earlier attempt has not stopped yet.
+  // Addresses are reused, so the end of other work is ignored. The ids cannot be compared in two cases: a child that could not start has
+  // none, and a continued job gets a new id if its earlier attempt has not stopped yet.
   if (workId !== undefined && wait?.isAgain !== true && workId !== (jobId ?? childId)) return;
+  // The call may be recovered to get a result for its compensation. The recovery must continue this job, under its key.
   if (isInDoubt && wait?.isUndoable && jobId !== undefined) run.keepWork(wait);
-  // A refusal under a key answers for the earlier attempts under that key. `byKey` also covers a request that arrives late.
+  // An idempotent handler that reports "no effect" under a key also answers for the earlier attempts under that key, so the step is not in
+  // doubt. A step with `byKey` keeps its doubt, because that compensation also guards against a request that arrives late.
   const isAnswered =
     isRefused === true &&
     isAtMostOnce !== true &&
@@ -171,20 +192,20 @@ export function callEnded(
     isInDoubt: isAnswered ? false : (jobId !== undefined && isInDoubt) || undefined,
     state: state === "dead" ? "failed" : state,
     output: result,
-    // The function catches the error of the handler.
+    // For an at-most-once job in doubt, `cause` is the handler's own error, which is the one that the function expects to catch.
     error: cause ?? error,
     workId: jobId ?? childId,
     ...(isAtMostOnce === true && { isIdempotent: false }),
   });
 }
 
-/** @throws RefusedChange */
-export function signalled(run: FunctionDraft, happening: Signalled): void {
-  const { signal, payload, id, error } = happening;
+/** Hands a signal to a wait for it, or buffers it. A signal with an error fails a wait, and is not buffered. @throws RefusedChange */
+export function signalled(run: FunctionDraft, event: Signalled): void {
+  const { signal, payload, id, error } = event;
   const approved = approvedStep(signal);
   if (isDuplicate(run, signal, id)) return;
   remember(run, id);
-  if (approved !== undefined) return decided(run, approved, happening);
+  if (approved !== undefined) return decided(run, approved, event);
   const step = waitingFor(run, signal);
   if (step === undefined) return error === undefined ? keepSignal(run, signal, payload) : undefined;
   run.settle(
@@ -193,12 +214,16 @@ export function signalled(run: FunctionDraft, happening: Signalled): void {
       ? {
           state: "succeeded",
           output: JSON.stringify(payload),
-          arrival: happening.arrival ?? nextArrival(run),
+          arrival: event.arrival ?? nextArrival(run),
         }
       : { state: "failed", error },
   );
 }
 
+/**
+ * Applies a decision about an approval. It is refused if its link or page belongs to an earlier request of the same step, because the
+ * approver has then not seen what is asked now.
+ */
 function decided(
   run: FunctionDraft,
   name: string,
@@ -217,7 +242,7 @@ function decided(
   settleApproval(run, step, { ...readDecision(payload), by: by?.name ?? "" });
 }
 
-/** Lets the decision of a discarded approval hold for the same request. */
+/** Keeps the decision of an approval that a repair discards, so that the approver is not asked the same question again. */
 export function keepDecision({ own }: FunctionDraft, step: RecordedStep): void {
   const { name, decision } = step;
   if (decision !== undefined) (own.decisions ??= []).push({ name, hash: hashOf(step), decision });

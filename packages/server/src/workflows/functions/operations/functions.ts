@@ -27,9 +27,10 @@ import { replayInput, type ReplayInput, type SentTemplate } from "./replay-input
 const LISTED_KEYS_MAX = 100;
 
 export const FUNCTIONS = {
-  /** @returns for each checkpoint a promise that resolves when it is durable or refused */
+  /** Writes a worker's checkpoints. @returns for each checkpoint a promise that resolves when it is durable or refused */
   checkpointWrite: operation({
-    // Asked only for attempts that the caller's worker holds. Calls of tasks and workflows are checked one by one.
+    // This is called only for attempts that are leased to the caller's worker. `checkRecord` checks the permission for each call of a task
+    // or workflow.
     ...OF_WORKER,
     run: async (
       { checkpoints, caller, namespaceId, runs, db, announce }: WorkflowContext,
@@ -49,6 +50,7 @@ export const FUNCTIONS = {
         const { runId, planRequest } = checkpoint;
         const written = checkpoints.write({ namespaceId, ...checkpoint, records });
         if (planRequest === undefined) return written;
+        // The history is read after the commit, so that the plan includes the records of this checkpoint.
         return written.then(async (ack) => {
           if (ack.isStale) return ack;
           const history = await withRetry(db, () => recordList(db, runId));
@@ -58,7 +60,10 @@ export const FUNCTIONS = {
     },
   }),
 
-  /** The input of the child run that a call would continue, for a worker that may make that call. */
+  /**
+   * The input of the child run that a call would continue. The worker sends this payload again to continue that child. The answer is empty
+   * unless the worker may start runs, and names the run's current job.
+   */
   childInputGet: operation({
     ...OF_WORKER,
     run: async (
@@ -74,6 +79,7 @@ export const FUNCTIONS = {
         return {};
       const own = (await withRetry(db, () => runFull(db, namespaceId, runId, false)))?.state
         .function;
+      // A recovery continues the child of the step that it recovers. A compensation has a child of its own.
       const step = name === compensationOf(compensates) ? name : compensates || name;
       const [, childId] = own?.continued?.findLast(([one]) => one === step) ?? [];
       if (childId === undefined || own?.job?.id !== jobId) return {};
@@ -82,7 +88,7 @@ export const FUNCTIONS = {
     },
   }),
 
-  /** Limits of steps are in code, so the server knows only those that steps hold or wait for. */
+  /** The limits of steps are declared in code, so the server can list only those whose permits steps use or wait for. */
   stepLimitList: operation({
     ...IN_NAMESPACE,
     permission: "queues:read",

@@ -1,4 +1,7 @@
-/** A worker gets the input that its own template makes, so a check must replay its code with that one. */
+/**
+ * Finds the input with which `baton workflows check` must replay a run. If a template has made the run's input from an event, each worker
+ * gets the input that the template of its own code makes. With the stored input, the check could pass code that then pauses the run.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { parseJsonText } from "../../../base/json/json-text.ts";
 import { show } from "../../../base/names.ts";
@@ -18,7 +21,7 @@ export interface SentTemplate {
   readonly text?: Buffer | undefined;
 }
 
-/** Empty: the stored input counts. */
+/** If both fields are absent, the check uses the run's stored input. */
 export interface ReplayInput {
   readonly input?: string;
   readonly inputProblem?: string;
@@ -31,7 +34,7 @@ export async function replayInput(
 ): Promise<ReplayInput> {
   const { mapping: stored } = row.state;
   const own = templates.find(({ kind, name }) => kind === stored?.kind && name === stored.name);
-  // A template can read all of the event.
+  // A template can copy all of the event into the input, so it runs only for a caller that may read app events.
   if (own === undefined || (own.kind === "subscription" && !isPermitted(caller, "app_events:read")))
     return {};
   const problem = (reason: string): ReplayInput => ({

@@ -1,4 +1,7 @@
-/** Moves pinned runs to another code version. */
+/**
+ * The operation that moves pinned runs to another code version. For each run, it stores a move, and polls until a worker of the target
+ * version has checked the history. domain/pins.ts decides about the move, which also completes if this call is lost.
+ */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -37,7 +40,7 @@ export const RUN_MOVES = {
   /** Checks and moves one page of the runs that match, newest first. A run that stays does not stop the others. */
   runMoveMany: operation({
     ...CHANGES_RUN,
-    // The reason for which a run stays is written by its worker, as that of a pause is.
+    // A refusal contains text that the run's worker has written, like the reason of a pause. So the caller must be allowed to read runs.
     alsoNeeds: () => ["runs:read"],
     object: ({ filter, to, isDryRun }) =>
       `to ${to}${isDryRun === true ? " (dry run)" : ""} ${JSON.stringify(filter)}`,
@@ -65,7 +68,11 @@ export const RUN_MOVES = {
   }),
 };
 
-/** Begins the moves, and waits for their checks, which any server can end. @returns by run, why it stays */
+/**
+ * Begins the moves, and waits for their checks. It polls the database, because a check can end on any server.
+ *
+ * @returns for each run that has not moved, the reason
+ */
 async function moveAll(
   { db, runs: dependencies, namespaceId, announce }: WorkflowContext,
   runIds: readonly string[],
@@ -79,6 +86,7 @@ async function moveAll(
     const id = randomUUID();
     const run = { db, dependencies, namespaceId, runId };
     const begun = await withRetry(db, () => beginMove(run, { ...request, id })).catch(refusalText);
+    // The old version is running the function, and could add records after a check. The run is tried again until `BUSY_MS_MAX`.
     if (typeof begun !== "string" && begun.kind === "busy") return;
     waiting.delete(runId);
     if (typeof begun === "string") refusals.set(runId, begun);
@@ -97,7 +105,7 @@ async function moveAll(
     for (const [id, runId] of checked) {
       const move = byId.get(id);
       if (move?.end !== undefined) refusals.set(runId, move.end.refusal);
-      // Without its move, a later one has replaced it.
+      // If the move is gone, a later move has replaced it, and its result stays unknown.
       if (move === undefined || move.end !== undefined) checked.delete(id);
     }
     const tookMs = performance.now() - startMs;

@@ -1,4 +1,10 @@
-/** Statements about the histories of durable functions. Only a transaction that holds the run's lock appends to one. */
+/**
+ * Statements about the histories of durable functions, in `baton.function_record`.
+ *
+ * Only a transaction that has locked the run appends to its history, so records get their numbers without gaps. A checkpoint also needs its
+ * fence: its job and attempt must still be the run's activation. Otherwise a worker that has lost its lease could add records beside its
+ * successor. Each row has the running total `total_bytes`, so the last row gives the size of a history.
+ */
 import { hasOpaque, storedBytesOf } from "@baton/sdk/internal";
 
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
@@ -20,7 +26,7 @@ import { isRunPaused, withAdvanced, type AdvancedRun } from "../../runs/store/ru
 
 export interface NewRecords {
   readonly runId: string;
-  /** The one that adds them. */
+  /** The revision of the run that adds the records. */
   readonly revision: number;
   readonly records: readonly NewRecord[];
 }
@@ -67,7 +73,10 @@ function sizeOf(runId: Statement): Statement {
 const ROOM = sql`(1 + run.is_ending::integer)`;
 const isFull = sql`(size.count >= ${RECORDS_MAX}::integer * ${ROOM} or size.bytes >= ${HISTORY_BYTES_MAX}::bigint * ${ROOM})`;
 
-/** A worker keeps a history in memory, with its stored values. So they count too, and can take 1 GiB in all. */
+/**
+ * What the large values that an output refers to count against the history's size. They are stored elsewhere, but a worker keeps them in
+ * memory with the history. They are scaled so that 1 GiB of them fills a history.
+ */
 function storedWeightOf(output: string = ""): number {
   return Math.ceil((Math.min(2 ** 30, storedBytesOf(output)) * HISTORY_BYTES_MAX) / 2 ** 30);
 }
@@ -117,8 +126,10 @@ export async function recordInsert(
 }
 
 /**
- * Joins checkpoints, `told`, with their `run`, its `size`, and its `job` if that still runs the function under their fence. The
- * lateral subqueries force one index lookup each: as plain joins, the generic plan took quadratic time.
+ * Joins the checkpoints (the relation `told`) with their `run`, the `size` of its history, and their `job`. A checkpoint has no row unless
+ * its job is the run's activation, and still runs in the checkpoint's attempt.
+ *
+ * The lateral subqueries force one index lookup each: as plain joins, the generic plan took quadratic time.
  */
 function fenced(
   checkpoints: readonly ScopedCheckpoint[],
@@ -142,17 +153,24 @@ function fenced(
      cross join ${sizeOf(sql`run.id`)} as size`;
 }
 
-const isHeld = sql`(job.cancel_requested_at is not null or not run.is_ending and ${isRunPaused})`;
+/** No step may start: the job is being cancelled, or the run is paused. A pause does not apply to a run that is ending. */
+const isPausedOrStopping = sql`(job.cancel_requested_at is not null or not run.is_ending and ${isRunPaused})`;
 
-/** A search is far cheaper than parsing the state again, and a false match only costs a transaction. */
+/**
+ * The first records of a run that awaits its pin need a decision. Searching the text is far cheaper than parsing the state again, and a
+ * false match only costs a transaction.
+ */
 const mayAwaitPin = sql`(strpos(run.state::text, '"awaitsPin":true') > 0)`;
 
 /**
- * Commits plain checkpoints of different runs by one statement. It leaves out a run that has changed since the checkpoint's
- * revision, is held, awaits its pin, or is locked: so it never waits, and a repeat after a lost answer appends nothing. The lock of the job keeps it
- * from passing to another worker before the commit.
+ * The fast path: commits the plain checkpoints (see `isPlain`) of different runs in one statement, without a decision.
  *
- * @returns by run, the size of its history before, and the time of the new records
+ * It leaves out a checkpoint whose run is paused, stopping, full or awaiting its pin, and the caller passes that to a transaction. It also
+ * leaves out a run that has changed since the checkpoint's revision, so a repeat after a lost response appends nothing. Locked rows are
+ * skipped, so one busy run does not delay the batch. The lock on the job keeps it from passing to another worker before the commit, which
+ * would then replay without these records.
+ *
+ * @returns for each run that was appended to, the number of its records before, and the time of the new ones
  */
 export function checkpointAppend(
   db: Db,
@@ -168,7 +186,7 @@ export function checkpointAppend(
     with free as materialized (
       select run.id, size.count, size.bytes
         from ${fenced(checkpoints, { run: sql`for no key update skip locked`, job: sql`for share skip locked` })}
-       where run.revision = told.revision and not ${isHeld} and not ${isFull} and not ${mayAwaitPin}
+       where run.revision = told.revision and not ${isPausedOrStopping} and not ${isFull} and not ${mayAwaitPin}
     ), advanced as (
       update baton.run set revision = revision + 1 where id = any(array(select id from free))
     ), appended as (
@@ -184,10 +202,10 @@ export function checkpointAppend(
 }
 
 export interface FenceRow {
-  /** Of the checkpoint in the list, from 0. */
+  /** The index of the checkpoint in the given list, from 0. */
   readonly index: number;
   readonly revision: number;
-  /** Of the records in its history. */
+  /** The number of records in the run's history. */
   readonly count: number;
   readonly is_held: boolean;
   readonly is_full: boolean;
@@ -195,11 +213,11 @@ export interface FenceRow {
 
 function fenceFacts(rows: Statement): Statement {
   return sql`
-    select told.index, run.revision, size.count, ${isHeld} as is_held, ${isFull} as is_full
+    select told.index, run.revision, size.count, ${isPausedOrStopping} as is_held, ${isFull} as is_full
       from ${rows}`;
 }
 
-/** Those checkpoints whose fences hold. */
+/** A row for each checkpoint whose fence is valid. Locks nothing. */
 export function checkpointFences(
   db: Db,
   checkpoints: readonly ScopedCheckpoint[],
@@ -207,7 +225,7 @@ export function checkpointFences(
   return db.query(fenceFacts(fenced(checkpoints)), nameFor("checkpoint_fences", checkpoints));
 }
 
-/** The same, and locks their jobs in this order. Their runs are locked. */
+/** Like {@link checkpointFences}, and locks the jobs in the order of the list. The caller must have locked their runs. */
 export function checkpointLock(
   tx: Db,
   checkpoints: readonly ScopedCheckpoint[],
@@ -218,7 +236,10 @@ export function checkpointLock(
   );
 }
 
-/** A page ends with the revision that passes this size. */
+/**
+ * A page of history ends with the revision that passes this size. Revisions are never split, because the next page is asked for by
+ * revision.
+ */
 export const PAGE_BYTES = 512 * 1024;
 
 export interface RecordRange {
@@ -259,7 +280,10 @@ export async function recordPages(
   });
 }
 
-/** Workers decode every output. A result that an operator has given under a wrong key would pause its run even after its correction. */
+/**
+ * Drops the outputs that an operator has given and later replaced. Workers decode every output of a history, including discarded ones. So a
+ * result that was given under a wrong encryption key would pause its run even after its correction.
+ */
 async function withoutReplacedResults<Row extends RecordRow>(
   db: Db,
   rows: readonly Row[],
@@ -315,7 +339,10 @@ export async function recordsOfStep(
   return rows.map(toRecord).toReversed();
 }
 
-/** A whole history, with the outputs that the decider reads: those of markers, signals and values. */
+/**
+ * A whole history, with only the outputs that the decider reads: those of markers, signals, `random` and `uuid`. Of the results of steps
+ * and tasks it gets the size and the first characters, which show whether a result may be a list.
+ */
 export async function recordListForDecider(db: Db, runId: string): Promise<readonly StepRecord[]> {
   const rows = await db.query<RecordRow>(
     sql`
@@ -339,7 +366,10 @@ export async function runIsMismatched(db: Db, id: string): Promise<boolean> {
   );
 }
 
-/** Whether the worker that ran a function's finished job still serves, and no other one with that function has started since it did. */
+/**
+ * Whether the worker that ran a function's finished job is still connected, is not draining, and is the newest worker with that function. A
+ * retry then knows that no newer code has been deployed.
+ */
 export async function isSameDeployment(db: Db, jobId: string): Promise<boolean> {
   const rows = await db.query(sql`
     select from baton.job_finished as job
@@ -369,9 +399,10 @@ export async function areEffectsGuarded(
   return row?.is_guarded === true;
 }
 
-/** The others are found by their own timers. */
+/** Further paused runs are not woken at once. Their own probe timers find the new code. */
 const MISMATCHED_MAX = 10_000;
 
+/** The runs of a function that have paused themselves for a mismatch. */
 export function runsMismatched(
   db: Db,
   namespaceId: number,
@@ -384,10 +415,13 @@ export function runsMismatched(
      limit ${MISMATCHED_MAX}`);
 }
 
-/** Each worker that connects wakes as many. */
+/** The most runs that one worker's registration wakes. */
 const WOKEN_MAX = 100_000;
 
-/** Runs of a function that wait in a step whose name begins like one of these. As text: `json` functions refuse a NUL anywhere. */
+/**
+ * The runs of a function that may wait in one of these removed steps: their state has a name that begins like one. A false match only wakes
+ * a run. The state is searched as text, because the `json` functions refuse a document that has a NUL anywhere.
+ */
 export async function runsWaitingIn(
   db: Db,
   namespaceId: number,

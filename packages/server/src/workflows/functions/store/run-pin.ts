@@ -17,7 +17,7 @@ export interface LeasedJobRow {
   readonly queue: string;
   readonly task: string;
   readonly is_limited: boolean;
-  /** The labels of the worker that holds the job's lease. */
+  /** The labels of the worker to which the job is leased. */
   readonly labels: Labels;
 }
 

@@ -1,7 +1,9 @@
 /**
- * Hands the records that this server commits to the checkpoints that wait for them, so that their answers need no read.
+ * Hands the records that this server commits to the checkpoints that wait for their answer, so that the answer needs no read. If a called
+ * task ends within a few milliseconds on this server, the answer already has its result, and the function need not be suspended.
  *
- * It only saves time: a follower takes revisions without a gap, and gives up at anything but records for a function that goes on.
+ * It is only an optimisation. A follower collects the revisions of one run for one checkpoint. Where it cannot be sure that it has them
+ * all, it gives up, and the history is read from the database.
  */
 import type { Checkpoint, HistoryPage } from "../domain/checkpoint.ts";
 import type { NewRecord } from "../domain/history.ts";
@@ -11,7 +13,7 @@ import type { RunRow } from "../../runs/store/run.ts";
 
 /** A committed decision. */
 interface Revision {
-  /** Before the decision. */
+  /** The run's row before the decision. */
   readonly row: RunRow;
   readonly state: RunState;
   readonly records?: readonly NewRecord[];
@@ -34,6 +36,7 @@ export class HistoryFeed {
     if (this.#followers.get(runId) === follower) this.#followers.delete(runId);
   }
 
+  /** Passes decisions to the followers of their runs. Call it only after their commit. */
   publish(revisions: readonly Revision[]): void {
     if (this.#followers.size === 0) return;
     for (const revision of revisions) this.#followers.get(revision.row.id)?.take(revision);
@@ -56,6 +59,8 @@ export class Follower {
   take({ row, state, records = [] }: Revision): void {
     const { job } = state.function ?? {};
     const goesOn = job?.id === this.checkpoint.jobId && job.isStopping !== true && !row.is_paused;
+    // An answer from the feed tells the worker to go on, so it must not come from here once the run is paused or its job is stopped. A gap
+    // in the revisions means that records were committed elsewhere, and the worker would never see them.
     if (!goesOn || row.revision !== this.#revision || this.#characters > PAGE_BYTES)
       return this.giveUp();
     this.#revision += 1;
@@ -81,7 +86,12 @@ export class Follower {
     clearTimeout(timer);
   }
 
-  /** @param count of the records up to the checkpoint's revision @returns undefined if the history must be read */
+  /**
+   * The collected records, with their numbers.
+   *
+   * @param count how many records the history has up to the checkpoint's revision
+   * @returns undefined if the history must be read
+   */
   page(count: number): HistoryPage | undefined {
     if (this.#hasGivenUp) return undefined;
     const records = this.#records.map((record, index) => ({
@@ -92,7 +102,7 @@ export class Follower {
   }
 }
 
-/** A function does not wait for its replies and published values. */
+/** Whether the function must react to a record. Its own requests, replies and published values are no news, unless they have failed. */
 function isNews({ kind, state }: NewRecord): boolean {
   return state !== (kind === "reply" || kind === "publish" ? "succeeded" : "waiting");
 }
