@@ -85,7 +85,7 @@ describe("a retry after a refund", () => {
 
   it("asks the same when the child is skipped, given a result, or retried by itself", async () => {
     const { runs } = baton.client;
-    const ASKS = /pay: A reaction/;
+    const ASKS = /pay: A step that ran after the failure/;
     const id = await failed(...shapes["by its child"]);
     await assert.rejects(runs.skip(id, "child"), ASKS);
     await assert.rejects(

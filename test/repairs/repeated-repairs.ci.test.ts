@@ -203,7 +203,7 @@ describe("a repair that is sent again", () => {
     const pay = task({
       name: "pay-once",
       idempotent: false,
-      run: (_: null) => ((attemptCount += 1) === 1 ? Promise.reject(new Error("Lost.")) : null),
+      run: () => ((attemptCount += 1) === 1 ? Promise.reject(new Error("Lost.")) : null),
     });
     await baton.worker({ tasks: [pay] });
     await v2.workflows.put({ name: "payment", steps: { pay: { task: pay.name, input: null } } });

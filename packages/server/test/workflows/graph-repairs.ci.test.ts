@@ -145,7 +145,10 @@ describe("the repairs of graphs", () => {
     const { operations } = bench;
     const id = await bench.start(paid, null, ["ship"]);
     await bench.over(id);
-    const refused = { code: "change_refused", message: /charge: A reaction/ };
+    const refused = {
+      code: "change_refused",
+      message: /charge: A step that ran after the failure/,
+    };
 
     await assert.rejects(operations.runRetry(id, []), refused);
     await assert.rejects(operations.runRerun(id, "ship", undefined, []), refused);

@@ -301,6 +301,13 @@ function fullOperations(): Operations {
       repairCount: 0,
       warnings: [],
     }),
+    redrivePlan: async () => ({
+      steps: [],
+      stepCount: 0,
+      isKnown: true,
+      warnings: [],
+      repairCount: 0,
+    }),
     runGet: async () => aRunView(),
     runCount: async () => ({
       counts: NO_RUNS,

@@ -139,8 +139,8 @@ describe("a run", () => {
     const once = (input: unknown): unknown => (++count > 2 ? fail("no")() : input);
     const said: unknown[] = [];
     const say = (input: unknown): unknown => said.push(input);
-    const dependencies = task("once", { each: ["a", "b"], input: "${item}", failuresMax: 2 });
-    const inner = { dependencies, say: task("say", { input: "${parts.output}" }) };
+    const parts = task("once", { each: ["a", "b"], input: "${item}", failuresMax: 2 });
+    const inner = { parts, say: task("say", { input: "${parts.output}" }) };
     new Rehearsal(
       { steps: { loop: { loop: { items: [1, 2] }, steps: inner } } },
       { once, say },
