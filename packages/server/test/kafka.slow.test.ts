@@ -9,7 +9,7 @@ import { pino } from "pino";
 import { aServer } from "../../../test/server-process.ts";
 import { aStage } from "../../../test/stage.ts";
 import { createHttpApp } from "../src/api/http/http.ts";
-import type { LoopFigures } from "../src/base/loop-tally.ts";
+import type { LoopMetrics } from "../src/base/loop-tally.ts";
 import { COMPATIBILITY_APIS } from "../src/compat/apis.ts";
 import { handlerSource } from "../src/compat/conductor/kafka-events.ts";
 import { startEventHandlers } from "../src/compat/start-events.ts";
@@ -48,7 +48,7 @@ interface Installation extends StartedEngine {
   readonly setAside: () => Promise<
     readonly { item: string; reason: string; content: string | null }[]
   >;
-  readonly loop: (name: string) => LoopFigures;
+  readonly loop: (name: string) => LoopMetrics;
   /** Calls Conductor's API. */
   readonly post: (url: string, payload: object) => Promise<void>;
 }

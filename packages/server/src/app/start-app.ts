@@ -34,7 +34,7 @@ type Counting = Pick<Dispatch, "submissions" | "outcomes" | "leaser" | "workers"
 export interface App extends Pick<Engine, "retire" | "drain">, Pick<HomeModule, "homes"> {
   /** The way to the operations, for all APIs. */
   readonly entrance: Entrance;
-  readonly workerDoor: WorkerEndpoint;
+  readonly workerEndpoint: WorkerEndpoint;
   /** The server's name as workers see it. */
   readonly serverName: string;
   /** Id of this server in `operations.serverList()`; another one after its lease was lost. */
@@ -126,7 +126,7 @@ export function startApp(
       around: modules.find((one) => one.around)?.around,
     }),
     homes: home.homes,
-    workerDoor: dispatch.workerDoor,
+    workerEndpoint: dispatch.workerEndpoint,
     serverName: core.name,
     serverId: () => String(lease.id),
     counting: {

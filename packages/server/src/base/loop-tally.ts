@@ -9,7 +9,7 @@ export const STALLED_MS = 120_000;
 const ERROR_CHARACTERS_MAX = 500;
 
 /** Since the start of the server. */
-export interface LoopFigures {
+export interface LoopMetrics {
   readonly name: string;
   readonly passCount: number;
   readonly failedCount: number;
@@ -38,7 +38,7 @@ export class LoopTally {
     this.#now = now;
   }
 
-  figures(): readonly LoopFigures[] {
+  figures(): readonly LoopMetrics[] {
     return Array.from(this.#byName, ([name, { itemLagMs, expectedMs, ...counts }]) => ({
       name,
       ...counts,

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { withinMs } from "./retry.ts";
-import { Strikes } from "./strikes.ts";
+import { FailureCount } from "./strikes.ts";
 
 const failure = (code: string) => Object.assign(new Error(code), { code });
 
 /** Tries once a second. @returns the second in which the item was given up */
-async function secondsUntilOut(isRetried: (strikes: Strikes) => Promise<boolean>) {
+async function secondsUntilOut(isRetried: (strikes: FailureCount) => Promise<boolean>) {
   let second = 0;
-  const strikes = new Strikes(() => second * 1_000);
+  const strikes = new FailureCount(() => second * 1_000);
   for (; second < 200; second += 1) if (!(await isRetried(strikes))) return second;
   return "never";
 }

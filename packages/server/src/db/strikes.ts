@@ -27,7 +27,7 @@ function isAmbiguous(error: unknown): boolean {
   return isDatabaseTrouble(error) && !isOutage(error);
 }
 
-export class Strikes {
+export class FailureCount {
   readonly #now: () => number;
   readonly #failures = new Map<string, Failures>();
 

@@ -42,7 +42,7 @@ export interface EngineDependencies {
   readonly holds: WaitReasonReader;
   readonly risks: RiskReader;
   /** The endpoint at which workers connect. */
-  readonly workerDoor: WorkerEndpoint;
+  readonly workerEndpoint: WorkerEndpoint;
   readonly leaseRenewals: LeaseRenewals;
   readonly owners: JobOwners;
   readonly databaseConnections: number | undefined;

@@ -30,7 +30,7 @@ import { Outcomes } from "./outcomes/dispatch/outcomes.ts";
 import { Reports } from "./outcomes/dispatch/reports.ts";
 import { Stops } from "./outcomes/dispatch/stops.ts";
 import { OwnedJobs } from "./submit/dispatch/owned-jobs.ts";
-import { Placement } from "./submit/dispatch/start-jobs.ts";
+import { JobStarter } from "./submit/dispatch/start-jobs.ts";
 import { SubmitCheck } from "./submit/dispatch/submit-check.ts";
 import { Submissions } from "./submit/dispatch/submit.ts";
 import { Watchers } from "./watching/dispatch/watchers.ts";
@@ -213,7 +213,7 @@ export function wireDispatch(core: Core) {
   const check = new SubmitCheck({ ...core, lanes });
   const onListKey = (laneId: number): void =>
     void incidentNoteTasks(db, "order_list_key", [laneId]).catch(onError);
-  const placement = new Placement({ ...core, workers, announce, onListKey });
+  const placement = new JobStarter({ ...core, workers, announce, onListKey });
   const submissions = new Submissions({ ...core, check, workers, placement });
   const leaser = new Leaser({ ...core, lanes, workers, announce });
   const prefetcher = new Prefetcher({ ...core, workers, announce });
@@ -231,7 +231,14 @@ export function wireDispatch(core: Core) {
   const stops = new Stops({ ...core, lanes, workers, outcomes, onAbandoned });
   const reports = new Reports({ ...core, announce });
   const waitReasons = new WaitReasonReader({ ...core, db: core.reads, lanes, workers });
-  const watchers = new Watchers({ db, lanes, holds: waitReasons, pollMs: SLOW_POLL_MS, hasOthers, onError });
+  const watchers = new Watchers({
+    db,
+    lanes,
+    holds: waitReasons,
+    pollMs: SLOW_POLL_MS,
+    hasOthers,
+    onError,
+  });
   const dueService = new DueService({}, (error, loop) => logFailure(core.logger, error, loop));
   const serverId = (): number => lease.id;
   const notifier = new Notifier({ db, serverId, hasOthers, onError });
@@ -268,8 +275,20 @@ export function wireDispatch(core: Core) {
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
   return {
     ...dependencies,
-    ...{ watchers, holds: waitReasons, dueService, notifier, workerDoor: workerEndpoint, placement, insertJobs },
+    ...{
+      watchers,
+      holds: waitReasons,
+      dueService,
+      notifier,
+      workerEndpoint: workerEndpoint,
+      placement,
+      insertJobs,
+    },
     leaseRenewals: new LeaseRenewals(core),
-    departure: new WorkerDeparture({ workerDoor: workerEndpoint, hasOthers, stopDelayMs: core.stopDelayMs ?? 0 }),
+    departure: new WorkerDeparture({
+      workerEndpoint: workerEndpoint,
+      hasOthers,
+      stopDelayMs: core.stopDelayMs ?? 0,
+    }),
   };
 }

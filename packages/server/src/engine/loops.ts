@@ -80,7 +80,10 @@ export function enginePasses(
 ): Readonly<Record<string, DuePass>> {
   const { db, owners } = core;
   const passOf = (work: DueWork): DuePass => new DueBatches({ ...core, announce }, work).passOnce;
-  const bulkDependencies = { owners, limitRedriven: readmittingTicks(owners, limitRedrivenBy(lanes)) };
+  const bulkDependencies = {
+    owners,
+    limitRedriven: readmittingTicks(owners, limitRedrivenBy(lanes)),
+  };
   const failedSteps: FailedSteps = new Map();
   return {
     promote_jobs: passOf(promotion(db, (most, among) => promoteFairly(db, lanes, most, among))),
@@ -94,7 +97,7 @@ export function enginePasses(
  * Renews this server's lease, and manages the workers that are connected to it. Each task is a loop of its own. If a slow sweep could
  * delay a renewal, the other servers would declare this one dead.
  */
-function leaseLoops(core: Core, { workerDoor: workerEndpoint, departure }: Dispatch): Loops {
+function leaseLoops(core: Core, { workerEndpoint: workerEndpoint, departure }: Dispatch): Loops {
   const { lease, logger, failed } = core;
   let isDraining = false;
   let logged = { serverLeaseMs: SERVER_LEASE_MS_DEFAULT, workerLeaseMs: WORKER_LEASE_MS_DEFAULT };
@@ -148,14 +151,16 @@ function leaseLoops(core: Core, { workerDoor: workerEndpoint, departure }: Dispa
     renew_lease: every(renewalIntervalMs, renewOnce),
     drop_silent_workers: every(REAP_INTERVAL_MS, dropSilentOnce),
     drop_replaced_workers: unlessIdle(renewalIntervalMs, () => workerEndpoint.dropReplacedOnce()),
-    drop_unauthorized_workers: every(renewalIntervalMs, () => workerEndpoint.dropUnauthorizedOnce()),
+    drop_unauthorized_workers: every(renewalIntervalMs, () =>
+      workerEndpoint.dropUnauthorizedOnce(),
+    ),
     hand_over_workers: every(renewalIntervalMs, handOverOnce),
     rebalance_workers: every(REBALANCE_INTERVAL_MS, rebalanceOnce),
   };
 }
 
 /** Takes jobs back from lost workers, and ends jobs that waited for too long. */
-function reaperLoops(core: Core, { workerDoor: workerEndpoint, announce }: Dispatch): Loops {
+function reaperLoops(core: Core, { workerEndpoint: workerEndpoint, announce }: Dispatch): Loops {
   const { logger, counts } = core;
   const { steadyClock } = core.lease;
   const options = (): ReapOptions => ({
@@ -178,7 +183,7 @@ function reaperLoops(core: Core, { workerDoor: workerEndpoint, announce }: Dispa
     // A pass returns the time until the next one, so 0 means that more may be due.
     while ((await expiring.passOnce()) === 0);
   };
-  const polled = new PolledAttempts({ ...core, workerDoor: workerEndpoint });
+  const polled = new PolledAttempts({ ...core, workerEndpoint: workerEndpoint });
   return {
     adopt_polled_attempts: unlessIdle(SLOW_POLL_MS, () => polled.passOnce()),
     reap_workers: every(REAP_INTERVAL_MS, async () => {
@@ -203,7 +208,7 @@ function pollLoops(core: Core, dispatch: Dispatch): Loops {
   return {
     age_jobs: unlessIdle(AGE_INTERVAL_MS, ageOnce, SWEEP_REST_TIMES),
     reload_lanes: every(RELOAD_INTERVAL_MS, () => lanes.load()),
-    poll_holds: unlessIdle(SLOW_POLL_MS, () => leaser.pollHolds()),
+    poll_holds: unlessIdle(SLOW_POLL_MS, () => leaser.pollPauses()),
     apply_limits: unlessIdle(SLOW_POLL_MS, () =>
       applyLimitsOnce(core.db, lanes, announcer.announce),
     ),
@@ -285,7 +290,7 @@ export function listen(core: Core, dispatch: Dispatch): Promise<void> {
     onConnected: () => {
       core.outbox.wake?.([]);
       void leaser
-        .pollHolds()
+        .pollPauses()
         .then(() => pollJobsOnce(core, dispatch))
         // Shutdown closes the pool without waiting for this poll, so an error is expected then.
         .catch((error: unknown) => stopping.signal.aborted || onError(error));

@@ -83,7 +83,15 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
   const core = await startCore(options);
   const dispatch = wireDispatch(core);
   const { db, reads, owners, secretKeys, spans, lease } = core;
-  const { lanes, workers, submissions, watchers, holds: waitReasons, workerDoor: workerEndpoint, announce } = dispatch;
+  const {
+    lanes,
+    workers,
+    submissions,
+    watchers,
+    holds: waitReasons,
+    workerEndpoint: workerEndpoint,
+    announce,
+  } = dispatch;
   const quotas = new Quotas(reads);
   await atStart(core, () =>
     Promise.all([quotas.refreshOnce(), lanes.load(), workers.loadPaused()]),
@@ -97,7 +105,14 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
   };
   const dependencies: EngineDependencies = {
     ...{ db, reads, owners, secretKeys, spans, quotas },
-    ...{ lanes, submissions, watchers, holds: waitReasons, workerDoor: workerEndpoint, announce },
+    ...{
+      lanes,
+      submissions,
+      watchers,
+      holds: waitReasons,
+      workerEndpoint: workerEndpoint,
+      announce,
+    },
     replica: core.replica,
     manifests: dispatch.manifests,
     leaseRenewals: dispatch.leaseRenewals,

@@ -13,7 +13,7 @@ import { PROCESS_BUDGET } from "../base/memory/memory-budget.ts";
 import { previewOf, whyNotKept } from "../base/memory/refused-body.ts";
 import type { Database } from "../db/db.ts";
 import { isolate } from "../db/isolate.ts";
-import { Strikes } from "../db/strikes.ts";
+import { FailureCount } from "../db/strikes.ts";
 import { resendOnce } from "../engine/background/dispatch/resend.ts";
 import { quarantineClear, quarantineNote } from "../engine/background/store/quarantine.ts";
 import { undeliveredKeep, type Resend } from "../engine/background/store/undelivered.ts";
@@ -85,7 +85,7 @@ export class TopicConsumer {
   readonly #options: TopicConsumerOptions;
   /** Reads metadata, and joins no group. */
   #probe: Consumer | undefined;
-  readonly #strikes = new Strikes();
+  readonly #strikes = new FailureCount();
   #lookAtMs = 0;
   #topics: readonly string[] = [];
   #subscription: Subscription | undefined;

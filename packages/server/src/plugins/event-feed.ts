@@ -10,7 +10,7 @@ import type { BatonEvent } from "@baton/sdk";
 import { SLOW_POLL_MS } from "../base/limits.ts";
 import type { Database } from "../db/db.ts";
 import { isolate } from "../db/isolate.ts";
-import { Strikes } from "../db/strikes.ts";
+import { FailureCount } from "../db/strikes.ts";
 import { resendOnce } from "../engine/background/dispatch/resend.ts";
 import * as store from "../engine/jobs/store/event-reader.ts";
 import { quarantineNote } from "../engine/background/store/quarantine.ts";
@@ -65,7 +65,7 @@ const RETRY_MS_MAX = 8_000;
 export class EventFeed<Fed extends Item> {
   readonly #options: EventFeedOptions<Fed>;
   readonly #holder = randomUUID();
-  readonly #strikes = new Strikes();
+  readonly #strikes = new FailureCount();
   #heldAtMs = 0;
   /** All events up to here are done. */
   #doneSequence = 0;

@@ -8,7 +8,7 @@ import { reasonOf } from "../base/error-reason.ts";
 import { PROCESS_BUDGET } from "../base/memory/memory-budget.ts";
 import { previewOf, whyNotKept } from "../base/memory/refused-body.ts";
 import type { Database } from "../db/db.ts";
-import { Strikes } from "../db/strikes.ts";
+import { FailureCount } from "../db/strikes.ts";
 import { resendOnce } from "../engine/background/dispatch/resend.ts";
 import { incidentNote } from "../engine/risks/store/risk.ts";
 import { quarantineClear, quarantineNote } from "../engine/background/store/quarantine.ts";
@@ -70,7 +70,7 @@ interface ConsumersOptions {
 /** One consumer for each queue with a handler. A queue or a message that fails is set aside, and the others continue. */
 export class QueueConsumers {
   readonly #options: ConsumersOptions;
-  readonly #strikes = new Strikes();
+  readonly #strikes = new FailureCount();
   #subscribers = new Map<string, readonly Subscriber[]>();
   /** By event. */
   readonly #running = new Map<

@@ -20,7 +20,7 @@ export interface WorkflowDependencies {
   readonly largeHistories: LargeHistories;
   readonly workflowLookup: WorkflowLookup;
   /** For each namespace id, the cache that finds the run and step of a job for polling workers. */
-  readonly stepPlaces: Map<number, PolledSteps>;
+  readonly polledSteps: Map<number, PolledSteps>;
   /** How long idempotency keys are kept. */
   readonly idempotencyMs: () => number;
   /** A secret for signatures, which only the servers of one database know. */

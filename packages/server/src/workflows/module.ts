@@ -142,7 +142,7 @@ export async function workflowModule(
     checkpoints: new Checkpoints({ ...core, runs, announce }),
     workflowLookup: new WorkflowLookup(db, runs.programs),
     addressQueues: new AddressQueues(),
-    stepPlaces: new Map(),
+    polledSteps: new Map(),
     largeHistories: new LargeHistories(),
   };
   const stepQueues = new StepQueues({ ...core, announce });

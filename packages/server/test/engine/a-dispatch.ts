@@ -9,7 +9,7 @@ import { Lanes } from "../../src/engine/queues/dispatch/lanes.ts";
 import { Leaser } from "../../src/engine/assignment/dispatch/leaser.ts";
 import { Outcomes } from "../../src/engine/outcomes/dispatch/outcomes.ts";
 import { Stops } from "../../src/engine/outcomes/dispatch/stops.ts";
-import { Placement } from "../../src/engine/submit/dispatch/start-jobs.ts";
+import { JobStarter } from "../../src/engine/submit/dispatch/start-jobs.ts";
 import { SubmitCheck } from "../../src/engine/submit/dispatch/submit-check.ts";
 import { Submissions } from "../../src/engine/submit/dispatch/submit.ts";
 import type { WorkerSessionOptions } from "../../src/engine/workers/dispatch/worker-session.ts";
@@ -49,7 +49,7 @@ export interface Dispatch {
   readonly stops: Stops;
   readonly leaser: Leaser;
   readonly submissions: Submissions;
-  readonly placement: Placement;
+  readonly placement: JobStarter;
   readonly announcer: Announcer;
   readonly told: {
     readonly queued: Lane[];
@@ -77,7 +77,7 @@ export async function aDispatch(
   const { announce } = announcer;
   const owners = options.owners ?? NO_OWNERS;
   const workers = new Workers({ db, lanes, now, onError });
-  const placement = new Placement({ workers, announce, idempotencyMs: () => 60_000 });
+  const placement = new JobStarter({ workers, announce, idempotencyMs: () => 60_000 });
   const leaser = new Leaser({ loops: new LoopTally(), db, lanes, workers, announce, now, onError });
   const random = (): number => 0.5;
   const outcomes = new Outcomes({ db, owners, lanes, workers, announce, now, random, onError });
@@ -97,7 +97,7 @@ export async function aDispatch(
     // Tells of queued lanes and leases nothing from them: that is for the test to ask for.
     leaser: {
       wakeLanes: (queued) => told.queued.push(...queued),
-      pollHolds: () => leaser.pollHolds(),
+      pollPauses: () => leaser.pollPauses(),
     },
     stops,
     dueService: { wake: (dueInMs) => told.scheduled.push(dueInMs) },
@@ -108,7 +108,7 @@ export async function aDispatch(
       tasks: () => undefined,
       hints: () => undefined,
       limitChanged: () => undefined,
-      holdChanged: () => undefined,
+      pauseChanged: () => undefined,
     },
   });
   await lanes.load();

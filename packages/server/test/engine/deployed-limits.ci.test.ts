@@ -78,7 +78,11 @@ describe("the limits of a deployment", () => {
     });
     await baton.pool.query("delete from baton.lane where task like 'filler-%'");
 
-    await until(async () => (await baton.pool.query("select from baton.limit_change where not is_again")).rowCount === 0);
+    await until(
+      async () =>
+        (await baton.pool.query("select from baton.limit_change where not is_again")).rowCount ===
+        0,
+    );
     await deploy(code("1"));
     await rest();
     assert.equal(started.length, 3);

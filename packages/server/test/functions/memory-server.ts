@@ -14,7 +14,7 @@ import * as decider from "../../src/workflows/functions/domain/decide-function.t
 import { FunctionDraft } from "../../src/workflows/functions/domain/function-draft.ts";
 import { waitsOf } from "../../src/workflows/functions/domain/function-state.ts";
 import * as history from "../../src/workflows/functions/domain/history.ts";
-import { account } from "../../src/workflows/functions/domain/ledger.ts";
+import { listUnresolved } from "../../src/workflows/functions/domain/ledger.ts";
 import { answerTo } from "../../src/workflows/functions/domain/step-limit.ts";
 import { wakeLimitedSteps } from "../../src/workflows/functions/domain/waits.ts";
 import { copyState, initialState } from "../../src/workflows/runs/domain/run-state.ts";
@@ -84,7 +84,7 @@ export class MemoryRun {
     wakeLimitedSteps(run, turns);
     for (const child of run.runs) this.#startChild(run, child);
     const isDue = decider.isDue(run);
-    account(run, this.records);
+    listUnresolved(run, this.records);
     if (run.anew !== undefined) {
       [this.records, this.input] = [[], run.anew.input ?? this.input];
       this.generation += 1;

@@ -13,7 +13,7 @@ import {
 } from "../../src/workflows/limits/store/run-limit.ts";
 import { runInsert, runLock, type NewRun } from "../../src/workflows/runs/store/run.ts";
 import { endDeadlocks } from "../../src/workflows/decisions/transactions/end-deadlocks.ts";
-import { keepProgram } from "../../src/workflows/definitions/transactions/keep-program.ts";
+import { storeProgram } from "../../src/workflows/definitions/transactions/keep-program.ts";
 import { aroundQueries } from "../around-queries.ts";
 import { aDatabase } from "../database.ts";
 import { pagesOf, plansOf } from "../plans.ts";
@@ -27,7 +27,7 @@ const PAGES_MAX = 50;
 const { namespaceId } = DEFAULT_NAMESPACE;
 
 async function runMaker(db: Db): Promise<(different?: Partial<NewRun>) => NewRun> {
-  const programId = await keepProgram(db, { name: "x", steps: { only: { pass: 1 } } });
+  const programId = await storeProgram(db, { name: "x", steps: { only: { pass: 1 } } });
   return (different = {}) => ({
     ...{ id: newJobId(Date.now()), namespaceId, programId, workflow: "x", state: "{}" },
     ...{ input: "1", depth: 0, tags: undefined, workflowVersion: undefined, parent: undefined },

@@ -403,7 +403,8 @@ export class Lifecycle<Own extends Step> {
     const given = kind === "bug" ? correctableSteps(this.replay) : [];
     if (given.length > 0)
       return `The code fails after the result that was given for ${given.join(", ")}. Retry with the right result, or deploy a fix: ${message}`;
-    const mustNotCompensate = kind === "doubt" || (kind === "bug" && this.#circumstances.isCodeChanged());
+    const mustNotCompensate =
+      kind === "doubt" || (kind === "bug" && this.#circumstances.isCodeChanged());
     const hasSucceeded = (name: string) => history.steps.get(name)?.state === "succeeded";
     return mustNotCompensate && [...this.#undoable.keys()].some(hasSucceeded)
       ? `The code fails outside of its steps. Deploy a fix, or cancel the run to compensate it: ${message}`

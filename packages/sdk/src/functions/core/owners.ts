@@ -50,7 +50,8 @@ export class Owners {
     if (this.#passed.has(name)) return true;
     // A step that is created later than its record was is usually another step. But it may be the same one, behind an added step. With the
     // next number, it would repeat its effect or lose its signal, so these records are not skipped. Nor is one with `(reused)`.
-    if (isAction(recorded.kind) || hasOrAwaitsSignal(recorded) || this.#isMarked(name)) return false;
+    if (isAction(recorded.kind) || hasOrAwaitsSignal(recorded) || this.#isMarked(name))
+      return false;
     return this.#isLate(recorded, after);
   }
 

@@ -15,7 +15,7 @@ import {
   RunCounts,
   RunFilterSchema,
 } from "../../workflows/runs/domain/run-filter.ts";
-import { RunActivity, RunPage, RunState } from "../../workflows/runs/domain/run-schemas.ts";
+import { RunActivity, RunPage, RunStateSchema } from "../../workflows/runs/domain/run-schemas.ts";
 import type { HttpApp } from "../http/app.ts";
 import { viewOf, withoutNulls } from "../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../../requests/instant.ts";
@@ -36,7 +36,7 @@ const times = {
 const filterQuery = {
   workflow: Type.Optional(Type.String()),
   state: Type.Optional(
-    Type.Array(RunState, { description: "Any of these; repeat the parameter for several." }),
+    Type.Array(RunStateSchema, { description: "Any of these; repeat the parameter for several." }),
   ),
   activity: Type.Optional(RunActivity),
   correlationId: Type.Optional(Type.String()),

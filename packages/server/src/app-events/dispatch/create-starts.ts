@@ -6,7 +6,7 @@ import { heldBytesOf } from "../../base/json/json-outline.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { answerOf, candidateOf, keysOf } from "../../engine/submit/dispatch/answers.ts";
 import { inRounds } from "../../engine/submit/dispatch/in-rounds.ts";
-import type { Placement } from "../../engine/submit/dispatch/start-jobs.ts";
+import type { JobStarter } from "../../engine/submit/dispatch/start-jobs.ts";
 import type { CheckedJob } from "../../engine/submit/dispatch/submit-check.ts";
 import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
 import {
@@ -29,7 +29,7 @@ const DUPLICATE: Outcome = {
 /** See `StartParts.create`. */
 export async function createStarts(
   tx: Transaction,
-  parts: DeliveryParts & { readonly placement: Placement },
+  parts: DeliveryParts & { readonly placement: JobStarter },
   starts: readonly Start<CheckedJob>[],
 ): Promise<readonly (Outcome | undefined)[]> {
   const outcomes = new Map<KeyedRun | CheckedJob | undefined, Outcome>();

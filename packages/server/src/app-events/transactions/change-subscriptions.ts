@@ -3,7 +3,7 @@ import { AppError } from "../../base/errors.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
 import { ruleId, rulesOf, withRules } from "../../workflows/definitions/domain/event-rules.ts";
-import { nameLock } from "../../workflows/subscriptions/store/missed-event.ts";
+import { eventNameLock } from "../../workflows/subscriptions/store/missed-event.ts";
 import { workflowFind } from "../../workflows/definitions/store/workflow.ts";
 import { putWorkflow } from "../../workflows/deployments/transactions/put-workflow.ts";
 import type { Deactivation } from "../domain/gap.ts";
@@ -36,7 +36,7 @@ export function changeSubscriptions<Changes extends SubscriptionChanges>(
 ): Promise<Changes> {
   return db.transaction(async (tx) => {
     const [, stored] = await Promise.all([
-      nameLock(tx, namespaceId, LOCK),
+      eventNameLock(tx, namespaceId, LOCK),
       subscriptionList(tx, namespaceId),
     ]);
     const changes = decide(stored);
@@ -83,7 +83,7 @@ export async function deleteSubscription(db: Database, scope: Scope, id: string)
   const latest = rule && (await workflowFind(db, namespaceId, rule.workflow));
   if (latest === undefined)
     return db.transaction(async (tx) => {
-      await nameLock(tx, namespaceId, LOCK);
+      await eventNameLock(tx, namespaceId, LOCK);
       const hadGap = await gapDelete(tx, namespaceId, id);
       return (await subscriptionDelete(tx, namespaceId, id)) || hadGap;
     });

@@ -14,7 +14,7 @@ import type { Transaction } from "../../db/transaction.ts";
 import { isDeferred, receiptInsert } from "../../engine/jobs/store/receipt.ts";
 import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
 import { isOtherPayload } from "../../workflows/runs/domain/message.ts";
-import { nameLock } from "../../workflows/subscriptions/store/missed-event.ts";
+import { eventNameLock } from "../../workflows/subscriptions/store/missed-event.ts";
 import { runLock } from "../../workflows/runs/store/run.ts";
 import { lockForEnds } from "../../workflows/limits/transactions/run-limits.ts";
 import type { Emitted } from "../domain/app-event.ts";
@@ -168,7 +168,7 @@ async function lockRules(
   const { namespaceId } = event;
   const names = [...new Set(emits.map((one) => one.event.name))];
   const [, rules] = await Promise.all([
-    nameLock(tx, namespaceId, names, "shared"),
+    eventNameLock(tx, namespaceId, names, "shared"),
     ruleListInUse(tx, namespaceId, names),
   ]);
   if (rules.length === 0) return [];
@@ -178,7 +178,7 @@ async function lockRules(
   const contended = deliveries.filter(({ workflow }) =>
     starts.some(({ delivery }) => delivery.workflow === workflow),
   );
-  await nameLock(
+  await eventNameLock(
     tx,
     namespaceId,
     contended.map(({ workflow, key }) => `${workflow} ${key}`),

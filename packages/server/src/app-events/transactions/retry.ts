@@ -6,7 +6,7 @@ import type { Transaction } from "../../db/transaction.ts";
 import { limitKeyLock } from "../../engine/limits/store/permit.ts";
 import { locksOf } from "../../engine/limits/transactions/key-locks.ts";
 import { wakeFirst } from "../../engine/ordering/transactions/tickets.ts";
-import { nameLock } from "../../workflows/subscriptions/store/missed-event.ts";
+import { eventNameLock } from "../../workflows/subscriptions/store/missed-event.ts";
 import { runSubscriptionList } from "../../workflows/subscriptions/store/run-subscription.ts";
 import {
   quarantined,
@@ -194,7 +194,7 @@ async function catchUp(tx: Transaction, event: StoredEvent, runId: string): Prom
   const rules = await runSubscriptionList(tx, runId);
   if (rules.length === 0) return false;
   let isCancelled = false;
-  await nameLock(
+  await eventNameLock(
     tx,
     event.namespaceId,
     rules.map(({ definition }) => definition.event),

@@ -47,7 +47,7 @@ export function conductorTranslations(
   const interpreter: Interpreter = {
     payloadBytesMax: config?.conductorPayloadBytesMax ?? CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT,
     canRun: ({ origin }) => knownDefinition(origin) !== undefined,
-    decide: (host, happenings) => decide(host, happenings, options),
+    decide: (host, events) => decide(host, events, options),
   };
   return { ...CONDUCTOR_TRANSLATIONS, interpreter };
 }

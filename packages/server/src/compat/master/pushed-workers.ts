@@ -133,7 +133,7 @@ export class PushedWorkers {
     const refusal = operations.refusalOf(["workerConnect"], undefined);
     if (refusal !== undefined) throw refusal;
     // Refused in a namespace that is not the caller's.
-    await operations.stepPlaces([]);
+    await operations.polledSteps([]);
     this.#allowed.add(operations);
   }
 

@@ -8,7 +8,7 @@ import { NOTIFICATION_ATTEMPTS_MAX, SEND_MS_MAX, SLOW_POLL_MS } from "../../base
 import type { Db } from "../../db/db.ts";
 import { isolate } from "../../db/isolate.ts";
 import { withPatientRetry } from "../../db/retry.ts";
-import { Strikes } from "../../db/strikes.ts";
+import { FailureCount } from "../../db/strikes.ts";
 import { resendOnce } from "../../engine/background/dispatch/resend.ts";
 import { quarantineNote } from "../../engine/background/store/quarantine.ts";
 import { undeliveredKeep } from "../../engine/background/store/undelivered.ts";
@@ -56,7 +56,7 @@ export class NotificationService {
   /** With the channel of each. */
   readonly #sending = new Map<Promise<void>, string>();
   readonly #stopping = new AbortController();
-  readonly #strikes = new Strikes();
+  readonly #strikes = new FailureCount();
   #nextBeatMs = Number.NEGATIVE_INFINITY;
   #nextResealMs = Number.NEGATIVE_INFINITY;
   #onFree: () => void = () => undefined;

@@ -10,7 +10,7 @@ import {
   NOTIFICATION_REPEAT_MS_DEFAULT,
 } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
-import type { Strikes } from "../../db/strikes.ts";
+import type { FailureCount } from "../../db/strikes.ts";
 import {
   eventPage,
   readerAdvance,
@@ -68,7 +68,10 @@ type NotifyingFact = Fact & { readonly notify: ReadonlySet<string> };
  *
  * @returns the time of the last event if more may be waiting
  */
-export async function collectEvents(db: Database, strikes: Strikes): Promise<Date | undefined> {
+export async function collectEvents(
+  db: Database,
+  strikes: FailureCount,
+): Promise<Date | undefined> {
   if (!(await isWorthwhile(db))) return undefined;
   return db.transaction(async (tx) => {
     const [reader] = await readerLock(tx, READER);

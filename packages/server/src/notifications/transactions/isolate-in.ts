@@ -1,5 +1,5 @@
 /** Keeps one bad event, rule or group from stopping the others in a transaction. */
-import type { Strikes } from "../../db/strikes.ts";
+import type { FailureCount } from "../../db/strikes.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { quarantineNote, type Quarantined } from "../../engine/background/store/quarantine.ts";
 import { undeliveredKeep, type Undelivered } from "../../engine/background/store/undelivered.ts";
@@ -14,7 +14,7 @@ export type Described = Omit<Quarantined, "loop" | "error"> & {
 /** Does `work` for all items, and records those that fail alone. @returns the results of the others */
 export function isolateIn<Item, Result>(
   tx: Transaction,
-  strikes: Strikes,
+  strikes: FailureCount,
   items: readonly Item[],
   work: (part: Transaction, some: readonly Item[]) => Promise<readonly Result[]>,
   describe: (item: Item) => Described,
@@ -37,7 +37,7 @@ export function isolateIn<Item, Result>(
 /** Adds to groups, and records additions that the database refuses. */
 export async function addToGroups(
   tx: Transaction,
-  strikes: Strikes,
+  strikes: FailureCount,
   additions: readonly GroupAddition[],
 ): Promise<void> {
   await isolateIn(

@@ -4,7 +4,7 @@
  */
 import { NOTIFICATION_REPEAT_MS_DEFAULT } from "../../base/limits.ts";
 import type { Database, Db } from "../../db/db.ts";
-import type { Strikes } from "../../db/strikes.ts";
+import type { FailureCount } from "../../db/strikes.ts";
 import type { Transaction } from "../../db/transaction.ts";
 import { readerAdvance, readerGet, readerLock } from "../../engine/jobs/store/event-reader.ts";
 import type { LateEvent } from "../domain/notification-rule.ts";
@@ -18,7 +18,7 @@ const READER = "expectations";
 const LOOK_INTERVAL_S = 5;
 
 /** One transaction, or none when another server has just looked. */
-export async function judgeExpectations(db: Database, strikes: Strikes): Promise<void> {
+export async function judgeExpectations(db: Database, strikes: FailureCount): Promise<void> {
   const expecting = (rules: readonly RuleRow[]): readonly RuleRow[] =>
     rules.filter(({ definition }) => definition.expect !== undefined);
   const [[reader], rules] = await Promise.all([readerGet(db, READER), notificationRuleAll(db)]);
@@ -90,7 +90,7 @@ function eventsOf(late: LateRow): readonly (readonly [LateEvent, number])[] {
 /** Opens groups for what has become late, and ends those of what is late no more. */
 async function tell(
   tx: Transaction,
-  strikes: Strikes,
+  strikes: FailureCount,
   rules: readonly RuleRow[],
   late: readonly LateGroup[],
   open: readonly LateGroup[],

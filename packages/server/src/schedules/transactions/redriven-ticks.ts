@@ -51,12 +51,12 @@ async function readmitOf(
   const ledger = new Map((await tickOfRedriven(tx, row.id, ids)).map((one) => [one.jobId, one]));
   const running = [...state.running];
   const waiting: RunningTick[] = [];
-  for (const { id: jobId, hasTurn } of redriven.toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
+  for (const { id: jobId, hasTicket } of redriven.toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
     const { cause, nominalMs = 0 } = ledger.get(jobId) ?? {};
     // The ticks of a backfill run side by side the first time too.
     if (cause === "backfill") continue;
     // The running tick may wait behind this one's turn in an order. If this one waited too, neither would ever start.
-    const startsNow = row.policy.overlap === "allow" || running.length === 0 || hasTurn;
+    const startsNow = row.policy.overlap === "allow" || running.length === 0 || hasTicket;
     if (!startsNow) waiting.push({ jobId, nominalMs });
     else if (running.length < RUNNING_TICKS_MAX)
       running.push({ jobId, nominalMs, isRedriven: true });

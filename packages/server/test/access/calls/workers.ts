@@ -174,7 +174,7 @@ export const WORKER_CASES = {
       { ...rest("GET /failover/status"), sign: () => '"active_workers":1' },
     ],
   },
-  stepPlaces: {
+  polledSteps: {
     shows: [
       {
         ...rest("GET /api/tasks/poll/batch/{type}", {

@@ -327,8 +327,8 @@ describe("WorkerService.Connect", () => {
   });
 
   it("ends the stream with an error and logs it when outcomes cannot be booked", async (t) => {
-    const connect = engine.workerDoor.connect.bind(engine.workerDoor);
-    t.mock.method(engine.workerDoor, "connect", async (...args: Parameters<typeof connect>) => {
+    const connect = engine.workerEndpoint.connect.bind(engine.workerEndpoint);
+    t.mock.method(engine.workerEndpoint, "connect", async (...args: Parameters<typeof connect>) => {
       const connection = await connect(...args);
       t.mock.method(connection, "outcomes", () => Promise.reject(new Error("a bug")));
       return connection;
@@ -348,11 +348,11 @@ describe("WorkerService.Connect", () => {
     late.send({ $case: "hello", value: lateHello });
     await until(async () => (await workerOf(lateHello)) !== undefined);
 
-    engine.workerDoor.close("server_lease_lost");
+    engine.workerEndpoint.close("server_lease_lost");
     const refused = aStream(t);
     refused.send({ $case: "hello", value: aHello() });
     const code = (await refused.end()).code;
-    engine.workerDoor.reopen("server_lease_lost");
+    engine.workerEndpoint.reopen("server_lease_lost");
 
     assert.equal(code, Rpc.UNAVAILABLE);
     await late.end();

@@ -8,7 +8,7 @@ import {
   targetText,
   UNNAMED,
   type Manifest,
-  type Rollout,
+  type ElectionInput,
 } from "../../../engine/deployments/domain/manifest.ts";
 import { choiceNote } from "../../../engine/deployments/domain/notes.ts";
 import { isOverruled } from "../../../engine/deployments/domain/standing.ts";
@@ -17,7 +17,7 @@ import { titleOf, type Difference } from "./difference.ts";
 
 /** @param stays whether another manifest keeps its workers */
 export function electionsWon(
-  rollout: Rollout,
+  rollout: ElectionInput,
   own: Manifest,
   stays: (other: Manifest) => boolean = () => false,
 ): readonly Election[] {
@@ -35,14 +35,14 @@ export function isOtherApplication(own: Manifest, other: Pick<Manifest, "source"
   return isNamed(own) && isNamed(other) && own.source !== other.source;
 }
 
-function rivalsOf({ manifests }: Rollout, own: Manifest): readonly Manifest[] {
+function rivalsOf({ manifests }: ElectionInput, own: Manifest): readonly Manifest[] {
   const targets = new Set(own.targets);
   return manifests.filter(
     (one) => one.presence !== "gone" && one.targets.some((target) => targets.has(target)),
   );
 }
 
-export function overlaps(rollout: Rollout, own: Manifest): readonly Danger[] {
+export function overlaps(rollout: ElectionInput, own: Manifest): readonly Danger[] {
   const messages = rivalsOf(rollout, own)
     .filter((one) => isOtherApplication(own, one))
     .flatMap(({ source, targets }) =>
@@ -54,7 +54,7 @@ export function overlaps(rollout: Rollout, own: Manifest): readonly Danger[] {
   return [...new Set(messages)].map((message) => ({ kind: "other_application", message }));
 }
 
-export function olderNotices(rollout: Rollout, own: Manifest): readonly string[] {
+export function olderNotices(rollout: ElectionInput, own: Manifest): readonly string[] {
   const choice = rollout.choices.find((one) => isOverruled(own, [one]));
   if (choice !== undefined) return [choiceNote(choice).message];
   const [newest] = rivalsOf(rollout, own)
@@ -104,7 +104,7 @@ export interface Rename {
 
 /** New subscriptions and schedules, beside old ones of the application that the code lacks and that would stay. */
 export function renames(
-  { owned, manifests, inForce }: Rollout,
+  { owned, manifests, inForce }: ElectionInput,
   own: Manifest,
   differences: readonly Difference[],
 ): readonly Rename[] {

@@ -15,7 +15,7 @@ import {
   type Declaration,
   type DeclaredKind,
   type Manifest,
-  type Rollout,
+  type ElectionInput,
 } from "../../../engine/deployments/domain/manifest.ts";
 import type { JobLimit } from "../../../engine/limits/domain/limit-view.ts";
 import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
@@ -57,7 +57,7 @@ export type Compare = (
 /** Reads the short lists once, for any number of manifests. */
 export async function openComparison(
   context: ScheduleContext,
-  { owned, overrides }: Rollout,
+  { owned, overrides }: ElectionInput,
 ): Promise<Compare> {
   const listed = await readListed(context);
   const known = new Map<string, Stored | undefined>(listed.map((one) => [keyOf(one), one]));

@@ -4,7 +4,10 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import { isPermitted, type Scope } from "../../../base/scope.ts";
 import { readRollout } from "../../../engine/deployments/dispatch/reconcile.ts";
 import { newestFirst, shownOverrides } from "../../../engine/deployments/domain/elect.ts";
-import { workflowOfTarget, type Rollout } from "../../../engine/deployments/domain/manifest.ts";
+import {
+  workflowOfTarget,
+  type ElectionInput,
+} from "../../../engine/deployments/domain/manifest.ts";
 import {
   choiceNote,
   notesOf,
@@ -102,7 +105,7 @@ export async function listDeployments(context: ScheduleContext): Promise<Deploym
 
 export function overrideViews(
   { caller, namespace }: Scope,
-  { overrides, manifests }: Pick<Rollout, "overrides" | "manifests">,
+  { overrides, manifests }: Pick<ElectionInput, "overrides" | "manifests">,
 ): readonly OverrideView[] {
   return shownOverrides({ overrides, manifests })
     .filter(({ kind }) => mayRead(caller, kind))

@@ -30,7 +30,7 @@ const SIGNALLED: ReadonlySet<string> = new Set(["WAIT", "HUMAN", "HTTP", "EVENT"
 
 export async function decide(
   host: RunHost,
-  happenings: readonly RunEvent[],
+  events: readonly RunEvent[],
   options: InterpreterOptions,
 ): Promise<RunEnd | undefined> {
   const known = knownDefinition(host.program.origin);
@@ -39,12 +39,12 @@ export async function decide(
   const { memo } = execution;
   const isStarted = host.state.isStarted === true;
   try {
-    if (isStarted && memo.count === 0 && happenings.some(({ kind }) => kind !== "cancelled"))
+    if (isStarted && memo.count === 0 && events.some(({ kind }) => kind !== "cancelled"))
       await begin(execution);
     // Work that has ended is recorded first, so that a cancel in the same decision does not drop its result.
     const ordered = [
-      ...happenings.filter(({ kind }) => kind === "ended"),
-      ...happenings.filter(({ kind }) => kind !== "ended"),
+      ...events.filter(({ kind }) => kind === "ended"),
+      ...events.filter(({ kind }) => kind !== "ended"),
     ];
     for (const happening of ordered) await take(execution, happening);
     if (isStarted && memo.status === undefined) {

@@ -73,7 +73,7 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
       workers.name(job, entryTaskId(entry.runId, entry.head));
       return polledEntry(job, entry, entry.head, { shown: definition.shown, workerId });
     }
-    const [place] = await operations.stepPlaces(steps);
+    const [place] = await operations.polledSteps(steps);
     const task = { ...polledTask(job, place, definition, workerId), taskId: workers.idOf(job) };
     if (job.attempt - 1 <= job.failureCount + job.lostCount) return task;
     // It was put off.

@@ -274,14 +274,14 @@ describe("Leaser", () => {
     const [id] = await jobsIn(lane, 1);
     const { jobs } = await dispatch.join({ queues: [queue] });
     await pauseQueue(db, queue, "because");
-    await dispatch.lanes.loadHeld();
+    await dispatch.lanes.loadPaused();
     const leases = db.count(LEASE);
 
     dispatch.leaser.wakeLanes([lane]);
     for (let turn = 0; turn < 5; turn += 1) await nextTurn();
     assert.equal(db.count(LEASE), leases);
     await resumeQueue(db, queue);
-    await dispatch.lanes.loadHeld();
+    await dispatch.lanes.loadPaused();
     dispatch.leaser.wakeLanes([lane]);
     await until(() => jobs.length === 1);
 

@@ -98,9 +98,9 @@ export class Leaser {
   }
 
   /** Reloads which lanes and workers are paused, and looks for jobs in the other lanes, poison jobs included. */
-  async pollHolds(): Promise<void> {
+  async pollPauses(): Promise<void> {
     const { lanes, workers } = this.#options;
-    await Promise.all([lanes.loadHeld(), workers.loadPaused()]);
+    await Promise.all([lanes.loadPaused(), workers.loadPaused()]);
     this.#poisonJobs.wake();
     this.wakeLanes([...lanes.all()].filter((lane) => lane.hasBacklog));
   }
@@ -258,7 +258,11 @@ export class Leaser {
     this.#options.workers.assignSeconds.observe(tookMs / 1_000, jobCount);
   }
 
-  async #leasePoisonJobs(lane: Lane, crashes: number, slots: readonly ReservedSlot[]): Promise<void> {
+  async #leasePoisonJobs(
+    lane: Lane,
+    crashes: number,
+    slots: readonly ReservedSlot[],
+  ): Promise<void> {
     const quota = {
       laneId: lane.id,
       from: LANE_HEAD,
@@ -304,8 +308,8 @@ export class Leaser {
     const others = lanes.filter((lane) => !separate.includes(lane));
     const choices = separate.map((lane) => [lane]);
     if (others.length > 0) choices.push(others);
-    group.turnCount += 1;
-    return choices[group.turnCount % choices.length] ?? lanes;
+    group.rotationCount += 1;
+    return choices[group.rotationCount % choices.length] ?? lanes;
   }
 
   /** Leases the jobs of lanes with limits first, and then jobs of the other lanes for the slots that are left. */
@@ -359,7 +363,10 @@ export class Leaser {
   }
 
   /** The lease quota of each lane, so that the first jobs across all lanes are leased and no other rows are locked. */
-  async #quotas(searches: readonly LaneQuota[], slotCount: number): Promise<TimedSearch<LaneQuota>> {
+  async #quotas(
+    searches: readonly LaneQuota[],
+    slotCount: number,
+  ): Promise<TimedSearch<LaneQuota>> {
     if (searches.length === 1) return { rows: searches, searchMs: 0 };
     const { rows, searchMs } = await laneQuotas(this.#options.db, searches, slotCount);
     const readyCount = rows.reduce((sum, row) => sum + row.count, 0);

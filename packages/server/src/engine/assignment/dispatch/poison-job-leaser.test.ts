@@ -27,12 +27,12 @@ async function aFleet(t: TestContext) {
       await tx.query(sql`update baton.job set crash_count = ${crashCount} where id = ${job.id}`);
     });
     dispatch.leaser.wakeLanes([lane]);
-    await dispatch.leaser.pollHolds();
+    await dispatch.leaser.pollPauses();
     return job.id;
   };
   const pass = (ms: number): Promise<void> => {
     clock.nowMs += ms;
-    return dispatch.leaser.pollHolds();
+    return dispatch.leaser.pollPauses();
   };
   return { clock, db, dispatch, queue, pass };
 }

@@ -45,7 +45,7 @@ export class PoisonJobLeaser {
 
   constructor(options: PoisonJobLeaserOptions) {
     this.#options = options;
-    options.workers.onSuspects((session) => {
+    options.workers.onPoisonJobs((session) => {
       if (session.isReserved || this.#waiting.length > 0) this.wake();
     });
   }
@@ -143,7 +143,7 @@ export class PoisonJobLeaser {
       leftCount -= room;
       // The jobs start when the worker's ordinary jobs have ended. After `drainMs` they start beside them, or a long job would block them.
       const canStart = queuedCount > 0 && (hasWaited || ordinarySlots(session) === 0);
-      const countBefore = session.suspects.size;
+      const countBefore = session.poisonJobs.size;
       session.setReserved(true);
       if (canStart) {
         const slots = Array.from({ length: Math.min(room, fitCount) }, () => {
@@ -152,33 +152,33 @@ export class PoisonJobLeaser {
         });
         await lease(lane, crashCount, slots);
         // The next pass releases the worker if ordinary jobs may run beside the new poison jobs.
-        if (session.suspects.size > countBefore) this.#isWoken = true;
+        if (session.poisonJobs.size > countBefore) this.#isWoken = true;
       }
       plan.reserved.add(session);
-      if (session.suspects.size <= countBefore) plan.draining.set(session, sinceMs ?? now());
+      if (session.poisonJobs.size <= countBefore) plan.draining.set(session, sinceMs ?? now());
     }
   }
 }
 
 /** Whether the worker has started a poison job so recently that it must get no ordinary jobs. */
 function isGuarded(session: WorkerSession, nowMs: number): boolean {
-  for (const { crashCount, startedAtMs = nowMs } of session.suspects) {
+  for (const { crashCount, startedAtMs = nowMs } of session.poisonJobs) {
     if (nowMs - startedAtMs < reservedMs(crashCount)) return true;
   }
   return false;
 }
 
 /** How many more poison jobs with this crash count the worker may have. The highest crash count among them sets the bound. */
-function roomOf({ suspects, slots }: WorkerSession, crashCount: number): number {
+function roomOf({ poisonJobs, slots }: WorkerSession, crashCount: number): number {
   let highest = crashCount;
-  for (const leased of suspects) highest = Math.max(highest, leased.crashCount);
-  return poisonJobsMax(highest, slots) - suspects.size;
+  for (const leased of poisonJobs) highest = Math.max(highest, leased.crashCount);
+  return poisonJobsMax(highest, slots) - poisonJobs.size;
 }
 
 /** The slots that are taken by ordinary jobs and by leases in progress. */
 function ordinarySlots(session: WorkerSession): number {
   let slots = session.loadCount;
-  for (const { lane } of session.suspects) slots -= lane.slots;
+  for (const { lane } of session.poisonJobs) slots -= lane.slots;
   return slots;
 }
 

@@ -5,7 +5,7 @@
  */
 import { LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import { unfitKeys } from "../../lease/store/time-fit.ts";
-import { waitingReturn } from "../../limits/store/waiting.ts";
+import { waitingWake } from "../../limits/store/waiting.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { LoopDependencies } from "../../background/dispatch/due-batches.ts";
 import type { WorkerDeadline } from "../../workers/dispatch/worker-deadline.ts";
@@ -29,7 +29,7 @@ export class UnfitJobs {
       const fit = deadline.fit([view]);
       const keys = await unfitKeys(db, view.id, fit, LEASE_BATCH_MAX);
       const news = keys.filter(({ key, version }) => this.#passed.get(view)?.get(key) !== version);
-      if (news.length > 0) announce({ requeuedLaneIds: await waitingReturn(db, news, fit) });
+      if (news.length > 0) announce({ requeuedLaneIds: await waitingWake(db, news, fit) });
       this.#passed.set(view, new Map(keys.map(({ key, version }) => [key, version])));
     }
   }

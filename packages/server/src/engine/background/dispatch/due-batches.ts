@@ -165,7 +165,8 @@ export class DueBatches {
       announce(effects);
       // An ordinary refusal, such as by a limit, shows on the ended item, and needs no record for operators.
       if (error instanceof AppError) return;
-    } else if (!this.#quarantined.has(item.id) && this.#quarantined.size >= QUARANTINED_MAX) throw error;
+    } else if (!this.#quarantined.has(item.id) && this.#quarantined.size >= QUARANTINED_MAX)
+      throw error;
     const name = this.#nameOf(item);
     const namespaceId = item.namespace_id ?? undefined;
     const waitMs = await quarantineNote(db, { loop, item: name, namespaceId, error, isRetried });

@@ -74,7 +74,7 @@ export function formBatches(items: Iterable<Item>): readonly FormedBatch[] {
 function inTicketOrder(items: readonly Item[]): readonly Item[] {
   if (items.every(({ turn: ticket }) => ticket === undefined)) return items;
   const positionOf = ({ turn: ticket }: Item): bigint => BigInt(ticket?.position ?? 0);
-  return [...Map.groupBy(items, ({ id, turn: ticket }) => ticket?.key ?? id).values()].flatMap((own) =>
-    own.sort((a, b) => Number(positionOf(a) - positionOf(b))),
+  return [...Map.groupBy(items, ({ id, turn: ticket }) => ticket?.key ?? id).values()].flatMap(
+    (own) => own.sort((a, b) => Number(positionOf(a) - positionOf(b))),
   );
 }

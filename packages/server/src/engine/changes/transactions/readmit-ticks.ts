@@ -18,7 +18,7 @@ export function readmittingTicks(owners: JobOwners, limit: LimitRedriven): Limit
       );
       const waitingIds = await owners.schedule.readmit(
         tx,
-        ticks.map((tick) => ({ ...tick, hasTurn: withTicket.has(tick.id) })),
+        ticks.map((tick) => ({ ...tick, hasTicket: withTicket.has(tick.id) })),
       );
       if (waitingIds.length > 0) await jobAwaitTick(tx, waitingIds);
     }

@@ -83,7 +83,7 @@ describe("wake-ups between servers", () => {
 
       for (let call = 0; call < 50; call += 1) {
         notifier.lanes([call % 5, 7]);
-        notifier.holdChanged();
+        notifier.pauseChanged();
         notifier.tasks(1, ["one", "two"]);
         notifier.tasks(2, ["one"]);
       }
@@ -171,7 +171,7 @@ describe("wake-ups between servers", () => {
 
       alone.lanes([1]);
       alone.tasks(1, ["one"]);
-      alone.holdChanged();
+      alone.pauseChanged();
       alone.stop(newJobId(Date.now()), 1, 1, "because");
       notifier.lanes([2]);
       await until(() => payloads.length > 0);

@@ -77,7 +77,7 @@ export class Notifier {
     this.#schedule();
   }
 
-  holdChanged(): void {
+  pauseChanged(): void {
     if (!this.#options.hasOthers()) return;
     this.#isPauseChanged = true;
     this.#schedule();

@@ -56,7 +56,7 @@ export const CLUSTER = {
       hello: WorkerHello,
       sink: WorkerSink,
       onWelcome: (welcome: WorkerWelcome) => void,
-    ) => context.workerDoor.connect(context, hello, sink, onWelcome),
+    ) => context.workerEndpoint.connect(context, hello, sink, onWelcome),
   }),
   /** Renews a worker's lease outside its stream. Only the identity that connected the worker can. @throws AppError invalid_argument */
   workerRenew: operation({

@@ -1,12 +1,12 @@
 /** Statements about what servers report about their background loops. */
-import type { LoopFigures } from "../../../base/loop-tally.ts";
+import type { LoopMetrics } from "../../../base/loop-tally.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 
 export async function loopReportPut(
   db: Db,
   serverId: number,
-  loops: readonly LoopFigures[],
+  loops: readonly LoopMetrics[],
 ): Promise<void> {
   await db.query(sql`
     insert into baton.loop_report (server_id, loops)
@@ -17,7 +17,7 @@ export async function loopReportPut(
 export interface LoopReport {
   readonly server: string;
   readonly age_ms: number;
-  readonly loops: readonly LoopFigures[];
+  readonly loops: readonly LoopMetrics[];
 }
 
 /** Returns the reports of the other running servers. */

@@ -16,7 +16,7 @@ describe("clients that poll", () => {
     }
 
     await door.dropUnauthorizedOnce();
-    await new PolledAttempts({ db, workerDoor: door, onError: assert.ifError }).passOnce();
+    await new PolledAttempts({ db, workerEndpoint: door, onError: assert.ifError }).passOnce();
 
     const kept = Array.from(dispatch.workers.all(), ({ name }) => name);
     assert.deepEqual(kept, ["expired"]);

@@ -27,7 +27,7 @@ const WORKERS_PER_PASS = 1_000;
 
 export interface PolledAttemptsOptions {
   readonly db: Database;
-  readonly workerDoor: WorkerEndpoint;
+  readonly workerEndpoint: WorkerEndpoint;
   readonly onError: (error: unknown) => void;
 }
 
@@ -42,7 +42,7 @@ export class PolledAttempts {
 
   /** Keeps the workers alive that were taken over, and takes over others. */
   async passOnce(): Promise<void> {
-    const { db, workerDoor: endpoint } = this.#options;
+    const { db, workerEndpoint: endpoint } = this.#options;
     for (const connection of this.#connections.values()) connection.heartbeat();
     if (this.#connections.size > 0) await this.#closeFinished();
     if (!endpoint.isOpen) return;
@@ -57,7 +57,9 @@ export class PolledAttempts {
 
   /** Closes the connections that have no attempts left. It asks the database, because a client can report its outcome to any server. */
   async #closeFinished(): Promise<void> {
-    const withLeases = new Set((await workerWithLeases(this.#options.db)).map((row) => row.worker_id));
+    const withLeases = new Set(
+      (await workerWithLeases(this.#options.db)).map((row) => row.worker_id),
+    );
     for (const [id, connection] of this.#connections) {
       if (withLeases.has(id)) continue;
       this.#connections.delete(id);
@@ -66,7 +68,7 @@ export class PolledAttempts {
   }
 
   async #takeOver({ id, namespaceId, ...worker }: DetachedWorker): Promise<void> {
-    const { db, workerDoor: endpoint } = this.#options;
+    const { db, workerEndpoint: endpoint } = this.#options;
     const rows = await jobLeasedBy(db, [id]);
     const hello = {
       ...worker,

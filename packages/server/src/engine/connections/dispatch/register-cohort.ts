@@ -77,7 +77,15 @@ export function applicantOf(
     [hello.isPolling, hello.keepsDefinitions, hello.isTentative === true && instance],
     hello.manifest && (hello.manifestDigest ?? instance),
   ];
-  return { scope, hello, row, sink, instance, isHolding: hasRunningJobs, cohort: hashText(JSON.stringify(shared)) };
+  return {
+    scope,
+    hello,
+    row,
+    sink,
+    instance,
+    isHolding: hasRunningJobs,
+    cohort: hashText(JSON.stringify(shared)),
+  };
 }
 
 /**

@@ -226,7 +226,7 @@ export class WorkerConnection {
   heartbeat(blockedMs = 0): number {
     this.#heard();
     if (blockedMs > BLOCKED_MS_MIN) this.#noteRisk("worker_blocked", this.name);
-    const { figures: metrics, isLost } = this.#dependencies.session;
+    const { metrics, isLost } = this.#dependencies.session;
     if (metrics !== undefined) metrics[isLost ? "lateHeartbeats" : "heartbeats"] += 1;
     // This server has given the worker up as silent, so a reaper may be taking its jobs. The worker must not be promised a lease.
     if (isLost) return 0;

@@ -11,7 +11,11 @@ async function aServer(t: TestContext, stopDelayMs: number, workerCount: number)
   const { door, stream } = await aWorkerDoor(await aDatabase(t), t, { name: "stopping" });
   const workers = Array.from({ length: workerCount }, () => stream());
   await Promise.all(workers.map(({ connection }) => connection));
-  const departure = new WorkerDeparture({ workerDoor: door, stopDelayMs, hasOthers: () => true });
+  const departure = new WorkerDeparture({
+    workerEndpoint: door,
+    stopDelayMs,
+    hasOthers: () => true,
+  });
   const goneCount = (): number => workers.filter(({ goodbyes }) => goodbyes.length > 0).length;
   return { departure, stream, goneCount };
 }

@@ -16,7 +16,7 @@ const WAVES_MAX = 20;
 const EXTRA_LEASE_MS_MIN = 30_000;
 
 export interface DepartureOptions {
-  readonly workerDoor: WorkerEndpoint;
+  readonly workerEndpoint: WorkerEndpoint;
   /** How long load balancers take to notice. */
   readonly stopDelayMs: number;
   readonly hasOthers: () => boolean;
@@ -56,11 +56,11 @@ export class WorkerDeparture {
     if (this.#isFinal) return;
     this.#current?.cancelled.abort();
     this.#current = undefined;
-    this.#options.workerDoor.reopen("server_draining");
+    this.#options.workerEndpoint.reopen("server_draining");
   }
 
   async #run(reason: ClosedReason, signal: AbortSignal): Promise<void> {
-    const { workerDoor: endpoint, stopDelayMs, hasOthers } = this.#options;
+    const { workerEndpoint: endpoint, stopDelayMs, hasOthers } = this.#options;
     const hasWaited = (ms: number): Promise<boolean> =>
       sleep(ms, true, { signal, ref: false }).catch(() => false);
     if (!(await hasWaited(stopDelayMs))) return;

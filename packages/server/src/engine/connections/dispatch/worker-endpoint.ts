@@ -207,7 +207,11 @@ export class WorkerEndpoint {
       ...(hello.knowsValues === true && { [VALUES_LABEL]: "true" }),
     };
     const registeredServerId = serverId();
-    const applicant = applicantOf(scope, hello, sink, { labels, serverId: registeredServerId, leaseMs });
+    const applicant = applicantOf(scope, hello, sink, {
+      labels,
+      serverId: registeredServerId,
+      leaseMs,
+    });
     const { tasks, queues, atMostOnceTasks } = applicant.row;
     const { key, registration, namesakes, secretInputs } = await this.#hellos.add(applicant);
     const { secretKeys = NO_SECRET_KEYS, owners } = this.#options;
@@ -283,7 +287,7 @@ export class WorkerEndpoint {
           ...(this.#options.epoch && { epoch: this.#options.epoch }),
         }),
       );
-      for (const { items } of session.heldBatches.values()) secrets.share([...items]);
+      for (const { items } of session.leasedBatches.values()) secrets.share([...items]);
       // This server may have been declared dead, or closed, during the registration. The row could then name a dead server, and a reaper
       // would take the jobs of a worker that believes in its lease. So the worker must connect again.
       if (registeredServerId !== serverId() || !this.isOpen) throw leaseLost();

@@ -18,7 +18,7 @@ import {
   type Named,
   type Override,
   type Section,
-  type Rollout,
+  type ElectionInput,
   type SentManifest,
 } from "../domain/manifest.ts";
 import { datedNotes, notesOf, type Note } from "../domain/notes.ts";
@@ -171,7 +171,9 @@ export class Manifests {
     try {
       const read = async (): Promise<ReadonlyMap<string, InForce>> => {
         const inForce = await withRetry(db, () => inForceList(db, namespaceId));
-        return new Map(inForce.filter((one) => one.part === section).map((one) => [one.target, one]));
+        return new Map(
+          inForce.filter((one) => one.part === section).map((one) => [one.target, one]),
+        );
       };
       const governed = await read();
       // No manifest is in force for these targets, so there is nothing to elect, and the operation writes them itself.
@@ -238,7 +240,7 @@ export class Manifests {
  * Whether a write for a live manifest has failed with `unavailable`, as during a rolling upgrade. The namespace must then stay due, because
  * the cause can end without any change of its workers.
  */
-function mustRetry({ inForce, manifests }: Rollout): boolean {
+function mustRetry({ inForce, manifests }: ElectionInput): boolean {
   return inForce.some(
     ({ problems, manifestId }) =>
       problems.some(({ code }) => code === "unavailable") &&

@@ -19,7 +19,7 @@ import {
   workflowOfTarget,
   type Declaration,
   type InForce,
-  type Rollout,
+  type ElectionInput,
 } from "../domain/manifest.ts";
 import { standingOf, type Standing } from "../domain/standing.ts";
 import { choiceList } from "../store/choice.ts";
@@ -53,7 +53,7 @@ export interface Reconciled {
   readonly warnings: ReadonlyMap<number, readonly string[]>;
 }
 
-export interface StoredRollout extends Rollout, Standing {
+export interface StoredRollout extends ElectionInput, Standing {
   /** The manifests as they were read, with the states of their workers. */
   readonly listed: readonly ListedManifest[];
 }
@@ -76,7 +76,7 @@ async function readStored(
   db: Db,
   handlers: ManifestSections,
   namespaceId: number,
-): Promise<Pick<Rollout, "inForce" | "overrides" | "owned">> {
+): Promise<Pick<ElectionInput, "inForce" | "overrides" | "owned">> {
   const owned = [];
   for (const section of SECTIONS) owned.push((await handlers[section]?.owned?.(namespaceId)) ?? []);
   return {
@@ -222,15 +222,17 @@ async function record(
     problems.filter(({ code }) => code !== undefined).map(({ target }) => target),
   );
   const unfinished = failed.union(new Set(written.flatMap((one) => one.unfinished ?? [])));
-  const rows = elections.map(({ part: section, target, manifest, signature, hashes, before }): InForce => ({
-    ...{ part: section, target, manifestId: manifest.id },
-    // An unfinished target gets no signature, so the next reconciliation writes it again. It keeps its former hashes too, because those
-    // declarations may still be stored.
-    ...(unfinished.has(target)
-      ? { hashes: { ...before?.hashes, ...hashes } }
-      : { signature, hashes }),
-    problems: problems.filter((one) => one.target === target),
-  }));
+  const rows = elections.map(
+    ({ part: section, target, manifest, signature, hashes, before }): InForce => ({
+      ...{ part: section, target, manifestId: manifest.id },
+      // An unfinished target gets no signature, so the next reconciliation writes it again. It keeps its former hashes too, because those
+      // declarations may still be stored.
+      ...(unfinished.has(target)
+        ? { hashes: { ...before?.hashes, ...hashes } }
+        : { signature, hashes }),
+      problems: problems.filter((one) => one.target === target),
+    }),
+  );
   const done = elections.filter(({ target }) => !unfinished.has(target));
   await overrideDelete(
     db,

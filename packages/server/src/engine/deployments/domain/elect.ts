@@ -20,7 +20,7 @@ import {
   type Named,
   type Override,
   type Section,
-  type Rollout,
+  type ElectionInput,
 } from "./manifest.ts";
 import { omittedBy } from "./omitted.ts";
 
@@ -82,7 +82,7 @@ export function liveByTarget(
  * Elects a manifest for each target in one section. A target that has no winner and is not pruned gets no election, and its stored
  * declarations stay. So stopping all workers changes nothing.
  */
-export function elect(rollout: Rollout, section: Section): readonly Election[] {
+export function elect(rollout: ElectionInput, section: Section): readonly Election[] {
   const stating = rollout.manifests.filter(({ parts: sections }) => sections.includes(section));
   const live = liveByTarget(stating);
   const inForce = new Map(
@@ -99,7 +99,8 @@ export function elect(rollout: Rollout, section: Section): readonly Election[] {
     );
     if (winner !== undefined) winners.set(target, winner);
   }
-  for (const [target, pruner] of prunedTargets(rollout, section, winners)) winners.set(target, pruner);
+  for (const [target, pruner] of prunedTargets(rollout, section, winners))
+    winners.set(target, pruner);
   if (section === "subscription")
     for (const [target, older] of undoneRenames(stating, inForce, winners))
       winners.set(target, older);
@@ -212,7 +213,7 @@ export function mayPruneTask({ sender }: Manifest, target: string): boolean {
  * manifest counts. Electing that manifest for a target which it lacks makes the target's declarations inactive.
  */
 function prunedTargets(
-  { manifests, inForce, owned }: Rollout,
+  { manifests, inForce, owned }: ElectionInput,
   section: Section,
   winners: ReadonlyMap<string, Manifest>,
 ): readonly (readonly [string, Manifest])[] {
@@ -345,7 +346,7 @@ function isRolledBack(
 export function shownOverrides({
   overrides,
   manifests,
-}: Pick<Rollout, "overrides" | "manifests">): readonly Override[] {
+}: Pick<ElectionInput, "overrides" | "manifests">): readonly Override[] {
   const live = liveByTarget(manifests);
   return overrides.filter(({ successor, target }) => successor === undefined || live.has(target));
 }

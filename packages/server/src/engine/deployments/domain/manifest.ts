@@ -204,7 +204,7 @@ export interface Inactive extends Named {
 export const RESTART_MS_MAX = 10 * 60_000;
 
 /** The input of the elections of one namespace. */
-export interface Rollout {
+export interface ElectionInput {
   /** The manifests that have a worker, may be in their grace period, are in force or are chosen. */
   readonly manifests: readonly Manifest[];
   readonly choices: readonly Choice[];

@@ -21,7 +21,7 @@ import {
   type Named,
   type Override,
   type Problem,
-  type Rollout,
+  type ElectionInput,
 } from "./manifest.ts";
 import { isPeer } from "./omitted.ts";
 import { isOverruled } from "./standing.ts";
@@ -48,7 +48,7 @@ export interface Note {
   readonly sinceMs?: number;
 }
 
-export function notesOf(rollout: Rollout, namespace: string): readonly Note[] {
+export function notesOf(rollout: ElectionInput, namespace: string): readonly Note[] {
   const live = liveByTarget(rollout.manifests);
   return [
     ...overlaps(live),
@@ -115,7 +115,7 @@ function overlaps(live: Live): readonly Note[] {
   });
 }
 
-function problems({ inForce }: Rollout): readonly Note[] {
+function problems({ inForce }: ElectionInput): readonly Note[] {
   return inForce.flatMap(({ target, problems: own }) =>
     own.map((one): Note => ({
       kind: one.kind,
@@ -131,7 +131,7 @@ function problems({ inForce }: Rollout): readonly Note[] {
 /**
  * Reports leftovers: tasks, subscriptions and schedules that are still active, although the running code of their application lacks them.
  */
-function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly Note[] {
+function leftOver({ manifests, inForce, owned }: ElectionInput, live: Live): readonly Note[] {
   const running = manifests.filter(
     ({ presence, origin }) => presence !== "gone" && origin === "whole",
   );
@@ -239,7 +239,7 @@ function leftOver({ manifests, inForce, owned }: Rollout, live: Live): readonly 
  * versions, Baton cannot tell a rollout that replaces a trigger from two pools of workers that disagree about it.
  */
 function replacedByPeers(
-  { manifests, inForce, overrides, owned }: Rollout,
+  { manifests, inForce, overrides, owned }: ElectionInput,
   live: Live,
 ): readonly Note[] {
   const settled = new Set([
@@ -265,7 +265,7 @@ function replacedByPeers(
  * Reports a chosen version while other versions run. An operator may have forgotten the choice, and wonder why a deployment changes
  * nothing.
  */
-function overruled({ manifests, choices }: Rollout): readonly Note[] {
+function overruled({ manifests, choices }: ElectionInput): readonly Note[] {
   return choices.flatMap((choice) => {
     const other = manifests.find((one) => one.presence !== "gone" && isOverruled(one, [choice]));
     if (other === undefined) return [];

@@ -28,7 +28,7 @@ export interface LaneFactsRow extends LaneName {
 const takesJobs = sql`(${isOpen} and not ${isWorkerPaused})`;
 
 /** A lane, and the workers that have the labels and slots of its worker selector. */
-export interface WantingLane extends LaneName {
+export interface LaneWithWorkers extends LaneName {
   /** Absent: all workers with the lane's task and queue. */
   readonly workerIds?: readonly number[] | undefined;
 }
@@ -67,7 +67,7 @@ function toPause({ kind, name, at, by, reason, until }: PauseJson): Pause {
 export async function laneFacts(
   db: Db,
   namespaceId: number,
-  names: readonly WantingLane[],
+  names: readonly LaneWithWorkers[],
   hasLargeJobs: boolean,
 ): Promise<readonly LaneFactsRow[]> {
   const rows = await db.query<{

@@ -52,7 +52,7 @@ export interface NewJobExtra {
   /** The ordered limit keys in which the job takes a ticket. */
   readonly orderedKeys?: readonly string[] | undefined;
   /** All its ordered limits count batches, so consecutive jobs of one key can run in one batch. */
-  readonly batchesTurns?: boolean;
+  readonly batchesTickets?: boolean;
   /** One of its ordered keys is a list, which is probably a mistake. It is reported as the risk `order_list_key`. */
   readonly hasListKey?: boolean;
   /** The job is inserted in the state `waiting`, with this value of `waits_for`, unless it is delayed. */
@@ -133,7 +133,7 @@ export function newJobExtra(
   spec: JobSpec,
   task: TaskDefinition,
   namespaceId: number,
-  { permits, share, caps, orderedKeys, batchesTurns, hasListKey }: Partial<PermitsOfJob> = {},
+  { permits, share, caps, orderedKeys, batchesTickets, hasListKey }: Partial<PermitsOfJob> = {},
 ): NewJobExtra | undefined {
   const { runAt, inputContentType, uniqueKey } = spec;
   const delayMs =
@@ -170,7 +170,7 @@ export function newJobExtra(
     share,
     caps,
     orderedKeys,
-    ...(batchesTurns && { batchesTurns }),
+    ...(batchesTickets && { batchesTickets }),
     ...(hasListKey && { hasListKey }),
   };
 }

@@ -55,7 +55,7 @@ export interface RedrivenWork {
   readonly id: string;
   readonly ownerId: string;
   /** The work has kept its ticket in an ordered key, so other work may be waiting behind it. */
-  readonly hasTurn: boolean;
+  readonly hasTicket: boolean;
 }
 
 /** The end of a job that has an owner. */

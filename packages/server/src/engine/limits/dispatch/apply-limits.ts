@@ -62,7 +62,7 @@ export async function applyLimitsOnce(
   announce: Announce,
 ): Promise<void> {
   const refusals = new Map<number, AppError>();
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     let namespaceId: number | undefined;
     const lock = async (tx: Db): Promise<store.LimitChange | undefined> => {
       const change = await store.limitChangeLock(tx, KNOWN_MS, [...refusals.keys()]);
@@ -327,7 +327,9 @@ async function apply(
     // A running job keeps the permits that it has taken, because the end of its attempt gives back only what its row lists.
     const after = job.is_running && before !== undefined ? { ...before, ...permits } : permits;
     if (isSame(after, before)) return [];
-    return [{ id, permits, name: { queue, task, wants: selector, isLimited: permits !== undefined } }];
+    return [
+      { id, permits, name: { queue, task, wants: selector, isLimited: permits !== undefined } },
+    ];
   });
   const orderedIds = jobs.flatMap((job) => (job.has_turn || job.limits.orderedKeys ? job.id : []));
   // Lock the jobs before they get tickets. Otherwise a job could end at this moment without seeing its new ticket, and nothing would delete

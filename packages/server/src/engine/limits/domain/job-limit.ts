@@ -199,7 +199,7 @@ export interface PermitsOfJob {
   /** The keys in which the job gets a ticket. */
   readonly orderedKeys?: readonly string[] | undefined;
   /** Whether the job may share a batch with earlier jobs of its ordered keys. All its ordered limits must count batches. */
-  readonly batchesTurns?: boolean;
+  readonly batchesTickets?: boolean;
   /** Whether an ordered key is a list that counts as one key. The user may have meant one key for each member. */
   readonly hasListKey?: boolean;
   /**
@@ -320,7 +320,7 @@ export class LimitedJobs {
       share,
       caps: caps.length === 0 ? undefined : caps,
       orderedKeys,
-      ...(orderedKeys && this.#batchesTickets && { batchesTurns: true }),
+      ...(orderedKeys && this.#batchesTickets && { batchesTickets: true }),
       ...(hasListKey && { hasListKey }),
       problem,
     };

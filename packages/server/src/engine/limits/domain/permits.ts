@@ -28,7 +28,7 @@ export interface PermitKey {
    */
   readonly together?: { readonly permits: number; readonly returningTimes: number };
   /** The ids of the snoozed jobs that have a reservation in this key. */
-  readonly keptBy?: readonly string[] | undefined;
+  readonly reservedBy?: readonly string[] | undefined;
   /** Whether jobs may be parked for the key. It can still be true after the last of them has left. */
   readonly hasWaiting?: boolean | undefined;
   /** Whether jobs are parked until their tickets in this key are first. */
@@ -291,7 +291,10 @@ export function decidePermits<Job extends Candidate>(
       if (key.countsBatches === true && job.batchId !== undefined)
         paid.add(`${job.batchId} ${name}`);
       if (key.together) grants.take(`${job.batchId} ${name}`, key, permits);
-      const next = { ...after(key, permits), keptBy: key.keptBy?.filter((id) => id !== job.id) };
+      const next = {
+        ...after(key, permits),
+        reservedBy: key.reservedBy?.filter((id) => id !== job.id),
+      };
       now.set(name, next);
       if (key.larger !== undefined) {
         overtaken.set(name, { larger: next.larger, overtaken: next.overtaken });
@@ -319,10 +322,10 @@ export function decidePermits<Job extends Candidate>(
  * the count was lowered there can be more reservations than permits, and those jobs would block each other for ever.
  */
 function seenBy(jobId: string | undefined, key: PermitKey): PermitKey {
-  const { keptBy = [], inUse } = key;
-  return keptBy.length === 0 || keptBy.includes(jobId ?? "")
+  const { reservedBy = [], inUse } = key;
+  return reservedBy.length === 0 || reservedBy.includes(jobId ?? "")
     ? key
-    : { ...key, inUse: inUse + keptBy.length };
+    : { ...key, inUse: inUse + reservedBy.length };
 }
 
 /** The key after a start that takes these permits. */

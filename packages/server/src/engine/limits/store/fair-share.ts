@@ -107,7 +107,10 @@ export async function sharedLaneGet(
 }
 
 /** Advances the virtual times of lanes to these positions, never backwards. A lane without a fair share has no row, and is left alone. */
-export async function sharedLaneMove(tx: Db, positions: ReadonlyMap<number, number>): Promise<void> {
+export async function sharedLaneMove(
+  tx: Db,
+  positions: ReadonlyMap<number, number>,
+): Promise<void> {
   await tx.query(
     sql`
     update baton.shared_lane
@@ -121,7 +124,10 @@ export async function sharedLaneMove(tx: Db, positions: ReadonlyMap<number, numb
 }
 
 /** Sets the queue positions of jobs that this transaction has queued. */
-export async function jobPositionSet(tx: Db, positions: ReadonlyMap<string, number>): Promise<void> {
+export async function jobPositionSet(
+  tx: Db,
+  positions: ReadonlyMap<string, number>,
+): Promise<void> {
   await tx.query(
     sql`
     update baton.job

@@ -89,7 +89,11 @@ export async function limitChangeLockOf(
  *
  * @param againMs how long after the change the second scan is due
  */
-export async function limitChangeLock(tx: Db, againMs: number, skippedNamespaceIds: readonly number[]): Promise<LimitChange | undefined> {
+export async function limitChangeLock(
+  tx: Db,
+  againMs: number,
+  skippedNamespaceIds: readonly number[],
+): Promise<LimitChange | undefined> {
   const [row] = await tx.query<LimitChange>(
     sql`
     select ${columns}

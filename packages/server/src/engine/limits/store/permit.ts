@@ -249,7 +249,7 @@ export function limitKeyNextOpening(
 }
 
 /** Clears `has_waiting` of those keys for which no job is parked. The transaction must have locked them. */
-export async function limitKeyLook(tx: Db, keys: readonly string[]): Promise<void> {
+export async function limitKeyClearWaiting(tx: Db, keys: readonly string[]): Promise<void> {
   await tx.query(
     sql`
     update baton.limit_key

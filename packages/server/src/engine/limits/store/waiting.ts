@@ -63,7 +63,7 @@ export function readyLock(
  * @param fit wakes only jobs that fit into this time
  * @returns the lanes of the woken jobs
  */
-export async function waitingReturn(
+export async function waitingWake(
   tx: Db,
   changes: readonly Pick<KeyChange, "key" | "wake">[],
   fit?: TimeFit,
@@ -138,7 +138,7 @@ export async function waitingReturn(
 }
 
 /** Parks ready jobs that this transaction has locked. @param jobs each with the key that blocks it */
-export async function readyWait(
+export async function readyPark(
   tx: Db,
   jobs: readonly { readonly id: string; readonly key: string }[],
 ): Promise<void> {

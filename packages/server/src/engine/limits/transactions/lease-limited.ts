@@ -17,7 +17,7 @@ import {
 } from "../../lease/store/job-lease.ts";
 import type { KeyChange } from "../store/permit.ts";
 import { sharedLaneMove } from "../store/fair-share.ts";
-import { readyLock, readyWait, type ReadyJob } from "../store/waiting.ts";
+import { readyLock, readyPark, type ReadyJob } from "../store/waiting.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import {
   awaitsNewLimits,
@@ -114,7 +114,7 @@ export async function writeDecision(
   const [, effects] = await Promise.all([
     blocked.length === 0
       ? undefined
-      : readyWait(
+      : readyPark(
           unawaited,
           blocked.map(({ job, key }) => ({ id: job.id, key })),
         ),

@@ -22,7 +22,7 @@ import { jobTake } from "../../lease/store/job-lease.ts";
 import { limitGet, type ClockedLimit } from "../store/job-limit.ts";
 import { reservationAdd, reservationDelete } from "../store/reservation.ts";
 import * as store from "../store/permit.ts";
-import { waitingReturn } from "../store/waiting.ts";
+import { waitingWake } from "../store/waiting.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import { locksOf } from "./key-locks.ts";
 import { wakeFirst } from "../../ordering/transactions/tickets.ts";
@@ -111,7 +111,7 @@ export async function givePermitsBack(tx: Db, ended: readonly Taking[]): Promise
     wakeFirst(tx, followed),
     changeKeys(tx, wakes),
     // Sent after the jobs are woken. It clears `has_waiting` of the keys that have no parked job left, so new jobs can start at once again.
-    awaited.length === 0 ? undefined : store.limitKeyLook(tx, awaited),
+    awaited.length === 0 ? undefined : store.limitKeyClearWaiting(tx, awaited),
   ]);
   return mergeEffects([passed, effects]);
 }
@@ -244,7 +244,7 @@ export async function changeKeys(
   const [, laneIds] = await Promise.all([
     all.length === 0 ? undefined : store.limitKeyCount(tx, all, new Set(blockedKeys)),
     // Sent after the update of the counts, so that it wakes jobs only for the permits that are still free.
-    woken.length === 0 ? [] : waitingReturn(tx, woken),
+    woken.length === 0 ? [] : waitingWake(tx, woken),
   ]);
   return laneIds.length === 0 ? NO_EFFECTS : { requeuedLaneIds: laneIds };
 }
@@ -314,7 +314,7 @@ function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {
     countsBatches: limit?.counts === "batches",
     isOfOneTask: limit?.task !== undefined,
     firstId: limit?.ordered === true ? (row.first_id ?? undefined) : undefined,
-    keptBy: row.kept_by ?? undefined,
+    reservedBy: row.kept_by ?? undefined,
     hasWaiting: row.has_waiting,
     hasFollowers: row.has_followers,
     nextInMs: row.next_in_ms ?? undefined,

@@ -166,7 +166,10 @@ export class EndWriter {
   }
 
   /** Ends attempts; of several outcomes of one attempt the first counts. @returns the refused ones */
-  async #endAll(ends: readonly AttemptEnd[], quarantined: Quarantined): Promise<readonly AttemptEnd[]> {
+  async #endAll(
+    ends: readonly AttemptEnd[],
+    quarantined: Quarantined,
+  ): Promise<readonly AttemptEnd[]> {
     const { first, later } = firstOfEachFence(ends);
     const unmatched = new Set<string>();
     // One statement for each kind of end, so that retrying one statement does not repeat the others.
@@ -208,7 +211,11 @@ export class EndWriter {
    * Handles an end that has failed alone. If the database cannot store its data, the job dies with `invalid_result`, because a retry would
    * fail in the same way. Any other end is quarantined, and written later.
    */
-  async #endBad(end: AttemptEnd, error: unknown, quarantined: Quarantined): Promise<readonly string[]> {
+  async #endBad(
+    end: AttemptEnd,
+    error: unknown,
+    quarantined: Quarantined,
+  ): Promise<readonly string[]> {
     const quarantine = (): readonly string[] => {
       const written = this.#writeLater(end, error);
       // The caller awaits this promise, unless its batch has failed first. The rejection must not be unhandled in that case.
@@ -216,7 +223,9 @@ export class EndWriter {
       quarantined.set(end, written);
       return [];
     };
-    return isDataError(error) ? this.#end([unstorable(end, error)]).catch(quarantine) : quarantine();
+    return isDataError(error)
+      ? this.#end([unstorable(end, error)]).catch(quarantine)
+      : quarantine();
   }
 
   /** Quarantines an end, and writes it again after a backoff. Its worker gets no acknowledgement meanwhile, and keeps the outcome. */

@@ -55,7 +55,7 @@ export class Stops {
 
   constructor(options: StopsOptions) {
     this.#options = options;
-    options.workers.onHeld((leased) => this.watch(leased));
+    options.workers.onLeased((leased) => this.watch(leased));
   }
 
   /** Resets the timer if this attempt is due before it fires. Call it when the attempt may have become due earlier. */
@@ -165,8 +165,16 @@ export class Stops {
       this.#options.lanes.task(leased.lane.namespaceId, leased.lane.task)?.cancelGraceMs ??
       CANCEL_GRACE_MS_DEFAULT;
     leased.stop = { reason, endsAtMs: this.#options.now() + graceMs + STOP_SLACK_MS };
-    const holdsPermits = this.#options.lanes.limits.areCounted(leased.lane.namespaceId, leased.permits);
-    session.sink.stop([holdsPermits ? { ...leased, holdsPermits } : leased], reason, graceMs, message);
+    const holdsPermits = this.#options.lanes.limits.areCounted(
+      leased.lane.namespaceId,
+      leased.permits,
+    );
+    session.sink.stop(
+      [holdsPermits ? { ...leased, holdsPermits } : leased],
+      reason,
+      graceMs,
+      message,
+    );
     this.#wakeAt(leased.stop.endsAtMs);
   }
 

@@ -145,7 +145,8 @@ async function takeBack(
   // Each try has a savepoint, so that one job that cannot end does not keep the worker's other jobs from being taken back.
   const effects = await isolate(
     ends,
-    async (some) => (await tx.savepoint((savepoint) => endAttemptsIn(savepoint, owners, some))).effects,
+    async (some) =>
+      (await tx.savepoint((savepoint) => endAttemptsIn(savepoint, owners, some))).effects,
     async ({ jobId }, error) => {
       // The job stays with its worker. `endsOf` has deleted its lease batch, without which `reapGoneWorker` would never find it.
       await leaseBatchRestore(tx, jobId);

@@ -68,7 +68,7 @@ export class Lane {
    */
   openView(): Lane {
     const view = new Lane(this.#row, this.hasRate, this);
-    view.setHeld(this.#isPaused);
+    view.setPaused(this.#isPaused);
     this.#views = [...this.#views, view];
     return view;
   }
@@ -118,11 +118,11 @@ export class Lane {
   }
 
   /** Notes whether a pause keeps its jobs from starting. */
-  setHeld(isPaused: boolean): void {
+  setPaused(isPaused: boolean): void {
     // Leases find nothing in a paused lane, and may have marked it empty although it has jobs.
     if (this.#isPaused && !isPaused) this.markBacklog();
     this.#set(this.#mayHaveReady, isPaused);
-    for (const view of this.#views) view.setHeld(isPaused);
+    for (const view of this.#views) view.setPaused(isPaused);
   }
 
   #set(mayHaveReady: boolean, isPaused: boolean): void {

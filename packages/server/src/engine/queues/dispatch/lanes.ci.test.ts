@@ -133,7 +133,7 @@ describe("Lanes", () => {
     const { lanes } = aServer();
     await lanes.ensureQueue(1, "paused");
     await pauseQueue(db, "paused");
-    await lanes.loadHeld();
+    await lanes.loadPaused();
 
     assert.equal((await lanes.ensure(1, "paused", "noop")).isHeld, true);
     assert.equal((await lanes.ensure(1, "not-paused", "noop")).isHeld, false);

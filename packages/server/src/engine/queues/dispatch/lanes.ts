@@ -98,7 +98,7 @@ export class Lanes {
   }
 
   /** Reloads which lanes are paused. The jobs of resumed lanes can be leased again. */
-  async loadHeld(): Promise<void> {
+  async loadPaused(): Promise<void> {
     this.#setPaused(await lanePaused(this.#db));
   }
 
@@ -148,7 +148,9 @@ export class Lanes {
     isLimited = false,
     selector = ANYWHERE,
   ): Promise<Lane> {
-    const [refusal] = await this.ensureAll(namespaceId, [{ queue, task, isLimited, wants: selector }]);
+    const [refusal] = await this.ensureAll(namespaceId, [
+      { queue, task, isLimited, wants: selector },
+    ]);
     if (refusal !== undefined) throw refusal;
     const lane = this.find(namespaceId, queue, task, isLimited, selector);
     if (lane === undefined) throw new Error(`lane ${queue}/${task} vanished after it was made`);
@@ -267,7 +269,7 @@ export class Lanes {
     if (former !== undefined) return former;
     const lane = new Lane(row, () => this.limits.of(row.namespaceId, row.queue, row.task).hasRate);
     const known = this.#names(lane.namespaceId);
-    lane.setHeld(row.isHeld);
+    lane.setPaused(row.isHeld);
     this.#byId.set(lane.id, lane);
     const lanes = lane.isLimited ? known.limited : known.lanes;
     const tasks = lanes.get(lane.queue) ?? new Map<string, Lane>();
@@ -278,7 +280,7 @@ export class Lanes {
 
   #setPaused(rows: Awaited<ReturnType<typeof lanePaused>>): void {
     const paused = new Set(rows.map(({ id }) => id));
-    for (const lane of this.#byId.values()) lane.setHeld(paused.has(lane.id));
+    for (const lane of this.#byId.values()) lane.setPaused(paused.has(lane.id));
   }
 
   #names(namespaceId: number): KnownNames {

@@ -14,7 +14,12 @@ import { namespaceLock } from "../../jobs/store/namespace.ts";
 export type LaneRefusals = ReadonlyMap<string, AppError>;
 
 /** Names a lane in maps. Names have no line breaks. */
-export function laneKey({ queue, task, isLimited = false, wants: selector = ANYWHERE }: LaneName): string {
+export function laneKey({
+  queue,
+  task,
+  isLimited = false,
+  wants: selector = ANYWHERE,
+}: LaneName): string {
   return `${queue}\n${task}\n${isLimited ? "limited" : ""}\n${selector}`;
 }
 

@@ -15,7 +15,7 @@ import type { OwnedJob } from "../../jobs/transactions/job-owner.ts";
 import { inheritTickets } from "../../ordering/transactions/tickets.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { Placement } from "./start-jobs.ts";
+import type { JobStarter } from "./start-jobs.ts";
 import { withTaskDefaults, type CheckedJob } from "./submit-check.ts";
 
 interface NumberedJob extends OwnedJob {
@@ -34,9 +34,9 @@ interface RoutedJob extends NumberedJob {
 
 export class OwnedJobs {
   readonly #lanes: Lanes;
-  readonly #placement: Placement;
+  readonly #placement: JobStarter;
 
-  constructor(lanes: Lanes, placement: Placement) {
+  constructor(lanes: Lanes, placement: JobStarter) {
     this.#lanes = lanes;
     this.#placement = placement;
   }

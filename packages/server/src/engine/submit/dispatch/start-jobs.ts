@@ -36,7 +36,7 @@ type Slots = readonly (ReservedSlot | undefined)[];
 /** The state of each job after the insert; undefined for a job that was not inserted. */
 type States = readonly (string | undefined)[];
 
-export class Placement {
+export class JobStarter {
   readonly #options: PlacementOptions;
   readonly #workers: Workers;
   readonly #reportedAtMs = new WeakMap<Lane, number>();

@@ -107,7 +107,7 @@ describe("SubmitCheck", () => {
         | "share"
         | "caps"
         | "orderedKeys"
-        | "batchesTurns"
+        | "batchesTickets"
         | "hasListKey"
         | "waitsFor"
       >,

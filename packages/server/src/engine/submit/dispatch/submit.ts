@@ -32,7 +32,7 @@ import { inOwnCommit } from "../transactions/admit-jobs.ts";
 import { isRefusal, type AdmissionVerdict } from "../transactions/candidate.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { answerOf, candidateOf, keysOf } from "./answers.ts";
-import type { Placement } from "./start-jobs.ts";
+import type { JobStarter } from "./start-jobs.ts";
 import { requireOrder } from "./require-order.ts";
 import type { Caller, CheckedJob, SubmitCall, SubmitCheck } from "./submit-check.ts";
 import { SubmitPace, PACE_MS_MAX, PACED_JOBS_MIN } from "./submit-pace.ts";
@@ -41,7 +41,7 @@ export interface SubmissionsOptions {
   readonly db: Database;
   readonly check: SubmitCheck;
   readonly workers: Workers;
-  readonly placement: Placement;
+  readonly placement: JobStarter;
   /** @default those of a server */
   readonly bounds?: BatcherBounds;
   readonly now: () => number;

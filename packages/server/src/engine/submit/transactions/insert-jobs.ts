@@ -33,9 +33,9 @@ export function insertAdmitted(
 function withWaits(jobs: readonly NewJob[]): readonly NewJob[] {
   const taken = new Map<string, number>();
   return jobs.map((job) => {
-    const { orderedKeys = [], uniqueKey, batchesTurns } = job.extra ?? {};
+    const { orderedKeys = [], uniqueKey, batchesTickets } = job.extra ?? {};
     const key = orderedKeys.find(
-      (one) => (taken.get(one) ?? 0) >= (batchesTurns ? LEASE_BATCH_MAX : 1),
+      (one) => (taken.get(one) ?? 0) >= (batchesTickets ? LEASE_BATCH_MAX : 1),
     );
     // A job with a unique key may turn out to be a duplicate. No job may wait for it, or that job would never be woken.
     if (uniqueKey === undefined)

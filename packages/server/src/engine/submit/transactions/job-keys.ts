@@ -128,7 +128,10 @@ export async function describeHolders(
   for (const candidate of candidates) {
     const verdict = verdicts.get(candidate.job.id);
     if (verdict !== undefined && "jobId" in verdict)
-      verdicts.set(candidate.job.id, withHolder(candidate, verdict, holders.get(verdict.jobId ?? "")));
+      verdicts.set(
+        candidate.job.id,
+        withHolder(candidate, verdict, holders.get(verdict.jobId ?? "")),
+      );
   }
 }
 

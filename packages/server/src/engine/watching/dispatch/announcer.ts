@@ -12,7 +12,7 @@ import type { Lanes } from "../../queues/dispatch/lanes.ts";
 /** The components that act on effects. */
 export interface Listeners {
   /** Leases ready jobs for workers with free slots. */
-  readonly leaser: { wakeLanes(lanes: Iterable<Lane>): void; pollHolds(): Promise<void> };
+  readonly leaser: { wakeLanes(lanes: Iterable<Lane>): void; pollPauses(): Promise<void> };
   /** Tells workers that are connected here to stop attempts. */
   readonly stops: { cancel(stop: StopNotice): boolean };
   readonly prefetcher: { recallAll(): void };
@@ -26,7 +26,7 @@ export interface Listeners {
     tasks(namespaceId: number, names: readonly string[]): void;
     hints(hints: readonly string[]): void;
     limitChanged(): void;
-    holdChanged(): void;
+    pauseChanged(): void;
   };
 }
 
@@ -58,7 +58,7 @@ export class Announcer {
     for (const { namespaceId, names } of changedTasks) otherServers.tasks(namespaceId, names);
     if (effects.hints?.length) otherServers.hints(effects.hints);
     if (effects.isLimitChanged === true) otherServers.limitChanged();
-    if (effects.isHoldChanged === true) otherServers.holdChanged();
+    if (effects.isHoldChanged === true) otherServers.pauseChanged();
     for (const stop of this.#announceHere(effects)) {
       otherServers.stop(stop.jobId, stop.attempt, stop.workerId, stop.message);
     }
@@ -92,7 +92,7 @@ export class Announcer {
     }
     // Prefetched jobs are leased already, and would start in spite of a new pause or a lower limit.
     if (effects.isHoldChanged === true || effects.isLimitChanged === true) prefetcher.recallAll();
-    if (effects.isHoldChanged === true) leaser.pollHolds().catch(this.#onError);
+    if (effects.isHoldChanged === true) leaser.pollPauses().catch(this.#onError);
     if (dueInMs !== undefined) dueService.wake(dueInMs);
     if (effects.timerInMs !== undefined) dueService.wake(effects.timerInMs, "timers");
     if (changedJobIds !== undefined && changedJobIds.length > 0) watchers.hint(changedJobIds);

@@ -266,7 +266,7 @@ describe("WorkerGroup", () => {
       for (const lane of [empty, paused, full]) group.addLane(lane);
 
       empty.markEmpty(empty.wakeUps);
-      paused.setHeld(true);
+      paused.setPaused(true);
 
       assert.deepEqual(group.lanesWithBacklog(3), [full]);
       assert.equal(group.backlogCount, 1);
@@ -276,12 +276,12 @@ describe("WorkerGroup", () => {
       const { group } = aGroup();
       const [woken, resumed] = [aLoneLane(0), aLoneLane(1)];
       woken.markEmpty(woken.wakeUps);
-      resumed.setHeld(true);
+      resumed.setPaused(true);
       for (const lane of [woken, resumed]) group.addLane(lane);
       assert.equal(group.backlogCount, 0);
 
       woken.markBacklog();
-      resumed.setHeld(false);
+      resumed.setPaused(false);
 
       assert.equal(group.backlogCount, 2);
     });

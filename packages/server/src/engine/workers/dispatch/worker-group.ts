@@ -51,7 +51,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   /** Whether a lease statement for it is under way. */
   isLeasing = false;
   /** Counts the leases in which the leaser had to choose between lanes, so that it rotates through them. */
-  turnCount = 0;
+  rotationCount = 0;
   /** Workers that may have room for prefetched jobs. */
   readonly #prefetching = new Set<WorkerSession>();
   /** A lower bound of the priorities in the prefetch buffers of its workers. */

@@ -7,7 +7,7 @@ export interface CountedWorker {
   /** The most jobs that it can have at once. */
   readonly capacity: number;
   readonly held: { readonly size: number };
-  figures: WorkerMetrics | undefined;
+  metrics: WorkerMetrics | undefined;
 }
 
 /** The metrics of all workers with one name. */
@@ -38,12 +38,12 @@ export class WorkerTally {
     };
     this.#byName.set(name, metrics);
     metrics.sessions.add(session);
-    session.figures = metrics;
+    session.metrics = metrics;
   }
 
   /** Removes a worker, and its name with the last one. The name OTHER stays, so that its counters never decrease. */
   left(session: CountedWorker): void {
-    const { figures: metrics } = session;
+    const { metrics } = session;
     if (metrics === undefined) return;
     metrics.sessions.delete(session);
     if (metrics.sessions.size === 0 && metrics.name !== OTHER) this.#byName.delete(metrics.name);

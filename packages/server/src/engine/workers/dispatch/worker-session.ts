@@ -173,7 +173,7 @@ export class WorkerSession {
   readonly batches: Declarations;
   readonly atMostOnceTasks: readonly string[];
   readonly deadline: WorkerDeadline | undefined;
-  readonly heldBatches = new Map<string, SharedSlots>();
+  readonly leasedBatches = new Map<string, SharedSlots>();
   readonly slots: number;
   readonly leaseMs: number;
   readonly sink: WorkerSink;
@@ -181,14 +181,14 @@ export class WorkerSession {
   /** The attempts that were delivered to the worker and have not ended, by job id. */
   held = new Map<string, LeasedAttempt>();
   /** The attempts in `held` that are of poison jobs, which may crash the worker. */
-  readonly suspects = new Set<LeasedAttempt>();
+  readonly poisonJobs = new Set<LeasedAttempt>();
   /** Attempts that have ended, but that the table may still show as running. */
   readonly ending = new EndingAttempts();
   readonly prefetched: PrefetchBuffer<JobDelivery> | undefined;
   /** Makes the prefetcher check this session's buffer. */
   wakePrefetcher: (() => void) | undefined;
   group: SlotCounter | undefined;
-  figures: WorkerMetrics | undefined;
+  metrics: WorkerMetrics | undefined;
   /** Counts its messages of outcomes since the last commit of one. See `Outcomes.#lingerMs`. */
   lingeringCount = 0;
   isDraining = false;
@@ -439,7 +439,7 @@ export class WorkerSession {
       this.#owesAnswerSinceMs = nowMs;
     }
     this.held.set(job.id, leased);
-    if (leased.crashCount >= POISON_CRASHES && !this.isPolling) this.suspects.add(leased);
+    if (leased.crashCount >= POISON_CRASHES && !this.isPolling) this.poisonJobs.add(leased);
     // The items of a batch share one call of the handler, so only the first item takes slots.
     if (leased.shared !== undefined) {
       const [first = leased] = leased.shared.items.add(leased);
@@ -450,14 +450,15 @@ export class WorkerSession {
     this.#leasedSlots += slots;
     if (slots > 1) this.#largeSlots += slots;
     this.#freeChanged(-slots);
-    if (this.#waiting.first() === undefined && this.#canStart(leased)) this.#start(leased, startedAtMs);
+    if (this.#waiting.first() === undefined && this.#canStart(leased))
+      this.#start(leased, startedAtMs);
     else this.#waiting.push(leased);
     return leased;
   }
 
   #sharedSlots(batchId: string): SharedSlots {
-    const shared = this.heldBatches.get(batchId) ?? { batchId, items: new Set() };
-    this.heldBatches.set(batchId, shared);
+    const shared = this.leasedBatches.get(batchId) ?? { batchId, items: new Set() };
+    this.leasedBatches.set(batchId, shared);
     return shared;
   }
 
@@ -480,11 +481,11 @@ export class WorkerSession {
     if (!this.held.delete(leased.jobId)) return NO_ATTEMPTS;
     // V8 rehashes an old map into the old generation, where each discarded table keeps its entries alive until a full collection.
     if (this.held.size === 0) this.held = new Map();
-    if (leased.crashCount > 0) this.suspects.delete(leased);
+    if (leased.crashCount > 0) this.poisonJobs.delete(leased);
     if (leased.shared !== undefined) {
       leased.shared.items.delete(leased);
       if (leased.shared.items.size > 0) return NO_ATTEMPTS;
-      this.heldBatches.delete(leased.shared.batchId);
+      this.leasedBatches.delete(leased.shared.batchId);
     }
     const slots = this.#taken(leased.lane.slots);
     this.#leasedSlots -= slots;

@@ -95,7 +95,7 @@ export class Workers {
   }
 
   /** Calls `listener` when an attempt is delivered or can have started, which changes when it times out. */
-  onHeld(listener: (leased: LeasedAttempt) => void): void {
+  onLeased(listener: (leased: LeasedAttempt) => void): void {
     this.#onLeased = listener;
   }
 
@@ -107,7 +107,7 @@ export class Workers {
   }
 
   /** Calls `listener` when a worker may have room for poison jobs, or may no longer need to be reserved for them. */
-  onSuspects(listener: (session: WorkerSession) => void): void {
+  onPoisonJobs(listener: (session: WorkerSession) => void): void {
     this.#onPoisonJobs = listener;
   }
 
@@ -257,7 +257,7 @@ export class Workers {
     );
     await this.#deliverMissing(session, jobs);
     // The worker may have brought poison jobs from its last connection. It stays reserved until the poison job leaser has decided.
-    session.setReserved(session.suspects.size > 0);
+    session.setReserved(session.poisonJobs.size > 0);
     session.isReady = true;
     // Again, because a request to drain can be sent only to a worker that is ready.
     this.#pause(session);

@@ -153,7 +153,11 @@ function checkSources(sources: readonly [string, string][]): SpecProblem | undef
   return fault("sources", `must be at most ${SOURCE_CHARACTERS_MAX} plain characters`, bad);
 }
 
-function checkPresented({ jobId, attempt, runningMs = 0 }: PresentedAttempt): SpecProblem | undefined {
+function checkPresented({
+  jobId,
+  attempt,
+  runningMs = 0,
+}: PresentedAttempt): SpecProblem | undefined {
   if (!isUuid(jobId)) return fault("held", "must name jobs by UUID", jobId);
   if (runningMs < 0) return fault("held", "must have a running_ms from 0 on", String(runningMs));
   if (attempt >= 1) return undefined;

@@ -3,7 +3,11 @@ import { cutText } from "../../../base/cut-text.ts";
 import { isJsonObject } from "../../../base/json/exact-json.ts";
 import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { Caller } from "../../../base/scope.ts";
-import { ForbiddenChange, RefusedChange, type Decision } from "../../runs/domain/decision.ts";
+import {
+  ForbiddenChange,
+  RefusedChange,
+  type ApprovalDecision,
+} from "../../runs/domain/decision.ts";
 import type { Approvers } from "../../definitions/domain/program.ts";
 
 export type Approver = Pick<Caller, "name" | "roles">;
@@ -33,7 +37,7 @@ export function requireApprover(
 }
 
 /** What the payload of an approval's signal says. @throws RefusedChange */
-export function readDecision(payload: unknown): Omit<Decision, "by"> {
+export function readDecision(payload: unknown): Omit<ApprovalDecision, "by"> {
   const isApproved = verdictOf(payload);
   const { comment } = isJsonObject(payload) ? payload : {};
   if (typeof isApproved !== "boolean") {

@@ -115,7 +115,12 @@ export async function waitingApprovals(
   const addresses = after
     ? await approvalAddresses(reads, namespaceId, steps, { after, limit: limit + 1 })
     : all;
-  const { items, nextCursor } = page("approvals", addresses, limit, ({ id, step }) => `${id} ${step}`);
+  const { items, nextCursor } = page(
+    "approvals",
+    addresses,
+    limit,
+    ({ id, step }) => `${id} ${step}`,
+  );
   const waiting = (await approvalRead(reads, items)).flatMap((row) => {
     // `programs` has only graphs with an approval step. For a function it gives undefined, and the decider uses the run's state.
     const program = programs.get(row.program_id);

@@ -11,7 +11,7 @@ import { BATCH_BYTES_MAX, OUTCOME_BATCH_MAX } from "../../../base/limits.ts";
 import { isDatabaseTrouble, isStatementTimeout } from "../../../db/errors.ts";
 import { isolate } from "../../../db/isolate.ts";
 import { withEndlessRetry } from "../../../db/retry.ts";
-import { Strikes } from "../../../db/strikes.ts";
+import { FailureCount } from "../../../db/strikes.ts";
 import { isLimited, isPlain, type CheckpointAck } from "../../functions/domain/checkpoint.ts";
 import {
   checkpointAppend,
@@ -49,7 +49,7 @@ const CALL_WAIT_MS_MAX = 25;
 
 export class Checkpoints {
   readonly #options: RunBatchOptions;
-  readonly #strikes = new Strikes();
+  readonly #strikes = new FailureCount();
   readonly #plain: Batcher<Call>;
   readonly #others: Batcher<Call>;
 

@@ -115,7 +115,7 @@ export async function advanceRuns(
     tx,
     rows.map(({ id, state, program_id: programId }) => ({
       ...{ id, state, program: programOf(programs, programId) },
-      happenings: byRun.get(id) ?? [],
+      events: byRun.get(id) ?? [],
     })),
   );
   for (const read of rows) {
@@ -133,17 +133,14 @@ export async function advanceRuns(
       : undefined;
     // The run may be paused only because another tick of its schedule is running: see awaited-tick.ts.
     const mayPassTick =
-      own.is_paused &&
-      own.schedule_id !== null &&
-      events.some(({ kind }) => kind === "resumed");
+      own.is_paused && own.schedule_id !== null && events.some(({ kind }) => kind === "resumed");
     if (mayPassTick) own = await passAwaitedTick(tx, own);
     const { isPaused, isStopped } = inherit(own, above, programs);
     if (isStopped || missedCancel !== undefined) {
       // The cancel goes after the parent's commands, because a command that continues the run would clear an earlier cancel. It goes before
       // the remaining events, so that those start no step.
       const afterCommands =
-        events.findLastIndex(({ kind }) => ["continued", "repeated", "undone"].includes(kind)) +
-        1;
+        events.findLastIndex(({ kind }) => ["continued", "repeated", "undone"].includes(kind)) + 1;
       events.splice(afterCommands, 0, {
         kind: "cancelled",
         reason: missedCancel ?? PARENT_ENDS,

@@ -22,7 +22,7 @@ export async function readmitTick(
 ): Promise<RunRow> {
   const { id, schedule_id: ownerId, state } = row;
   if (ownerId === null) return row;
-  const work = { id, ownerId, hasTurn: state.hasDeadTurns === true };
+  const work = { id, ownerId, hasTicket: state.hasDeadTurns === true };
   const waitingIds = (await owners.schedule?.readmit?.(tx, [work])) ?? [];
   if (waitingIds.length === 0) return row;
   await runPause(tx, id, { by: "baton", reason: TICK_AWAITED.message });

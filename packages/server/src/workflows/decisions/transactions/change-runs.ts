@@ -79,10 +79,7 @@ export function changeRun(
  * Whether a finished run has already received the signal with this id. The first delivery may have ended the run, and its response may have
  * been lost. The caller's repeat must then succeed, instead of reporting `run_finished` for a signal that has worked.
  */
-async function hasSeen(
-  { db, namespaceId, runId }: ChangedRun,
-  event: RunEvent,
-): Promise<boolean> {
+async function hasSeen({ db, namespaceId, runId }: ChangedRun, event: RunEvent): Promise<boolean> {
   if (event.kind !== "signalled" || event.id === undefined) return false;
   // A repeated decision about an approval is an error, as it is for a live run: a link works once.
   if (approvedStep(event.signal) !== undefined) return false;

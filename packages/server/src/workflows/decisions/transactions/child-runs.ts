@@ -37,7 +37,7 @@ import {
   workflowProgram,
   type WorkflowProgram,
 } from "../../definitions/store/workflow.ts";
-import { keepProgram } from "../../definitions/transactions/keep-program.ts";
+import { storeProgram } from "../../definitions/transactions/keep-program.ts";
 import type { Children, RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { resubscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 
@@ -448,7 +448,7 @@ async function findProgram(
       const child = translateChild(workflow.conductor);
       if (child.kind === "problems") throw invalidWorkflow(child.problems);
       const name = child.isBranch ? "" : child.definition.name;
-      return { program_id: await keepProgram(tx, child.definition), name, version: undefined };
+      return { program_id: await storeProgram(tx, child.definition), name, version: undefined };
     } catch (error) {
       if (!(error instanceof AppError) || error.code !== "invalid_workflow") throw error;
       return { error: { code: error.code, message: error.message } };

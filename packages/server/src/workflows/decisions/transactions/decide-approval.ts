@@ -13,7 +13,7 @@ import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
 import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { Approval } from "../../approvals/domain/approval-link.ts";
 import { readDecision } from "../../approvals/domain/approvers.ts";
-import type { Decision } from "../../runs/domain/decision.ts";
+import type { ApprovalDecision } from "../../runs/domain/decision.ts";
 import type { ApprovalView } from "../../runs/domain/run-view.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import { runRead, type RunRow } from "../../runs/store/run.ts";
@@ -24,7 +24,7 @@ import type { RunDependencies } from "../../runs/transactions/run-dependencies.t
 import { approvalSignal } from "../../definitions/domain/approval-signal.ts";
 
 export type DecidedApproval = Pick<ApprovalView, "namespace" | "runId" | "step"> &
-  Pick<Decision, "isApproved">;
+  Pick<ApprovalDecision, "isApproved">;
 
 /**
  * Makes a link for an approval step. For a step inside an `each`, the link is for the item that has waited longest.
@@ -83,7 +83,7 @@ export async function decideApproval(
   db: Database,
   dependencies: RunDependencies,
   token: string,
-  { by, ...given }: Omit<Decision, "by"> & { readonly by: Caller },
+  { by, ...given }: Omit<ApprovalDecision, "by"> & { readonly by: Caller },
 ): Promise<{ readonly decided: DecidedApproval; readonly effects: Effects }> {
   const { view, link, row } = await findApproval(db, dependencies, token);
   const { namespace, runId, step } = view;

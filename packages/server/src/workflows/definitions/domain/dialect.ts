@@ -38,7 +38,7 @@ export interface Extensions {
   ): JobSpec | undefined;
 }
 
-export interface Rules {
+export interface DialectRules {
   /** What other steps see of work that has ended. @returns JSON text */
   outputOf(ended: Ended, step: Step): string | undefined;
   /** The options of a job whose task has no definition. */
@@ -63,11 +63,11 @@ export interface Rules {
   readonly isReopenedByChild: boolean;
 }
 
-export type Dialect = Extensions & Rules;
+export type Dialect = Extensions & DialectRules;
 
 export type DialectFacts = RunFacts & { readonly dialect: Dialect };
 
-export const NATIVE_RULES: Rules = {
+export const NATIVE_RULES: DialectRules = {
   outputOf: ({ state, result }) => (state === "succeeded" ? result : undefined),
   taskDefaults: () => undefined,
   isRunTimeout: () => false,

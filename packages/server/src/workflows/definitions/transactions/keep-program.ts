@@ -17,7 +17,7 @@ import { type Program, isOutline } from "../domain/program.ts";
 import { programInsert } from "../store/workflow.ts";
 
 /**
- * Like {@link keepProgram}, for a definition from a caller, who can try again after a rolling upgrade. It refuses features that an older
+ * Like {@link storeProgram}, for a definition from a caller, who can try again after a rolling upgrade. It refuses features that an older
  * live server does not know: that server would fail the run, or ignore its pin or its event rules.
  *
  * @throws AppError invalid_workflow, unavailable
@@ -35,7 +35,7 @@ export async function keepNewProgram(db: Db, definition: WorkflowDefinition): Pr
     throw upgradeUnfinished("use pin");
   }
   if (rulesOf(definition).length > 0) await requireAppEvents(db, "use cancelOn or signalOn");
-  return keepProgram(db, definition);
+  return storeProgram(db, definition);
 }
 
 /** Whether the definition is a function or an outline while a server of 0.1.0, which can execute neither, is still running. */
@@ -59,7 +59,7 @@ function hasOutline(definition: WorkflowDefinition): boolean {
 }
 
 /** Stores the program of a definition and its parts, unless they exist. @returns the program's id @throws AppError invalid_workflow */
-export async function keepProgram(db: Db, definition: WorkflowDefinition): Promise<number> {
+export async function storeProgram(db: Db, definition: WorkflowDefinition): Promise<number> {
   const compiled = compileWorkflow(definition);
   if (compiled.kind === "problems") throw invalidWorkflow(compiled.problems);
   const hash = hashOf(compiled.program);

@@ -156,7 +156,11 @@ function returned(run: FunctionDraft, given: unknown): void {
     // A worker that does not know the second stop would let the function go on for ever. The server ends the run instead, unless a
     // compensation is under way.
     const ignoresSecondStop = state.isCancelledAgain === true && result["isUnwinding"] !== true;
-    if (ignoresSecondStop && state.ending && waits.every(([, { name }]) => !name.endsWith(".compensate")))
+    if (
+      ignoresSecondStop &&
+      state.ending &&
+      waits.every(([, { name }]) => !name.endsWith(".compensate"))
+    )
       return abort(run, state.ending);
     // Without a wait, nothing would ever wake the function, so that case fails below.
     if (waits.length > 0) return;

@@ -89,7 +89,9 @@ export function acceptedRecords(
     // A `running` record without a duration asks to start a step. With a duration, it only reports code that already runs.
     const isAnnounced = record.state === "running" && record.durationMs === undefined;
     // A request with the kind `step` starts no work: it reports a failed attempt, which has happened and must be counted.
-    return !isPausedOrStopping || (!isAnnounced && (request === undefined || record.kind === "step"));
+    return (
+      !isPausedOrStopping || (!isAnnounced && (request === undefined || record.kind === "step"))
+    );
   });
 }
 

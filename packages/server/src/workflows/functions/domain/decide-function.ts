@@ -36,11 +36,8 @@ export function isRepair({ kind }: RunEvent): boolean {
 
 /** Whether the decision about an event must read the history: for repairs, undos, and an activation that has failed for good. */
 export function needsHistory(own: FunctionState | undefined, event: RunEvent): boolean {
-  if (isRepair(event) || event.kind === "resolved" || own?.undoing !== undefined)
-    return true;
-  return (
-    event.kind === "ended" && event.state === "dead" && event.jobId === own?.job?.id
-  );
+  if (isRepair(event) || event.kind === "resolved" || own?.undoing !== undefined) return true;
+  return event.kind === "ended" && event.state === "dead" && event.jobId === own?.job?.id;
 }
 
 /** Applies one run event to the draft. @throws RefusedChange, UnchangedRun */
@@ -133,7 +130,7 @@ export function activate(run: FunctionDraft, input: string, generation: number):
   const nextStep = run.records.length === 0 ? run.nextStep : undefined;
   const job = {
     id: facts.newId(),
-    step: run.nextPlace(FUNCTION_STEP),
+    step: run.nextAddress(FUNCTION_STEP),
     revision: facts.revision,
     isFirst,
     isProbe: run.isProbing || undefined,

@@ -162,7 +162,7 @@ export class FunctionDraft {
    * A new step address for a job, a timer or a child run. The counter wraps around in an endless function, so an event for an address is
    * also checked by its id or time.
    */
-  nextPlace(step: number): number {
+  nextAddress(step: number): number {
     this.state.executions = (this.state.executions % EXECUTIONS_MAX) + 1;
     return packStep({ step, execution: this.state.executions });
   }

@@ -37,7 +37,7 @@ const NO_PROBLEM_REPORTED =
   "It was cancelled, or the step is in doubt and its code no longer declares it idempotent.";
 
 /** Completes a decision that has set `closing`. @param stored the history before this decision */
-export function account(run: FunctionDraft, stored: readonly StepRecord[]): void {
+export function listUnresolved(run: FunctionDraft, stored: readonly StepRecord[]): void {
   const { state, own, facts, closing, end } = run;
   if (closing === undefined) return;
   // The records of this decision are not written yet, but they count: one may be the late success of a cancelled call.

@@ -65,7 +65,7 @@ function openWait(
   const { job, delayMs, run: child, outgoing, forMs, untilMs, keyOnFailure, ...shown } = request;
   // A stop does not cancel the waits at the addresses of clean-up.
   const isCleanUp = state.ending !== undefined || compensates !== undefined || record.isCleanUp;
-  const step = run.nextPlace(isCleanUp ? CLEAN_UP_STEP : FUNCTION_STEP);
+  const step = run.nextAddress(isCleanUp ? CLEAN_UP_STEP : FUNCTION_STEP);
   const dueMs = record.dueMs ?? (forMs === undefined ? untilMs : facts.nowMs + forMs);
   const isRecovery = compensates !== undefined && name !== compensationOf(compensates);
   // A call that a repair repeats, or that is recovered, continues its earlier job or child run under the earlier key. New work with another

@@ -72,7 +72,12 @@ export function remember(
     branch === undefined ? Infinity : ITEM_UNDO_CHARACTERS_MAX,
   );
   const address = stepAddressOf(run, undone, branch);
-  saveEntry(run, logOf(run).count++, { step, place: address, key: keyOf(run, address), ...undoing });
+  saveEntry(run, logOf(run).count++, {
+    step,
+    place: address,
+    key: keyOf(run, address),
+    ...undoing,
+  });
 }
 
 /** The job or workflow that a compensation runs. Undefined if it only stands for the compensations inside the items of an `each`. */

@@ -188,7 +188,7 @@ describe("a run", () => {
     assert(compiled.kind === "program");
     const { program } = compiled;
     const facts = { id: "run", input: "null", startedMs: 0, nowMs: 0, approvalUrl: () => "" };
-    const decideAll = (state: RunState, happenings: readonly RunEvent[]): Decided => {
+    const decideAll = (state: RunState, events: readonly RunEvent[]): Decided => {
       const decided = decide(
         program,
         {
@@ -200,7 +200,7 @@ describe("a run", () => {
           payloadBytesMax: 1_000,
         },
         state,
-        happenings,
+        events,
       );
       assert(decided.kind === "decided", "it asks for rows that cannot be there yet");
       return decided;

@@ -64,7 +64,10 @@ export interface KeySlot {
 export function keyAddress(run: GraphRun, address: StepAddress): KeySlot {
   const { rerun, undone } = run.state.keys ?? {};
   const { line, index } = slotOf(address);
-  return { line: `${line}/${countAt(run, rerun, address)}/${countAt(run, undone, address)}`, index };
+  return {
+    line: `${line}/${countAt(run, rerun, address)}/${countAt(run, undone, address)}`,
+    index,
+  };
 }
 
 /** Adds an index, and merges it with the ranges next to it. An index that is added twice is in two ranges, and so counts twice. */

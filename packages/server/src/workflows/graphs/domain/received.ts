@@ -1,5 +1,5 @@
 /** Keeps the signal or approval that each wait has received, so that the wait gets it again when a retry resets it. */
-import type { Decision, SavedValue } from "../../runs/domain/decision.ts";
+import type { ApprovalDecision, SavedValue } from "../../runs/domain/decision.ts";
 import type { ApprovalRequest, StepAddress } from "../../runs/domain/run-state.ts";
 import { stepAddressId, stepAddressOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
@@ -9,7 +9,7 @@ export interface Received {
   /** JSON text. */
   readonly payload: string;
   readonly request?: ApprovalRequest | undefined;
-  readonly decision?: Decision | undefined;
+  readonly decision?: ApprovalDecision | undefined;
 }
 
 export function keepReceived(run: RunDraft, step: number, received: Received): void {

@@ -11,7 +11,7 @@ import type {
   AwaitedSignal,
   Budget,
   Decided,
-  Decision,
+  ApprovalDecision,
   Ended,
   KnownValues,
   RunEnd,
@@ -217,7 +217,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
   }
 
   /** Adds the decision about an approval to the history, at the latest change of its step. */
-  record(step: number, decision: Decision): void {
+  record(step: number, decision: ApprovalDecision): void {
     const index = this.#changes.findLastIndex((change) => change.step === step);
     const change = this.#changes[index];
     if (change !== undefined) this.#changes[index] = { ...change, decision };

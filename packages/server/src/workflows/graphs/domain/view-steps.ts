@@ -2,7 +2,7 @@
  * Builds the list of a run's steps that the API and the dashboard show. The program gives the steps, and the run's state gives their
  * current states. Times, iterations and decisions come from the history, because the state forgets them. No decision reads this view.
  */
-import type { Decision, StepChange } from "../../runs/domain/decision.ts";
+import type { ApprovalDecision, StepChange } from "../../runs/domain/decision.ts";
 import { graphOf, shownState } from "../../runs/domain/program-graph.ts";
 import {
   approvalOf,
@@ -75,7 +75,7 @@ export function viewSteps(
   const finished = new Map<number, Date>();
   const executions = new Map<number, number>();
   const iterations = new Map<number, number>();
-  const decisions = new Map<number, (Decision & { readonly at: Date }) | undefined>();
+  const decisions = new Map<number, (ApprovalDecision & { readonly at: Date }) | undefined>();
   for (const { at, changes } of entries) {
     for (const { step, state: to, execution, iteration, decision } of changes) {
       decisions.set(step, decision && { ...decision, at });

@@ -11,7 +11,8 @@ export function workEnded(run: RunDraft, reported: Ended): void {
   // A child that has only steps in doubt counts as an ordinary failure or cancel. Schema 0139 gave such a child the code
   // `compensation_failed`, which would stop this run, so that code is replaced.
   const code = reported.state === "cancelled" ? "run_cancelled" : "run_failed";
-  const hasLostCode = reported.hasOnlyDoubts === true && reported.error?.code === COMPENSATION_FAILED;
+  const hasLostCode =
+    reported.hasOnlyDoubts === true && reported.error?.code === COMPENSATION_FAILED;
   const ended = hasLostCode ? { ...reported, error: { ...reported.error, code } } : reported;
   const step = run.runningStep(ended.step);
   // The step was reset or has ended since this work started. The end must not count for its current execution.

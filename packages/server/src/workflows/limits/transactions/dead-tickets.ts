@@ -29,7 +29,7 @@ interface UndecidedRun {
   readonly id: string;
   readonly state: Partial<RunState>;
   readonly program: Program;
-  readonly happenings: readonly RunEvent[];
+  readonly events: readonly RunEvent[];
 }
 
 /**
@@ -42,9 +42,9 @@ export async function adoptDeadTickets(
   tx: Db,
   runs: readonly UndecidedRun[],
 ): Promise<ReadonlySet<string> | undefined> {
-  const failed = runs.filter(({ happenings: events }) => events.some(mayBringTickets));
+  const failed = runs.filter(({ events }) => events.some(mayBringTickets));
   if (failed.length === 0) return undefined;
-  const children = failed.flatMap(({ id: runId, happenings: events }) =>
+  const children = failed.flatMap(({ id: runId, events }) =>
     events.flatMap((one) =>
       one.kind === "ended" && one.childId !== undefined
         ? { runId, step: one.step, childId: one.childId }
@@ -52,7 +52,7 @@ export async function adoptDeadTickets(
     ),
   );
   const declared = failed.flatMap((run) =>
-    run.happenings.flatMap((one) => {
+    run.events.flatMap((one) => {
       if (one.kind !== "ended") return [];
       const keyOnFailure = declaredAt(run, one.step);
       return keyOnFailure === undefined ? [] : { runId: run.id, step: one.step, keyOnFailure };
@@ -63,7 +63,10 @@ export async function adoptDeadTickets(
 }
 
 /** The `keyOnFailure` of a step. A graph has it in its program, and a function in the state of its call. */
-function declaredAt({ state, program }: UndecidedRun, stepAddress: number): KeyOnFailure | undefined {
+function declaredAt(
+  { state, program }: UndecidedRun,
+  stepAddress: number,
+): KeyOnFailure | undefined {
   const step =
     state.function === undefined
       ? program.steps[unpackStep(stepAddress).step]
@@ -77,9 +80,7 @@ function declaredAt({ state, program }: UndecidedRun, stepAddress: number): KeyO
  */
 function mayBringTickets(event: RunEvent): boolean {
   if (event.kind !== "ended") return isRepair(event) || event.kind === "restarted";
-  return event.childId === undefined
-    ? event.state === "dead"
-    : event.state !== "succeeded";
+  return event.childId === undefined ? event.state === "dead" : event.state !== "succeeded";
 }
 
 /**

@@ -92,7 +92,8 @@ export async function restoreMessages(tx: Db, row: RunRow, run: FunctionDraft): 
     ...unread,
     ...Object.keys(state.signals).flatMap((name) => arrivalsOf(run, name)),
   ];
-  if (state.mailbox === undefined || arrivals.length + keptByWaits.length + doubted.length === 0) return;
+  if (state.mailbox === undefined || arrivals.length + keptByWaits.length + doubted.length === 0)
+    return;
   const [, restored, { count, bytes }, ids] = await Promise.all([
     // These messages stay with their waits through a repair, so they count as read.
     keptByWaits.length > 0 && messageMark(tx, row.id, keptByWaits, row.generation),

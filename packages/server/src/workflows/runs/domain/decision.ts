@@ -263,10 +263,10 @@ export interface StepChange {
   /** The failure of a job in doubt. It is recorded here because a retry continues that job, whose row then no longer shows the failure. */
   readonly failure?: { readonly jobId: string | undefined; readonly reason: string | undefined };
   /** The approver's decision, if this change ends an approval. */
-  readonly decision?: Decision | undefined;
+  readonly decision?: ApprovalDecision | undefined;
 }
 
-export interface Decision {
+export interface ApprovalDecision {
   readonly isApproved: boolean;
   /** The name of an identity, or `approval link`. */
   readonly by: string;

@@ -6,12 +6,12 @@ import { isUuid } from "../../../base/job-id.ts";
 import type { SpecProblem } from "../../../base/names.ts";
 import { instant, optional, resource, type View } from "../../../base/schema.ts";
 import { checkFilter } from "../../../engine/jobs/domain/check-spec.ts";
-import { RunActivity, RunState } from "./run-schemas.ts";
+import { RunActivity, RunStateSchema } from "./run-schemas.ts";
 
 export const RunFilterSchema = Type.Object(
   {
     workflow: optional(Type.String()),
-    states: optional(Type.Array(RunState, { description: "Any of these." })),
+    states: optional(Type.Array(RunStateSchema, { description: "Any of these." })),
     activity: optional(RunActivity),
     correlationId: optional(Type.String()),
     tag: optional(Type.String()),

@@ -46,7 +46,7 @@ export const WorkflowPage = resource(
   { $id: "WorkflowPage" },
 );
 
-export const RunState = Type.Enum(RUN_STATES, { type: "string" });
+export const RunStateSchema = Type.Enum(RUN_STATES, { type: "string" });
 export const RunActivity = Type.Enum(RUN_ACTIVITIES, {
   type: "string",
   description: "Of a run in the state running. active: it or a run below it has a job that is due.",
@@ -57,7 +57,7 @@ const summary = {
   workflowVersion: optional(
     Type.Integer({ description: "null: the definition was sent with the run." }),
   ),
-  state: RunState,
+  state: RunStateSchema,
   activity: optional(RunActivity),
   startedAt: instant(),
   finishedAt: optional(instant()),

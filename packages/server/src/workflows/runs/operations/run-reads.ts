@@ -144,17 +144,17 @@ export const RUN_READS = {
     },
   }),
   /** For each running job, in order: its run, workflow and step; undefined if its run has ended. @param jobs at most 10,000 */
-  stepPlaces: operation({
+  polledSteps: operation({
     // Asked only for jobs that the caller's worker has.
     ...OF_WORKER,
     run: (
       context: WorkflowContext,
       jobs: readonly { readonly runId: string; readonly step: number }[],
     ) => {
-      const { stepPlaces, namespaceId } = context;
+      const { polledSteps, namespaceId } = context;
       const lookup =
-        stepPlaces.get(namespaceId) ?? new PolledSteps((ids) => readPolledRuns(context, ids));
-      stepPlaces.set(namespaceId, lookup);
+        polledSteps.get(namespaceId) ?? new PolledSteps((ids) => readPolledRuns(context, ids));
+      polledSteps.set(namespaceId, lookup);
       return lookup.find(jobs);
     },
   }),

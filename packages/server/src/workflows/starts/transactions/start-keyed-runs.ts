@@ -280,7 +280,8 @@ async function claimKeys(
       const duplicate = { runId: holder.job_id, isDuplicate: true };
       // The same key with another request is a conflict. If it returned the first run, the caller would believe that its own input is
       // processed.
-      const isSame = isTakenFor(holder, claim) || (await isTakenByEarlierRelease(tx, holder, claim));
+      const isSame =
+        isTakenFor(holder, claim) || (await isTakenByEarlierRelease(tx, holder, claim));
       taken.set(jobId, isSame ? duplicate : conflictOf(given, holder.job_id));
     }
   }

@@ -1,6 +1,6 @@
 /**
  * Statements that find missed events, and queue deliveries for them. An event is missed if it had a run's key but did not reach the run,
- * because the run had ended, had not started, or did not have the rule yet. Callers take {@link nameLock} first, so that no emit is in
+ * because the run had ended, had not started, or did not have the rule yet. Callers take {@link eventNameLock} first, so that no emit is in
  * flight during the search.
  */
 import { textArray } from "../../../db/array-parameter.ts";
@@ -10,7 +10,7 @@ import { sql, type Db, type Statement } from "../../../db/sql.ts";
  * Locks the names of app events until the end of the transaction. An emit locks its name in shared mode, and a search for missed events
  * in exclusive mode. The names are sorted, so that two calls cannot deadlock with each other.
  */
-export async function nameLock(
+export async function eventNameLock(
   tx: Db,
   namespaceId: number,
   names: readonly string[],

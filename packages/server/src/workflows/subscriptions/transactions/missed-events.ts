@@ -10,7 +10,7 @@ import { show } from "../../../base/names.ts";
 import { commandText } from "../../../base/shell/command-line.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
-import { missedCancelFind, missedSignalsQueue, nameLock } from "../store/missed-event.ts";
+import { missedCancelFind, missedSignalsQueue, eventNameLock } from "../store/missed-event.ts";
 import { runSubscriptionSetEnded } from "../store/run-subscription.ts";
 import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
@@ -50,7 +50,7 @@ async function resumeUnder(
   eventRules: readonly EventRule[],
 ): Promise<string | undefined> {
   if (eventRules.length === 0) return undefined;
-  await nameLock(
+  await eventNameLock(
     tx,
     row.namespace_id,
     eventRules.map(({ event }) => event),

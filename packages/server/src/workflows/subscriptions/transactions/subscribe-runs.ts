@@ -4,7 +4,7 @@
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import { ruleId, keysOfRun, rulesOfRun } from "../../definitions/domain/event-rules.ts";
-import { nameLock, passedEventsQueue } from "../store/missed-event.ts";
+import { eventNameLock, passedEventsQueue } from "../store/missed-event.ts";
 import * as store from "../store/run-subscription.ts";
 import { programOf } from "../../definitions/transactions/programs.ts";
 import type {
@@ -41,7 +41,7 @@ export async function subscribeRuns(
   for (const [namespaceId, some] of Map.groupBy(overtaken, (run) => run.namespaceId)) {
     const rules = some.flatMap(({ programId }) => programOf(programs, programId).eventRules ?? []);
     // An emit takes this lock in shared mode. So it either commits before the search below, or finds the new run itself.
-    await nameLock(tx, namespaceId, [...new Set(rules.map(({ event }) => event))]);
+    await eventNameLock(tx, namespaceId, [...new Set(rules.map(({ event }) => event))]);
     for (const { id, eventsAfterMs = Infinity } of some)
       if (await passedEventsQueue(tx, id, eventsAfterMs)) tx.onCommit(dependencies.wakeDeliveries);
   }

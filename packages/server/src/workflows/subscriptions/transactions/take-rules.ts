@@ -21,7 +21,7 @@ import {
 } from "../../definitions/domain/event-rules.ts";
 import type { EventRule } from "../../definitions/domain/program.ts";
 import { readDefinition } from "../../definitions/domain/read-definition.ts";
-import { missedEventsQueue, nameLock } from "../store/missed-event.ts";
+import { missedEventsQueue, eventNameLock } from "../store/missed-event.ts";
 import * as store from "../store/rule-change.ts";
 import { runSubscriptionReplace } from "../store/run-subscription.ts";
 import { runInput, runLock, type RunRow } from "../../runs/store/run.ts";
@@ -103,7 +103,7 @@ export function spreadRules(
   return db.transaction(async (tx) => {
     // An emit takes this lock in shared mode, so it either commits before the search for missed events, or finds the new keys. The names
     // are locked before the runs, as in an emit, so that the two cannot deadlock.
-    await nameLock(tx, name.namespaceId, await store.ruleEvents(tx, name));
+    await eventNameLock(tx, name.namespaceId, await store.ruleEvents(tx, name));
     const changes = await store.ruleChangeTake(tx, name, BATCH_RUNS_MAX);
     if (changes === undefined) return false;
     for (const [runId, ruleIds] of (await takeRules(tx, dependencies, name, changes)).missed)

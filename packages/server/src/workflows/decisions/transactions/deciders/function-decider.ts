@@ -24,7 +24,7 @@ import { close } from "../../../functions/domain/endings.ts";
 import { FunctionDraft, type FunctionFacts } from "../../../functions/domain/function-draft.ts";
 import { WAITS_MAX } from "../../../functions/domain/function-state.ts";
 import { resetsOf, stepsOf } from "../../../functions/domain/history.ts";
-import { account } from "../../../functions/domain/ledger.ts";
+import { listUnresolved } from "../../../functions/domain/ledger.ts";
 import { routeJob, startCheck, updatePin } from "../../../functions/domain/pins.ts";
 import { wakeLimitedSteps } from "../../../functions/domain/waits.ts";
 import { pauseReason } from "../../../repair-rules/domain/retry-hint.ts";
@@ -114,7 +114,8 @@ export const FUNCTION_DECIDER: Decider = {
       routeJob(run, row.workflow);
     }
     // The run ends, and may leave effects that are neither kept nor undone. Only the history shows them.
-    if (run.closing !== undefined) account(run, stored ?? (await recordListForDecider(tx, row.id)));
+    if (run.closing !== undefined)
+      listUnresolved(run, stored ?? (await recordListForDecider(tx, row.id)));
     await writeAtOnce(tx, row, run);
     // `continueAsNew` has replaced the input, from which the keys of `cancelOn` and `signalOn` are computed.
     if (run.anew?.input !== undefined)
@@ -166,7 +167,7 @@ export const FUNCTION_DECIDER: Decider = {
     const run = draftOf(dependencies, locked, unread);
     Object.assign(run.own, { job: undefined, waits: {}, undoing: undefined });
     close(run, { state: "failed", output: undefined, error });
-    account(run, await recordListForDecider(tx, locked.row.id));
+    listUnresolved(run, await recordListForDecider(tx, locked.row.id));
     await restoreMessages(tx, locked.row, run);
     return { state: breakOff(run.state, error), end: run.end };
   },

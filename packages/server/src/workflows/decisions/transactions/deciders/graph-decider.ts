@@ -46,8 +46,7 @@ export const GRAPH_DECIDER: Decider = {
     let plan: DecidedRun["plan"];
     // A run that is only reopened to resolve a step has started its `onFailure` run at its first end, and must not start a second one.
     const hadEnded =
-      state.resolving !== undefined ||
-      (state.isClosed === true && events[0]?.kind === "resolved");
+      state.resolving !== undefined || (state.isClosed === true && events[0]?.kind === "resolved");
     for (let next = events; next.length > 0;) {
       sinceMs = performance.now();
       const answer = decide(program, facts, state, next, values.known);
