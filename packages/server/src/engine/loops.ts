@@ -97,7 +97,7 @@ export function enginePasses(
  * Renews this server's lease, and manages the workers that are connected to it. Each task is a loop of its own. If a slow sweep could
  * delay a renewal, the other servers would declare this one dead.
  */
-function leaseLoops(core: Core, { workerEndpoint: workerEndpoint, departure }: Dispatch): Loops {
+function leaseLoops(core: Core, { workerEndpoint, departure }: Dispatch): Loops {
   const { lease, logger, failed } = core;
   let isDraining = false;
   let logged = { serverLeaseMs: SERVER_LEASE_MS_DEFAULT, workerLeaseMs: WORKER_LEASE_MS_DEFAULT };
@@ -160,7 +160,7 @@ function leaseLoops(core: Core, { workerEndpoint: workerEndpoint, departure }: D
 }
 
 /** Takes jobs back from lost workers, and ends jobs that waited for too long. */
-function reaperLoops(core: Core, { workerEndpoint: workerEndpoint, announce }: Dispatch): Loops {
+function reaperLoops(core: Core, { workerEndpoint, announce }: Dispatch): Loops {
   const { logger, counts } = core;
   const { steadyClock } = core.lease;
   const options = (): ReapOptions => ({
@@ -183,7 +183,7 @@ function reaperLoops(core: Core, { workerEndpoint: workerEndpoint, announce }: D
     // A pass returns the time until the next one, so 0 means that more may be due.
     while ((await expiring.passOnce()) === 0);
   };
-  const polled = new PolledAttempts({ ...core, workerEndpoint: workerEndpoint });
+  const polled = new PolledAttempts({ ...core, workerEndpoint });
   return {
     adopt_polled_attempts: unlessIdle(SLOW_POLL_MS, () => polled.passOnce()),
     reap_workers: every(REAP_INTERVAL_MS, async () => {

@@ -89,7 +89,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     submissions,
     watchers,
     holds: waitReasons,
-    workerEndpoint: workerEndpoint,
+    workerEndpoint,
     announce,
   } = dispatch;
   const quotas = new Quotas(reads);
@@ -110,7 +110,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
       submissions,
       watchers,
       holds: waitReasons,
-      workerEndpoint: workerEndpoint,
+      workerEndpoint,
       announce,
     },
     replica: core.replica,

@@ -31,7 +31,6 @@ export function watchWorkers(port: MessagePort): void {
     setTimeout(look, LOOK_INTERVAL_MS);
   };
   look();
-  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
   port.postMessage("ready");
 }
 
