@@ -130,6 +130,7 @@ export async function waitingApprovals(
     return {
       ...{ runId: row.id, workflow: row.workflow, ...asked },
       correlationId: row.correlation_id ?? undefined,
+      // This only lets a client offer the decision to the right people. The decision itself is checked again.
       mayDecide: isPermitted(caller, "runs:change") && isApprover(asked.approvers, caller),
     };
   });

@@ -67,6 +67,9 @@ export interface ApprovalRow extends ApprovalAddress {
 /**
  * Reads the runs of these approvals, and omits those that have ended. An item of `each` has no workflow name of its own, so it gets the
  * workflow and the correlation id of its owner, the nearest run above it that is no item.
+ *
+ * `since` is the latest entry of the history in which the step began, so an approval in a loop shows the age of its current request.
+ * Without such an entry, it is the run's start.
  */
 export function approvalRead(
   db: Db,

@@ -248,7 +248,9 @@ class Compiler {
       if (before !== undefined && before >= finallyFrom === number >= finallyFrom)
         needs.add(before);
     }
-    // step-order.ts uses `needs` where `named` is absent, so `named` is stored only if the two would give different orders.
+    // step-order.ts uses `needs` where `named` is absent, so `named` is stored only if the two could give different orders. Without it, a
+    // `needs` that names a step in another group would be lost, and the step would start too early. With `needsAny`, a step that is only
+    // read would count as one of the alternatives, so the reader could start without that step's output.
     const isImplied = (need: number): boolean =>
       named.includes(need) || (reads.has(need) && definition.needsAny !== true);
     const saysSame = named.every((need) => needs.has(need)) && [...needs].every(isImplied);

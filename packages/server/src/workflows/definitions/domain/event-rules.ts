@@ -74,6 +74,8 @@ export function rulesBeyond(
  * function, and a run on one of them could otherwise wait for a signal that no event sends any more.
  *
  * A rule stays if a worker still declares it, unless the new code has replaced it: it adds a rule with the same event or the same signal.
+ * Otherwise, if new code turns a `cancelOn` into a `signalOn` of the same event, the old rule would still cancel the runs that should get
+ * the signal. Rules of `cancelOn` have no signal, so any added one counts as the replacement of a dropped one.
  *
  * @param declared the rules of the new code
  * @param ofWorkers one list for each definition that workers have
@@ -115,7 +117,9 @@ export function keysOfRun(
 ): readonly KeyedRule[] {
   const rules = rulesOfRun(state, program);
   // An event or a schedule may have made the run's input with a template that newer code has changed. The `runKey` of that code fits only
-  // its own template, so the keys were computed when the run took the rules. They count as long as the run has that same input.
+  // its own template, so the keys were computed when the run took the rules. Computed from the stored input, they could be missing or name
+  // another order. They count only as long as the run has that same input; otherwise a run that has continued with order 8 would still be
+  // cancelled by the event for order 7.
   const mapped = state.taken?.mapped;
   if (mapped !== undefined && mapped.from === currentMapping(state.mapping, input)?.from)
     return rules.map((rule, index) => ({ rule, key: mapped.keys[index] ?? undefined }));

@@ -181,6 +181,8 @@ function checkBody(workflow: Partial<WorkflowDefinition>, context: z.RefinementC
 function checkStep(step: object, context: z.RefinementCtx): void {
   const has = (name: string): boolean => name in step;
   const given = ACTION_FIELDS.filter(has);
+  // The compiler takes one action and ignores the others. Without this check, a step with `task` and `wait` would be saved and never run
+  // its task, and a step without an action would succeed without doing anything. Only `loop` and `steps` go together.
   if (given.length !== (has("loop") && has("steps") ? 2 : 1)) {
     const problem = `must have exactly one action: ${ACTION_FIELDS.join(", ")}; got ${given.join(" and ") || "none"}`;
     if (given.length === 0) return needsOneOf(ACTION_FIELDS, problem)(step, context);

@@ -60,6 +60,8 @@ export interface Holder {
  * Example: the keys A and B both have the count 1. The holder of A waits for a child that needs B, and the holder of B for a child that
  * needs A. Neither can end, so without this search all four runs would wait for ever.
  *
+ * The caller, end-deadlocks.ts in `decisions`, fails one of the waiting children with `run_limit_reached`.
+ *
  * @param holders by key, for all keys that can be reached from the limits that will be asked about
  * @returns a function that says whether a run that waits for a limit is deadlocked
  */

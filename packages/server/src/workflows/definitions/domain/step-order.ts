@@ -29,7 +29,9 @@ export function dependenciesOf(program: Ordered): readonly Dependencies[] {
       if (isInside(steps, read, reader) || isInside(steps, reader, read)) continue;
       // A dependency that crosses the boundary of a unit belongs to the whole unit, on either side.
       const from = unitOf(steps, reader, read);
-      // `needsAny` chooses among the steps in `needs`, or among all reads if it lists none. The step still waits for its other reads.
+      // `needsAny` chooses among the steps in `needs`, or among all reads if it lists none. The step still waits for its other reads, or it
+      // could start without their outputs. A dependency that has moved to a unit around the step (`from !== reader`) is no alternative
+      // either: the `needsAny` of one inner step must not let the whole unit start early.
       const isAny = needsAny && from === reader && (named.length === 0 || named.includes(read));
       found[from]?.[isAny ? "any" : "all"].add(unitOf(steps, read, reader));
     }

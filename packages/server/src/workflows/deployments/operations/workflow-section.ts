@@ -152,6 +152,8 @@ async function save(
   if (latest) await bind(latest.version);
   const { workflow, isNew } = await putWorkflow(db, context, whole, { isNewOnly, keepsRules });
   await bind();
+  // The later version was left in place. `edited` makes the caller record it as an operator's override. Otherwise the workflow would count
+  // as following the code, and nothing would protect or report the edit.
   if (isNewOnly && !isNew && JSON.stringify(workflow.definition) !== JSON.stringify(whole))
     return "edited";
   if (

@@ -39,6 +39,8 @@ export function beginMove(run: ChangedRun, request: MoveRequest): Promise<BegunM
     if (own?.pin === undefined) throw refusal("The run is not pinned to a code version.");
     const { pin, job } = own;
     if (pin.version === to) return { kind: "already there" };
+    // The caller has chosen the run by its version, before the lock. If it was moved or restarted since, this move would take it away from
+    // a version that the operator has not named, and could undo a newer move.
     if (pin.version !== (from ?? pin.version))
       throw refusal(`The run is now pinned to ${JSON.stringify(pin.version)}.`);
     const queues = await codeVersionQueues(tx, namespaceId, row.workflow, to);
@@ -54,6 +56,7 @@ export function beginMove(run: ChangedRun, request: MoveRequest): Promise<BegunM
       // The old version must add no records during the check, so a running job makes the run busy. A waiting job is stopped by the decision
       // below, and this lock keeps a worker from leasing it before that.
       const [locked] = await jobLockMany(tx, [job.id], LIVE_STATES);
+      // The job may also be the check of another move that no worker has leased yet. Replacing that move would cancel its check.
       if (locked?.state === "running" || own.move?.jobId === job.id) return { kind: "busy" };
     }
     const move = { id, to: { version: to, queue }, by, isDryRun };

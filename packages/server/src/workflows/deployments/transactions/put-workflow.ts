@@ -88,6 +88,8 @@ async function putVersion(
   // The same Conductor definition is stored as a translation into steps, which the children of its running executions still need.
   if (latest !== undefined && isOutlineOf(latest.definition, definition))
     return { workflow: latest, isNew: false };
+  // `origin` is the Conductor definition as it was sent. Functions have none, so without the first test any changed function would count as
+  // unchanged below, and its save would report success although nothing was saved.
   const isSameOrigin =
     definition.function === undefined &&
     JSON.stringify(latest?.definition.origin) === JSON.stringify(definition.origin);
@@ -122,6 +124,8 @@ async function isOutdated(
   definition: WorkflowDefinition,
   latest: WorkflowRow | undefined,
 ): Promise<boolean> {
+  // The comparison is true for `pin: true` if the latest version is not pinned, and for `pin: false` if it is. A definition without `pin`
+  // states nothing, so the restart of a program from before the pin does not remove it.
   if (latest === undefined || definition.pin === (latest.definition.pin !== true)) return false;
   if (rulesBeyond(rulesOf(definition), rulesOf(latest.definition)).length > 0) return false;
   return workflowHad(tx, namespaceId, definition.name, JSON.stringify(definition));
@@ -135,7 +139,9 @@ export async function storedBefore(
 ): Promise<WorkflowRow | undefined> {
   const { definition, problems } = readDefinition(given);
   const { name } = definition;
-  // Earlier releases accepted any text in `wait.until`, so a stored definition can have that problem.
+  // `definition` lacks the fields that could not be read. Without this test, a stored definition with an added, misspelled field would
+  // equal its stored version, and saving it would report success instead of the mistake. Problems of `wait.until` are exempt: earlier
+  // releases accepted any text there, and that text stays in `definition`.
   const isReadable = problems.every(({ field }) => field.endsWith(".wait.until"));
   if (!isReadable || checkWorkName("name", name) !== undefined) return undefined;
   const isKnown = await workflowHad(db, namespaceId, name, JSON.stringify(definition));

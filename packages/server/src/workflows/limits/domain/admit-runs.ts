@@ -23,7 +23,9 @@ export interface RunAdmission {
 }
 
 /**
- * Decides about new runs in their order. Waiting runs count as well as running ones, so a new run does not overtake them.
+ * Decides about new runs in their order. Waiting runs count as well as running ones. Otherwise a new run could take the room that an ended
+ * run has left before the timer of a waiting run fires, and under steady load that run would never start. Only a run with a higher count
+ * can overtake.
  *
  * @param live ids of the unfinished runs with each key
  */

@@ -1,9 +1,11 @@
 /**
  * Decides which limited steps start, and when each of the others is due. The caller has locked the claims of the namespace.
  *
- * Steps are served in their order of arrival. If a key blocks a step, it also blocks all later steps, so a step that needs several permits
- * cannot starve. A step that is due must first be woken and ask again. Its permits are reserved meanwhile, or new steps, whose workers are
- * already asking, would always win. Only a real start uses up a rate, because a due step may never ask.
+ * Steps are served in their order of arrival. A step that must wait blocks the key of its queue for all later steps, so that steps which
+ * need one permit cannot starve a step that needs several of that key. Later steps can still use its other keys.
+ *
+ * A step that is due must first be woken and ask again. Its permits are reserved meanwhile, or new steps, whose workers are already
+ * asking, would always win. Only a real start uses up a rate, because a due step may never ask.
  */
 import { after, waitMs, type PermitKey } from "../../../engine/limits/domain/permits.ts";
 import type { StepLimit } from "../../functions/domain/checked-record.ts";
@@ -66,8 +68,9 @@ export function admitSteps<One extends Claim>(
     const queue = keyOf(limits[waits.indexOf(inMs)] ?? {});
     const isStarted = inMs === 0 && state === "asking";
     if (isStarted) started.push(claim);
-    // A due step stays out of the queue. A step behind a reservation gets no time, because the rate counts from the real start of the step
-    // ahead.
+    // A due step was woken already, and stays out of the queue. A step behind a reservation gets no time, because the rate counts from the
+    // real start of the step ahead, which is not known yet. With a time from the plan, its run could be woken and replayed only to wait
+    // again.
     else if (state !== "due")
       waiting.push({ claim, line: queue, inMs: inMs > 0 && reserved.has(queue) ? Infinity : inMs });
     if (lastOf !== undefined) blocked.add(lastOf);

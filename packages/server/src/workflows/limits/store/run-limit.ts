@@ -142,7 +142,12 @@ export async function runsBlocking(tx: Db, ids: readonly string[]): Promise<read
   return rows.map(({ id }) => id);
 }
 
-/** The running runs with these keys, each with the limits for which its descendants wait. These are the edges for the search of deadlocks. */
+/**
+ * The running runs with these keys, each with the limits for which its descendants wait. These are the edges for the search of deadlocks.
+ *
+ * A child with `is_parent_told` is left out, because its parent does not wait for it. Otherwise a child that an operator has retried alone
+ * could close a cycle that does not exist, and a run that only has to wait would be failed as deadlocked.
+ */
 export function runHolders(
   tx: Db,
   namespaceId: number,

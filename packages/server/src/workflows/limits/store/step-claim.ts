@@ -74,7 +74,10 @@ const canStart = sql`exists (
                          and ('function:' || run.workflow) = any(worker.tasks))
              offset 0)`;
 
-/** A later worker has replaced the one that asked, so the step may have other limits now. */
+/**
+ * Whether a later worker has replaced the one that asked, so that the step may have other limits now. Such a step is woken early to ask
+ * again. Otherwise a deployment that raises a limit would leave the waiting steps under the old one.
+ */
 const isOutdated = sql`not exists (select from baton.worker where worker.id = claim.worker_id and worker.gone_at is null offset 0)
            and exists (
              select from baton.run join baton.worker using (namespace_id)
@@ -177,7 +180,12 @@ export function claimsWaiting(
   );
 }
 
-/** The claims with one of these keys that have permits, or that became due between `fromMs` and `toMs` and so have a reservation. */
+/**
+ * The claims with one of these keys that have permits, or that became due between `fromMs` and `toMs` and so have a reservation.
+ *
+ * Without the lower bound, a woken step whose worker never asks would keep its permits reserved, and the steps behind it would wait
+ * although nothing runs.
+ */
 export function claimsActive(
   tx: Db,
   namespaceId: number,
@@ -221,7 +229,8 @@ export async function claimTakeDue(tx: Db, runId: string, nowMs: number): Promis
 }
 
 /**
- * Deletes claims of a locked run. A claim whose code still runs stays, because its permits are still in use.
+ * Deletes claims of a locked run. A claim whose code still runs stays. Otherwise the next step would start while a cancelled one is still
+ * at work, and exceed the limit.
  *
  * It runs without the namespace's lock, so it skips locked claims instead of waiting. A skipped claim may become due, but no worker asks
  * for it.

@@ -105,14 +105,21 @@ function hasReacted({ state: { function: own }, end, isContinuedAsNew }: Decided
   return own.job === undefined && own.seenRevision >= own.newsRevision;
 }
 
-/** Whether a function has received all failures of its steps and has continued, without ending. */
+/**
+ * Whether a function has received all failures of its steps and has continued, without ending.
+ *
+ * A function that catches a failure and then fails has not handled it. Without the test of its end, `keyOnFailure: "release"` would free
+ * the key then, and later jobs would pass work that still awaits its repair.
+ */
 function hasCaught({ state: { function: own, ending }, end }: DecidedRun): boolean {
   return own?.hasCaught === true && (ending ?? end) === undefined;
 }
 
 /**
- * Whether a function has caught its failures and is done with them: it waits for no step, task or child run. Further work does not prove
- * that, because it can be the clean-up of a `finally`, or of a `catch` that throws again. With `keepsKeys`, no wait counts as proof.
+ * Whether a function has caught its failures and is done with them: it waits for no step, task or child run. Without this rule, a function
+ * that catches a declined payment and sleeps for 14 days would block the account's key for that time. Further work proves nothing, because
+ * it can be the clean-up of a `finally`, or of a `catch` that throws again. Freeing the key then would let a withdrawal pass the deposit of
+ * a run that is about to fail. With `keepsKeys`, which the function's worker reports, no wait counts as proof.
  */
 function hasMovedOn(run: DecidedRun): boolean {
   const own = run.state.function;

@@ -62,6 +62,9 @@ export async function wakeWaiting(tx: Transaction, ended: readonly RunRow[]): Pr
 /**
  * Ends the wait of the woken runs for which there is room. It counts again under the key's lock, because a timer reserves nothing.
  *
+ * The room can be gone when the timer fires, as when a run with a higher count has started in between. Without the second count, more runs
+ * than the limit allows would run.
+ *
  * @param rows locked
  * @returns the same rows, with `is_waiting` updated
  */

@@ -220,7 +220,14 @@ export async function messageForward(tx: Db, fromId: string, toId: string): Prom
   return new Set(rows.map(({ arrival }) => arrival));
 }
 
-/** Deletes the old messages that earlier generations of endless runs have read. @returns how many of at most `limit` */
+/**
+ * Deletes the old messages that earlier generations of endless runs have read.
+ *
+ * A row is all that recognises a repeat of its id, and holds its reply. So the messages of the current and the previous generation stay,
+ * however old they are. Otherwise a sender that repeats such a message would have it processed twice.
+ *
+ * @returns how many of at most `limit`
+ */
 export async function messagePrune(db: Db, beforeMs: number, limit: number): Promise<number> {
   const rows = await db.query(sql`
     delete from baton.run_message

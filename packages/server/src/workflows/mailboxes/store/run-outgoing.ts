@@ -59,7 +59,11 @@ export interface Postponed {
   readonly arrival?: number | undefined;
 }
 
-/** Makes a step due later. `targetId` and `arrival` record which run and reply it waits for; if absent, the stored values stay. */
+/**
+ * Makes a step due later. `targetId` and `arrival` record which run and reply it waits for; if absent, the stored values stay.
+ *
+ * So the retry after a refusal does not forget the target. Otherwise a join by key could go on to wait for a later run of that key.
+ */
 export async function outgoingPostpone(
   tx: Db,
   id: string,

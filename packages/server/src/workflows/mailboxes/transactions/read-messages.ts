@@ -95,7 +95,7 @@ export async function restoreMessages(tx: Db, row: RunRow, run: FunctionDraft): 
   if (state.mailbox === undefined || arrivals.length + keptByWaits.length + doubted.length === 0)
     return;
   const [, restored, { count, bytes }, ids] = await Promise.all([
-    // These messages stay with their waits through a repair, so they count as read.
+    // These messages stay with their waits through a repair, so they count as read. Otherwise a later wait would receive them again.
     keptByWaits.length > 0 && messageMark(tx, row.id, keptByWaits, row.generation),
     messageMark(tx, row.id, arrivals, null),
     messagesUnread(tx, row.id),

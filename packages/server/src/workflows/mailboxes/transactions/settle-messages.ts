@@ -57,8 +57,8 @@ export async function settleMessages(
       arrival,
       reply,
     );
-    // An optimisation: an ask that waits on this server gets the reply from memory. Only the first reply is stored, so only that one may
-    // be handed over.
+    // An optimisation: an ask that waits on this server gets the reply from memory. Only the first reply is stored, so only that one is
+    // handed over. Otherwise, when a repaired function replies again, this asker could get another answer than all others.
     tx.onCommit(
       () => void (isFirst && awaitedReplies.has(hint) && awaitedReplies.set(hint, reply)),
     );
@@ -120,7 +120,8 @@ async function startSuccessor(
   const given = await store.messageNextStart(tx, row.id);
   if (given === undefined || state.uniqueKey === undefined) return;
   const to = { namespaceId: row.namespace_id, workflow: row.workflow, key: state.uniqueKey };
-  // If the successor cannot start, as when its workflow was deleted, the old run must still end. Only `unavailable` aborts the decision.
+  // If the successor is refused, as when its workflow was deleted, the old run still succeeds, with a warning. Otherwise the error would
+  // abort the decision that ends a run whose own work is done. `unavailable` and unexpected errors are no refusals, and do abort it.
   const prepared = await prepareStart(tx, dependencies, to, given).catch((error: unknown) => {
     if (!(error instanceof AppError) || error.code === "unavailable") throw error;
     warn(state, `Cannot start a run for the unread messages: ${error.code}.`);

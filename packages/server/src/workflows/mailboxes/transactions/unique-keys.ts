@@ -78,6 +78,8 @@ export async function prepareStart(
     { workflow, schema: program.inputSchema, input: given.input },
   ]);
   if (input instanceof AppError) throw input;
+  // A limit in the message's `start` replaces that of the definition as a whole. Otherwise the definition's `whenFull`, such as `replace`,
+  // would apply to the caller's key, and could cancel runs that the caller only meant to wait for.
   const own = given.limit ? undefined : limitOfRun(program, workflow, input);
   const { limit = own?.limit, whenFull = own?.whenFull ?? "wait" } = given;
   const start = {

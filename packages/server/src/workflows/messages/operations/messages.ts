@@ -104,8 +104,8 @@ async function ask(
   const untilMs = performance.now() + waitMs;
   const delivery = deliveryOf(context, given, true);
   const find = () => withRetry(db, () => messageFind(db, namespaceId, delivery.to, delivery.id));
-  // The wait is registered before the send, because a server with too many waits refuses it. The caller must not get that error for a
-  // message that was accepted.
+  // The wait is registered before the send, because a server with too many waits refuses it. If that error came after the send, the caller
+  // would take an accepted message for refused, and might send the same deposit again under a new id.
   using hints = watchers.hints();
   const listen = ({ run_id: runId, arrival }: MessageRow): boolean =>
     hints.add([replyHint(runId), replyHint(runId, arrival)]);

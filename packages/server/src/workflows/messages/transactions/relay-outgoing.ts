@@ -83,7 +83,8 @@ async function relay(tx: Transaction, dependencies: RunDependencies, id: string)
     return effects;
   }
   await store.outgoingDelete(tx.unawaited(), id);
-  // The sender is read again: a message to itself has changed its state, and the decision below must not overwrite that.
+  // The sender is read again, because a message to itself has changed its state. With the older state, the decision below would write the
+  // mailbox's old count back, and the function's next wait could miss that message.
   const rows = await runLock(tx, [runId]);
   // A repair can run a send again with another payload. The message id is the same, so the receiver has only the first payload, and the
   // step succeeds all the same. The warning tells the operator.

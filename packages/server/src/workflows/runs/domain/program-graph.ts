@@ -48,6 +48,8 @@ export function stepsFrom(program: Program, firsts: Iterable<number>): ReadonlyS
   const found = new Set(firsts);
   for (const step of found) {
     for (const inner of children.get(step) ?? []) found.add(inner);
+    // A step that depends on a block depends on every step in it, so the blocks around `step` are searched too. Otherwise the rerun of a
+    // step in a group would not renew the idempotency keys of the steps after that group, and services would answer with old results.
     for (let at: number | undefined = step; at !== undefined; at = program.steps[at]?.block) {
       for (const later of next[at] ?? []) found.add(later);
     }

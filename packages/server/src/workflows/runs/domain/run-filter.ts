@@ -66,7 +66,8 @@ export function checkRunFilter({
 }
 
 /**
- * Refuses an empty text in the filter of a change. It is probably a mistake, such as an unset shell variable.
+ * Refuses an empty text in the filter of a change, as from an unset shell variable. Otherwise a bulk cancel would succeed without matching
+ * the runs that were meant. An empty `workflow` would even match the items of every `each`, which have no workflow name.
  *
  * @param path the prefix of the field's name in the message
  */

@@ -56,6 +56,7 @@ export function checkTokenRequest(request: TokenRequest): SpecProblem | undefine
   const names = KINDS.flatMap((kind) => request[kind]);
   if (names.length === 0)
     return { field: "streams", message: "A token needs a name in streams, messages or state." };
+  // `grants` reads a final `*` of a stream name as a prefix, so `*` alone would open every stream of the run to the browser.
   const field = KINDS.find((kind) => request[kind].some((name) => name === "" || name === "*"));
   if (field !== undefined) return { field, message: `${field} must be exact names, not "" or "*"` };
   if (subject === "") return { field: "subject", message: "subject must not be empty" };
@@ -108,6 +109,8 @@ export function tokenStartOf(namespace: string): string {
 export function openToken(key: string, token: string, nowMs: number): RunGrant {
   const [encoded = ""] = token.slice(RUN_PREFIX.length).split(".", 1);
   const given = Buffer.from(token);
+  // The whole token is built again and compared. Otherwise its holder could edit the grant, and read another run. The lengths are compared
+  // first because `timingSafeEqual` throws if they differ, which would be an internal error instead of `unauthenticated`.
   const right = Buffer.from(signed(key, encoded, token.startsWith(KEY_PREFIX)));
   if (given.length !== right.length || !timingSafeEqual(given, right)) {
     const message = "This route needs a run token of this server. Create one with tokens.create.";

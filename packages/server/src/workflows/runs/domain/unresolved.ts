@@ -92,6 +92,8 @@ export function warn(state: RunNotices, text: string, topic?: WarningTopic): voi
 /** Removes the warnings about a topic, which are no longer true. @returns whether the run had any */
 export function withdrawWarnings(state: RunNotices, topic: WarningTopic): boolean {
   const { warnings = [], warningTopics = [] } = state;
+  // A warning that an earlier release has stored has no topic, and is recognised by its beginning. Otherwise it would stay on the run
+  // although it is no longer true, such as a warning about unread messages that a retry has read.
   const isAbout = (text: string): boolean =>
     warningTopics.some(([name, one]) => name === topic.name && one === text) ||
     text.startsWith(topic.releasedPrefix);

@@ -210,6 +210,7 @@ export async function readRun<Result>(
   show: (run: OpenedRun) => Promise<Result>,
 ): Promise<Result> {
   const run = await openRun(context, runId);
+  // Only durable functions have records, so reads of other runs never wait here.
   if ((run.row.record_count ?? 0) <= SMALL_HISTORY_RECORDS_MAX) return show(run);
   // The run can change during the wait, so it is opened again. Otherwise an old state would be shown with a newer history.
   return context.largeHistories.inTurn(async () => show(await openRun(context, runId)));

@@ -154,6 +154,8 @@ function approvals(runs: WorkflowContext["runs"]): RiskSource {
     kinds: ["approval_awaited"],
     find: async (reads, { namespaceId }) => {
       if (namespaceId === undefined) return [];
+      // The caller only affects `mayDecide`, which this list does not show. So the administrator reveals nothing more than any other
+      // caller.
       const context = { reads, runs, namespaceId, caller: LOCAL_ADMINISTRATOR };
       const { items, count } = await waitingApprovals(context, undefined, SUBJECTS_MAX);
       if (items.length === 0) return [];

@@ -45,6 +45,8 @@ export const RUN_TOKENS = {
       const names = { streams, messages, state };
       const grant = { namespace, runId, key, ...names, subject, messageBytesMax, expiresAtMs };
       const needed = permissionsFor(request);
+      // The token carries the creator's relevant roles, so that `runTokenOpen` can check at each use what those roles still permit.
+      // Otherwise a browser could go on sending messages for up to a day after an administrator has taken that permission from the role.
       const roles = caller.roles?.filter((role) =>
         needed.some((one) => context.permissionsNow([role]).permissions.has(one)),
       );

@@ -73,7 +73,10 @@ export async function runCommandSupersede(
 /**
  * Whether a finished child run, or a finished run above it, is superseded. Either it was marked after its end, or a repair of its parent
  * has since started another child with the same step, branch, workflow and input. The second test is needed for children that the repair
- * itself has cancelled: they end after the marks are written.
+ * itself has cancelled: they end after the marks are written. Without it, an operator could retry such a child beside its replacement.
+ *
+ * A mark from before the run's latest end does not count. An operator has then run the child again on purpose, as with a rerun, and a
+ * retry of that new failure would otherwise be refused.
  */
 export async function runIsSuperseded(db: Db, runId: string): Promise<boolean> {
   const columns = sql`id, parent_id, parent_step, parent_branch, workflow, input, created_at`;

@@ -72,12 +72,18 @@ export function runCount(
 
 function liveConditions(namespaceId: number, filter: RunSelection): Statement {
   const { states = ["running"], activity, pinnedVersion, finishedAfter, finishedBefore } = filter;
+  // The conditions below test neither the state nor the time of the end. Without this return, a search for failed runs, or for runs that
+  // ended yesterday, would also list and count the live ones.
   const isWanted = states.includes("running") && (finishedAfter ?? finishedBefore) === undefined;
   if (!isWanted) return sql`false`;
   return sql`${conditions(namespaceId, filter)} ${given(activity, sql`${activityOfRun} = ${activity}`)}
     ${given(pinnedVersion, sql`pinned_version = ${pinnedVersion}`)}`;
 }
 
+/**
+ * Only live runs have an activity and a pin, and the SQL here tests neither. So such a filter matches no finished run; otherwise a search
+ * for paused runs would list all finished ones too. The test of `states` only saves the scan.
+ */
 function finishedConditions(namespaceId: number, filter: RunSelection): Statement {
   const { states, activity, pinnedVersion, finishedAfter, finishedBefore } = filter;
   if (

@@ -137,7 +137,11 @@ export interface StepBranchesRow {
   readonly are_runs: boolean;
 }
 
-/** Counts the branches of `each` steps. Only the latest job or run of a branch counts, so a branch that was retried is counted once. */
+/**
+ * Counts the branches of `each` steps. Only the latest job or run of a branch counts, so a branch that was retried is counted once.
+ *
+ * Otherwise a step whose failed items have all succeeded in a retry would still show failures, and more started items than its list has.
+ */
 export function runBranches(
   db: Db,
   id: string,
@@ -271,8 +275,10 @@ export function toSummary(row: RunListRow): RunSummary {
 }
 
 /**
- * A short text that changes whenever the run or the progress of its steps does. Watchers poll it, and read the whole run only after a
- * change.
+ * A short text that changes with each decision, with the run's own pause, with its wait for a limit, and with the progress of its steps.
+ * Watchers poll it, and read the whole run only after a change. Progress and the wait are listed beside the revision because they can
+ * change without a decision; a watcher would otherwise show old progress until the next step ends. Other such changes, as the next attempt
+ * of a job, show only with the next change of this text.
  *
  * @returns undefined if the run does not exist
  */

@@ -80,7 +80,11 @@ export async function runsFailedNote(tx: Db, ids: readonly string[]): Promise<vo
   await tx.query(incidentInsert("runs_failed", rows));
 }
 
-/** The runs that {@link runsFailedNote} has recorded in the last day, unless they were retried or deleted since. */
+/**
+ * The runs that {@link runsFailedNote} has recorded in the last day, unless they were retried or deleted since.
+ *
+ * The hour around the incident lets PostgreSQL skip the other daily partitions of finished runs.
+ */
 export function runsFailed(
   db: Db,
   query: RiskQuery,

@@ -109,7 +109,11 @@ export interface AddressedChildRow {
   readonly place_id: string;
 }
 
-/** The children, live or finished, that a run has started at these step addresses (`placeId` in their states), the oldest first. */
+/**
+ * The children, live or finished, that a run has started at these step addresses (`placeId` in their states), the oldest first.
+ *
+ * `place_id` decides. The test of `parent_branch` is an optimisation that saves parsing the states of all other items of an `each`.
+ */
 export function runChildrenAt(
   db: Db,
   parentId: string,
@@ -154,6 +158,9 @@ export async function runProgramsBelow(
 /**
  * Finds up to `limit` finished runs below a run that ended with the error `code`. It descends only through runs with `code` or
  * `codeAbove`.
+ *
+ * Repairs use it to find a descendant whose own compensation has failed: that run has `code`, and the runs between have `codeAbove`. If the
+ * search looked only at direct children, a rerun could forget the failed refund of a grandchild.
  */
 export function runsEndedWith(
   db: Db,
@@ -222,7 +229,14 @@ export function runStartRead(
     select program_id, workflow, input from baton.run_finished where id = ${id}`);
 }
 
-/** Makes a live child run report its next end to this step of its parent, and locks the child. @returns whether the child is live */
+/**
+ * Makes a live child run report its next end to this step of its parent, and locks the child.
+ *
+ * A retried step has a new execution, and the parent ignores an end that names the old one. A child with `is_parent_told` reports no end at
+ * all. So without either change, the parent would wait for ever.
+ *
+ * @returns whether the child is live
+ */
 export async function runAdopt(
   tx: Db,
   id: string,

@@ -1,7 +1,7 @@
 /**
  * Statements about `baton.run_unresolved`, which lists the runs with unresolved steps. It changes in the same transaction as their
- * states. Retention and the risk list read only this table, so a run that is missing here would be dropped with its effects unaccounted
- * for.
+ * states. Retention and the risk list find such runs only through this table, so a run that is missing here would be dropped with its
+ * effects unaccounted for.
  */
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import { sql, type Db } from "../../../db/sql.ts";
@@ -14,7 +14,12 @@ import {
 } from "../../../engine/risks/store/risk.ts";
 import type { RunNotices } from "../domain/unresolved.ts";
 
-/** Writes the counts of locked live runs, and an event for each count that rises. */
+/**
+ * Writes the counts of locked live runs, and an event for each count that rises.
+ *
+ * The join with `old` sees the counts from before this statement. The event causes notifications, so without the comparison an operator
+ * would be alerted again whenever they undo or dismiss one of several unresolved steps.
+ */
 export async function unresolvedPut(tx: Db, counts: ReadonlyMap<string, number>): Promise<void> {
   await tx.query(sql`
     with new as (

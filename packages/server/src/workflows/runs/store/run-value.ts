@@ -48,7 +48,11 @@ export interface ValueRow {
   readonly value: string;
 }
 
-/** A `from` clause with the rows of each reference. A reference to `branches` means the outputs of the first `branchCount` branches. */
+/**
+ * A `from` clause with the rows of each reference. A reference to `branches` means the outputs of the first `branchCount` branches.
+ *
+ * An earlier iteration with a longer list leaves rows of further branches. Without the bound, later steps would get those old outputs too.
+ */
 function rowsOf(runId: string, refs: readonly ValueRef[]): Statement {
   const isAll = ({ what }: ValueRef): boolean => what === "branches";
   return sql`

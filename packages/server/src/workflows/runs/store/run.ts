@@ -381,6 +381,9 @@ export async function runResume(tx: Db, id: string): Promise<void> {
  * for the child's next end. Otherwise the parent would fail for a child that is running again. The run's own timers are deleted too, so
  * that a cancel from before the repair does not stop it.
  *
+ * If no such timer was waiting for a live parent, the parent has had the earlier end or is over. The run then gets `is_parent_told`, which
+ * says that its parent does not wait for it.
+ *
  * @returns whether the run was moved
  */
 export async function runReopen(tx: Db, namespaceId: number, id: string): Promise<boolean> {

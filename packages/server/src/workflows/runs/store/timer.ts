@@ -111,10 +111,13 @@ const TAKEN_BYTES_MAX = 8 * 1024 * 1024;
 /**
  * Deletes and returns the due timers of locked runs, in the order in which they must be applied.
  *
- * A parent's commands (continue, undo, repeat) come first, so that a cancel applies to the continued run. A cancel comes before all other
- * timers. Otherwise a wait that is due at the same time would start further steps of a cancelled run.
+ * A parent's commands (continue, undo, repeat) come first. Otherwise a command that is applied after a cancel would start the cancelled
+ * work again.
  *
- * The byte bound counts only the timers before each one, so the first timer is always taken, however large its output is.
+ * A cancel comes before all other timers. Otherwise a wait that is due at the same time would start further steps of a cancelled run.
+ *
+ * The byte bound counts only the timers before each one, so the first timer is always taken, however large its output is. Otherwise
+ * a child whose output alone exceeds the bound would never reach its parent.
  */
 export function timerTake(tx: Db, runIds: readonly string[]): Promise<readonly TimerRow[]> {
   const rank = sql`case when what = 'resume' and step >= ${RESUME_KINDS.indexOf("continued")} then 0 when what = 'cancel' then 1 else 2 end`;

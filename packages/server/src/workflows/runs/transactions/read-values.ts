@@ -93,6 +93,7 @@ export class ValueReader {
       (await runValueSizes(tx, this.#row.id, refs)).map(({ n, bytes }) => [n - 1, bytes]),
     );
     let room = Math.min(RUN_GATHERED_BYTES_MAX, DECISION_BYTES_MAX - this.#bytes);
+    // `room` only shrinks, so once it is negative all later references are left out. The decider asks for them again if it needs them.
     const fitting = refs.filter((_ref, index) => (room -= sizes.get(index) ?? 0) >= 0);
     const [first] = refs;
     // The first value alone is too large. It is recorded without content, so that the decider fails the step instead of asking for it for
@@ -109,6 +110,10 @@ export class ValueReader {
     if (ref.version !== undefined) this.#cache.add(this.#cacheKey(ref), known);
   }
 
+  /**
+   * The cache outlives decisions, and nothing is ever invalidated. Without the generation and the version in the key, a restarted run or
+   * the next iteration of a loop could go through the list of an earlier one.
+   */
   #cacheKey(ref: ValueRef): string {
     return `${this.#row.id} ${this.#row.generation} ${valueKey(ref)} ${ref.version}`;
   }

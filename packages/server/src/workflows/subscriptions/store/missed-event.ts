@@ -28,8 +28,9 @@ export async function eventNameLock(
  * Selects the events that a run has missed. An emit stores at least one delivery with the event's key for each rule in use, even if it
  * matches no run. So an event is missed if it has a delivery with the run's rule and key, and none that has reached this run.
  *
- * An event that started the run, or reached it under a rule that the run no longer has, is left out. Otherwise a deployment that changes
- * a rule would send the same signal twice.
+ * Two kinds of events are left out. One has started the run, and would otherwise cancel or signal the very run that it has started. The
+ * other has reached the run with the same action under a rule that the run no longer has. Otherwise a deployment that changes a rule would
+ * send the same signal twice.
  */
 function missedBy(runId: string, isWanted: Statement): Statement {
   return sql`

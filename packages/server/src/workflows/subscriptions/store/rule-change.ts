@@ -181,6 +181,9 @@ export async function ruleChangeTake(
   // Several sweeps merge into one that goes on from the lowest cursor, so that it misses no run.
   const [afterId] = rows.flatMap((row) => row.afterId ?? []).sort();
   if (afterId === undefined) return single;
+  // The sweep goes on after the last run of a full batch. If the batch is not full but the scan was, it goes on after the last scanned run.
+  // Without that second cursor, 10,000 runs of other workflows would end the sweep, and the later runs of this function would keep their
+  // old rules.
   const swept = await tx.query<RuleChange>(sql`
     with scanned as materialized (
       select id, workflow, pinned_version from baton.run

@@ -53,8 +53,9 @@ export interface RunSubscription {
  * The condition that `key`, by which an event found a run under `rule`, is no longer the run's key. That happens when the run's input
  * changes. A buffered signal for order 7 must then not be read by a run that has moved on to order 8.
  *
- * A deployment may have replaced the rule, so all rules of the run with the same `runKey` template are compared. One of them without a
- * key is ignored as long as `rule` itself still has this key.
+ * A deployment may have replaced the rule, so all rules of the run with the same `runKey` template are compared. Rules with another
+ * template are not: a run with one key for its order and another for its customer would otherwise never read its signals. For the same
+ * reason, a compared rule without a key is ignored as long as `rule` itself still has this key.
  */
 export function hasOtherKey(runId: Statement, rule: Statement, key: Statement): Statement {
   return sql`exists (select from baton.run_subscription as own

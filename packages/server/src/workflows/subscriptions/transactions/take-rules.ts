@@ -64,7 +64,8 @@ export async function publishRules(
         afterNumber: displaced.get(idOf(name, rule)) ?? afterNumber,
       },
   );
-  // If versions were saved between the last published one and this one, runs may have started with any rules. So that is a change too.
+  // If versions were saved between the last published one and this one, runs may have started with their rules. Equal rules before and
+  // after do not show that, and without a sweep those runs could wait for a signal that their own rules never send.
   const isChange =
     before === undefined ||
     version > before.version + 1 ||
@@ -166,7 +167,8 @@ export async function takeRules(
 async function rulesFor(tx: Db, dependencies: RunDependencies, row: RunRow, code: store.CodeRules) {
   const name = { namespaceId: row.namespace_id, workflow: row.workflow };
   const program = await dependencies.programs.get(tx, row.program_id);
-  // A run on a later version than the code's has a definition that an operator has saved. The code's rules must not replace that one's.
+  // A run on a later version than the code's has a definition that an operator has saved. Without this test, the code's rules would replace
+  // that one's, and a `cancelOn` that the operator has added would not cancel the run.
   if (program.isFunction !== true || (row.workflow_version ?? Infinity) > code.version)
     return undefined;
   const hadIds = rulesOfRun(row.state, program).map((rule) => idOf(name, rule));
