@@ -3,6 +3,8 @@ import { before, describe, it } from "node:test";
 
 import { Fatal, task, workflow } from "@baton/sdk";
 
+import { openDatabase } from "../../src/db/db.ts";
+import { runChildrenRenew } from "../../src/workflows/runs/store/run-retention.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 
 describe("a child run whose work its parent has repeated or skipped", () => {
@@ -67,6 +69,20 @@ describe("a child run whose work its parent has repeated or skipped", () => {
       });
     }
   }
+
+  it("is not retried after retention has moved it to a later day", async (t) => {
+    const { runs } = baton.client;
+    const { id, childId } = await aFailedRun("graph", "renewed");
+    await runs.skip(id, "pay");
+    await runs.wait(id);
+    await baton.pool.query("update baton.run_finished set finished_at = '2020-01-01Z' where id = $1", [childId]);
+    const db = openDatabase({ connection: { connectionString: baton.server.databaseUrl }, connectionsMax: 1, applicationName: "test", onError: assert.ifError });
+    t.after(() => db.close());
+
+    await runChildrenRenew(db, 7, 100);
+
+    await assert.rejects(runs.retry(childId), /superseded/);
+  });
 
   it("is recognised without a mark, as when the restart has cancelled it", async () => {
     const { runs } = baton.client;

@@ -12,16 +12,8 @@ import { blockingRuns } from "../../../engine/ordering/store/dead-ticket.ts";
 const awaitingRepair = sql`select run_id from baton.run_unresolved union all ${blockingRuns}`;
 
 /** Moves finished runs that have unresolved steps, or block ordered keys, to today's partition before they are dropped. @returns how many of at most `limit` */
-export async function runUnresolvedRenew(db: Db, daysKept: number, limit: number): Promise<number> {
-  const expiry = expiryOf(daysKept);
-  const rows = await db.query(sql`
-    update baton.run_finished set finished_at = baton.clock()
-     where finished_at < ${expiry} and id = any(array(
-             select id from baton.run_finished
-              where finished_at < ${expiry} and id = any(array(${awaitingRepair}))
-              limit ${limit}))
-    returning id`);
-  return rows.length;
+export function runUnresolvedRenew(db: Db, daysKept: number, limit: number): Promise<number> {
+  return renew(db, daysKept, limit, sql`id = any(array(${awaitingRepair}))`);
 }
 
 /**
@@ -30,18 +22,33 @@ export async function runUnresolvedRenew(db: Db, daysKept: number, limit: number
  *
  * @returns how many of at most `limit`
  */
-export async function runChildrenRenew(db: Db, daysKept: number, limit: number): Promise<number> {
+export function runChildrenRenew(db: Db, daysKept: number, limit: number): Promise<number> {
+  const isNeeded = sql`
+    parent_id is not null
+    and (outcome <> 'succeeded' or program_id in (select id from baton.program where program::text like '%"isInSaga":true%'))
+    and (exists (select from baton.run where id = expiring.parent_id offset 0)
+         or exists (select from baton.run_finished where id = expiring.parent_id and finished_at >= ${expiryOf(daysKept)} offset 0))`;
+  return renew(db, daysKept, limit, isNeeded);
+}
+
+/**
+ * Sets the end of expiring runs to the present. The mark `superseded` counts only if it is not older than the run's end (see `runIsSuperseded`),
+ * so a mark that counts moves too. Otherwise a child whose step an operator has skipped could be retried, and would charge after all.
+ *
+ * @param isNeeded a condition on a row called `expiring`
+ */
+async function renew(db: Db, daysKept: number, limit: number, isNeeded: Statement): Promise<number> {
   const expiry = expiryOf(daysKept);
   const rows = await db.query(sql`
+    with old as materialized (
+      select id, finished_at from baton.run_finished as expiring where finished_at < ${expiry} and ${isNeeded} limit ${limit}
+    ), marks as (
+      update baton.run_command set at = baton.clock()
+        from old
+       where run_id = any(array(select id from old)) and run_id = old.id and kind = 'superseded' and at >= old.finished_at
+    )
     update baton.run_finished set finished_at = baton.clock()
-     where finished_at < ${expiry} and id = any(array(
-             select id
-               from baton.run_finished as child
-              where finished_at < ${expiry} and parent_id is not null
-                and (outcome <> 'succeeded' or program_id in (select id from baton.program where program::text like '%"isInSaga":true%'))
-                and (exists (select from baton.run where id = child.parent_id offset 0)
-                     or exists (select from baton.run_finished where id = child.parent_id and finished_at >= ${expiry} offset 0))
-              limit ${limit}))
+     where finished_at < ${expiry} and id = any(array(select id from old))
     returning id`);
   return rows.length;
 }
