@@ -93,7 +93,11 @@ export class DueBatches {
     return dueInMs;
   }
 
-  /** Processes one batch. @throws only for an outage */
+  /**
+   * Processes one batch. The failure of an item is not thrown.
+   *
+   * @throws for an outage, if the due items cannot be listed or a failure cannot be recorded, or if the quarantine is full
+   */
   async takeBatch(): Promise<Omit<Batch, "effects">> {
     const { batchMax, next } = this.#work;
     // An outage says nothing about the items, so it only fails the pass. But an item can cause errors that look like an outage. If they

@@ -3,7 +3,7 @@
  * default.
  *
  * While a long snapshot is open, a vacuum can remove little, but still reads all indexes. So after a pass that removed little, no other
- * follows until that snapshot has ended. ADR 10 has the measurements.
+ * follows until that snapshot has ended, except a try to truncate the file. ADR 10 has the measurements.
  */
 import type { Database } from "../../../db/db.ts";
 import { isLockTimeout } from "../../../db/errors.ts";
@@ -74,6 +74,8 @@ export class Vacuumer {
     const isUseless = left !== undefined && left.dead_count > waste.dead_count / 2;
     const restTimes = isUseless ? REST_TIMES_USELESS : REST_TIMES;
     this.#rest(Math.min(REST_MS_MAX, tookMs * restTimes));
+    // The snapshot is blamed only if the pass removed little and the snapshot is old. Without this memory, a long backup or report would
+    // make the vacuumer read all indexes again and again for nothing, and take I/O from the leases.
     const isObstacle = isUseless && waste.snapshot_age >= SNAPSHOT_AGE_MIN;
     this.#obstacle = isObstacle ? waste.snapshot : null;
     return true;

@@ -46,7 +46,12 @@ export interface Undelivered<Content = unknown> {
   readonly isResending?: true;
 }
 
-/** Stores an item. Safe to repeat, because the hash of its content is its key. */
+/**
+ * Stores an item. Safe to repeat, because the hash of its content is its key.
+ *
+ * `older` does not see the row that the same statement inserts. So its bounds leave room for that row, and the new item is never the one
+ * that is dropped, even if it exceeds `BYTES_MAX` by itself.
+ */
 export async function undeliveredKeep<Content>(db: Db, kept: Undelivered<Content>): Promise<void> {
   const { loop, item, of, error, preview } = kept;
   const content = JSON.stringify(kept.content);

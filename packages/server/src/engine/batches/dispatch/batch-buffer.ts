@@ -227,7 +227,8 @@ export class BatchBuffer {
       turn: row.turn ?? undefined,
       patientUntilMs: row.size_max === null ? undefined : (sinceMs + expiresAtMs) / 2,
       // A new job waits `waitMs` for its batch to fill. An item of a failed batch, which has a `size_max`, does not wait. No job waits more
-      // than half of the time until it expires, and an update of its row never extends its wait.
+      // than half of the time until it expires, or it could expire beside free slots while its batch fills. An update of the row never
+      // extends the wait of a job that is in the buffer.
       dueAtMs: Math.min(
         sinceMs + (row.size_max === null && isNew ? waitMs : 0),
         (sinceMs + expiresAtMs) / 2,

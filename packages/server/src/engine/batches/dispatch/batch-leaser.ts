@@ -44,7 +44,8 @@ export class BatchLeaser {
     among: Among | undefined,
   ): Promise<number> {
     const buffer = this.#bufferOf(lane, declared);
-    // Only an optimisation: in a long lane without keys and limits, any jobs can share a batch, so no input needs to be read.
+    // The fast path is only an optimisation for long lanes, but its other two conditions are needed. It reads no batch key and takes no
+    // permits, so it would put jobs of different tenants into one batch, and would exceed limits.
     const isPlain = buffer.isLong && declared.key === undefined && !lane.isLimited;
     const workerIds = slots.map(({ session }) => session.id);
     const choice = { among, fit: slots[0]?.session.deadline?.fit([lane]) };
@@ -119,7 +120,8 @@ export class BatchLeaser {
     release(slot);
     if (items.length === 0) return;
     // The jobs are leased to the worker in any case. If its session has closed or was reconciled since the slot was reserved, they are left
-    // to a reconciliation, which delivers what the database has leased to the worker.
+    // to a reconciliation, which delivers what the database has leased to the worker. Sent from here, they would go to a closed connection,
+    // or to a worker that the reconciliation has already given them.
     const isCurrent =
       session.isReady && !session.isClosed && reconcileCount === session.reconcileCount;
     if (isCurrent) this.#options.workers.send(session, items);

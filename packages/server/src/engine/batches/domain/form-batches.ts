@@ -49,6 +49,8 @@ export function formBatches(items: Iterable<Item>): readonly FormedBatch[] {
   const batches: FormedBatch[] = [];
   const latest = new Map<string, FormedBatch>();
   for (const item of inTicketOrder([...items])) {
+    // A job without a readable key runs alone. If such jobs were grouped, the handler could get the items of different tenants in one call.
+    // A job that reaches the size bound by itself runs alone too, and does not close the batch that its key is filling.
     const isAlone = item.key === undefined || item.bytes >= INPUT_BYTES_MAX;
     const kind = isAlone ? "" : `${item.sizeMax} ${item.key}`;
     let batch = latest.get(kind);

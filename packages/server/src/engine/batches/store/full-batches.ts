@@ -17,7 +17,8 @@ import { leaseTransition } from "../../lease/store/lease-transition.ts";
 import { membershipText } from "../../jobs/store/batch-membership.ts";
 
 /**
- * Leases the first jobs of a lane, in full batches only.
+ * Leases the first jobs of a lane, in full batches only. The remaining jobs are left to the buffer, or they would start in a small batch
+ * without waiting for it to fill.
  *
  * It leases nothing if one of the jobs needs the rules of `formBatches`: the job's batch was halved, or its input is large or refers to a
  * stored value. Otherwise a bad item would return to a full batch, or a batch could exceed the size of a message.

@@ -53,7 +53,13 @@ export interface ItemRow extends ItemHead {
   readonly expires_in_ms: number | null;
 }
 
-/** Reads what `formBatches` needs to know of these jobs. @param withInput whether the batch key refers to the input */
+/**
+ * Reads what `formBatches` needs to know of these jobs.
+ *
+ * An input that refers to stored values is always read. Their sizes count towards the batch, which could otherwise exceed its maximum size.
+ *
+ * @param withInput whether the batch key refers to the input
+ */
 export function itemsGet(
   db: Db,
   ids: readonly string[],
@@ -75,6 +81,9 @@ export function itemsGet(
 /**
  * Locks those of these jobs that can still start: they are queued, have not expired, and their lane is not paused. It skips jobs that
  * another transaction has locked.
+ *
+ * The caller's comparison of versions does not cover an expiry or a pause, because neither needs to change the job's row. Without these two
+ * conditions, a job that the buffer has read earlier would start after its deadline, or in a paused queue.
  */
 export function itemsLock(
   tx: Db,

@@ -146,6 +146,8 @@ async function start(
         size: own.length,
         permits: permitsOfBatch(permits, keys),
         lacksKey,
+        // If an earlier item does not reach the handler, the worker snoozes the items with this flag. Otherwise they would run before their
+        // predecessor in the ordered key.
         followsItem:
           Object.keys(permits ?? {}).some(
             (key) => keys.get(key)?.predecessors?.get(id) !== undefined,

@@ -211,8 +211,9 @@ function ableWorkers({ wants, workers }: LaneHead): LaneHead["workers"] {
 }
 
 /**
- * Whether a lane counts as `worker_missing`. It does not if its task has workers and only the code version or template is missing: those
- * cases are reported as `code_version_missing` and `template_mismatch`.
+ * Whether a lane counts as `worker_missing`. It does not if its task and queue have workers, and the lane waits for another template or for
+ * a code version that no worker has. Those cases are reported as `template_mismatch` and `code_version_missing`, and would raise two
+ * alerts. If some worker has the version (`hasVersion`), something else is missing, such as a label, and the lane is reported here.
  */
 function lacksWorker(head: LaneHead): boolean {
   const { requires } = readSelector(head.wants);

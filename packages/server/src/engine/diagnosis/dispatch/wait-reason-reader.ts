@@ -125,7 +125,8 @@ export class WaitReasonReader {
     const seen = new Set<Lane>();
     let before: JobSpec | undefined;
     for (const [index, spec] of specs.entries()) {
-      // Only an optimisation: consecutive jobs of a bulk mostly have the same task and queue.
+      // Consecutive jobs of a bulk mostly have the same task and queue, so only the first of them is looked at. That saves time, but a
+      // later one with another worker selector, or behind a first one that is not queued, gets no warning.
       if (spec.task === before?.task && spec.queue === before.queue) continue;
       before = spec;
       if (results[index]?.state !== "queued") continue;

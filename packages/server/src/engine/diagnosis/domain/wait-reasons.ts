@@ -1,7 +1,7 @@
 /**
  * Decides why a job does not run, and words each wait reason with its remedy. It has no I/O: dispatch/wait-reason-reader.ts collects the
- * facts. A job gets all its reasons from limits and pauses, so that removing one does not uncover the next, and at most one from
- * `workerReason`.
+ * facts. A queued or parked job gets a reason for each pause and each blocker, so that an operator sees them all at once. Of the limits
+ * that are merely full, only the one that the job is parked for is shown. At most one reason comes from `workerReason`.
  *
  * A new kind of wait reason needs a member of `WAIT_REASON_KINDS`, a fact, and a case here.
  */
@@ -106,7 +106,7 @@ const ERROR_CHARACTERS_MAX = 200;
 const KEY_SHOWN_MAX = 100;
 const QUEUES_SHOWN_MAX = 5;
 
-/** Every reason why a job does not run; none when it runs, has ended, or is about to start. */
+/** The reasons why a job does not run; none when it runs, has ended, or is about to start. A scheduled job gets only its time. */
 export function waitReasonsOf(
   job: WaitingJob,
   lane: LaneFacts,
@@ -118,7 +118,9 @@ export function waitReasonsOf(
     const waitReason = pauseWaitReason(pause, namespace);
     return { ...waitReason, since: later(waitReason.since, job.createdAt) };
   });
-  // A job in a shared order has a key of that order and one of its own limit, which name the same blocker. Each blocker is reported once.
+  // A job in a shared order has a key of that order and one of its own limit, which name the same blocker. Each blocker is reported once,
+  // or the user would read the same advice twice. A paused key is reported as its pause, without its blocker. So it is never dropped as a
+  // repeat, which would hide the pause, and it does not count as the blocker's report, which would hide the blocker.
   const limits = (lane.limits ?? []).filter(
     ({ blocker, pause }, index, all) =>
       !blocker ||
@@ -365,6 +367,8 @@ function workerReason(job: WaitingJob, lane: LaneFacts, namespace: string): Wait
       command: start,
     };
   }
+  // Labels and slots are blamed only if a worker with the task serves this queue. Otherwise the queue is what is missing, and the user
+  // would be told that no worker has labels which a worker of another queue does have.
   if (lane.workerCount === 0 && lane.requires !== undefined && lane.taskQueues.includes(queue)) {
     const { [VALUES_LABEL]: readsValues, ...requires } = lane.requires;
     const labels = Object.entries(requires).map(

@@ -41,7 +41,9 @@ export async function errorGroups(
   filter: JobFilter,
   options: { readonly limit: number; readonly most: number; readonly isInDoubt?: boolean },
 ): Promise<ErrorGroups> {
-  // The cheap test comes first, or each job of a flood would cost a regular expression.
+  // Jobs in doubt are a risk of their own, so the ordinary dead jobs leave them out, or they would be listed twice. The `like` is only an
+  // optimisation: without it, each job of a flood would cost a regular expression. `is not true` keeps the jobs for which the `case` is
+  // null, which are nearly all.
   const doubt = options.isInDoubt
     ? isOwnDoubt
     : sql`case when job.error::text like '%isInDoubt%' then ${isOwnDoubt} end is not true`;

@@ -107,7 +107,12 @@ export async function lastQueuePosition(db: Db): Promise<number> {
 /** Jobs of one queue, or of one task. */
 export type MinutesOf = { readonly queue: string } | { readonly task: string };
 
-/** Counts from a time on, in steps, without those in which nothing happened; oldest first. */
+/**
+ * Counts from a time on, in steps, without those in which nothing happened; oldest first.
+ *
+ * The backlog is summed over the queues of each minute, and a step shows its largest minute. A sum over the minutes would count a waiting
+ * job again for each minute. The range begins at the start of the first step, or that step would look like a drop in the chart.
+ */
 export async function jobMinuteList(
   db: Db,
   namespaceId: number,

@@ -14,8 +14,8 @@ export interface QueueMetrics {
   readonly queued_count: number;
   readonly running_count: number;
   /**
-   * Seconds since its oldest queued job was submitted. Jobs of paused tasks count only if all queued jobs are paused, so that an intended
-   * pause of one task does not look like a late queue.
+   * Seconds since the oldest of its counted queued jobs was submitted. Jobs of paused tasks count only if all queued jobs are paused, so
+   * that an intended pause of one task does not look like a late queue.
    */
   readonly oldest_age: number | null;
   /** The queue position of the job that has been ready for longest. `QueueClock` turns it into a time. */

@@ -12,7 +12,12 @@ const EVENTS_MAX = 2_000;
 const EVENT_JOBS_MAX = 400_000;
 const PACE_MINUTES = 10;
 
-/** The moments of the last minutes in which jobs of a queue started, or came to wait in it. Of all servers. */
+/**
+ * The moments of the last minutes in which jobs of a queue started, or came to wait in it. Of all servers.
+ *
+ * The bounds on events and jobs apply before the queue is selected, so that the cost does not depend on the load. Beside a very busy queue,
+ * a quiet one can therefore have too few moments for a forecast.
+ */
 export async function queueMoments(
   db: Db,
   namespaceId: number,

@@ -62,6 +62,12 @@ function toPause({ kind, name, at, by, reason, until }: PauseJson): Pause {
 /**
  * Reads the facts about some lanes, of all servers. Looks at each job that is leased to their workers, to count the free slots.
  *
+ * `longest_ms` is null while a worker without a deadline takes the lane's jobs. Otherwise a job that this worker can run would be explained
+ * as never fitting. Workers of the last day count for it, so that it is also known between two short-lived workers.
+ *
+ * `is_reserved` needs more than two crashes, because only then is a worker reserved for a poison job (`reservedMs`). With fewer, a job that
+ * is about to start would be explained as waiting for poison jobs.
+ *
  * @param hasLargeJobs whether jobs of the namespace may take several slots
  */
 export async function laneFacts(

@@ -37,7 +37,8 @@ export interface LaneHead {
 
 /**
  * The lanes with queued jobs that may be in trouble: they have no worker, a worker selector, or an old head. Lanes without workers come
- * first, then the oldest. Paused lanes are left out, because their wait is intended.
+ * first, then the oldest. Paused lanes are left out, because their wait is intended. A lane with a selector is returned however young its
+ * head is: only the caller can match labels, and a job that no worker can run would otherwise be reported only once it is late.
  *
  * The ready index is sorted by priority first, so the head is the oldest of the first jobs of all priorities. Reading only the very first
  * job would miss low-priority jobs that starve.

@@ -297,6 +297,8 @@ async function withLimits(
         tags: job.tags ?? undefined,
       };
       const limits = limitsOf(job).permitsOf(spec, job.queue);
+      // A job with a ticket also keeps its former ordered keys. Otherwise a new key template would let it overtake a dead job that blocks
+      // it.
       found.push({ ...job, limits: job.has_turn ? withFormerKeys(limits, job.permits) : limits });
     }
   }
@@ -324,7 +326,8 @@ async function apply(
     const { permits, caps } = job.limits;
     if (caps !== undefined) cappedIds.push(id);
     const before = job.permits ?? undefined;
-    // A running job keeps the permits that it has taken, because the end of its attempt gives back only what its row lists.
+    // `after` predicts what `jobPermitsPut` would write, only to skip jobs that would not change. That statement itself leaves a running
+    // job the permits that it has taken, because the end of its attempt gives back only what its row lists.
     const after = job.is_running && before !== undefined ? { ...before, ...permits } : permits;
     if (isSame(after, before)) return [];
     return [

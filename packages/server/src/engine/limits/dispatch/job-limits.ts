@@ -294,7 +294,9 @@ export class JobLimits {
 
 /**
  * Whether a limit is new, or has changed so that existing jobs need other permits. A lease reads the count and the rate from the limit's
- * row, so new numbers change no job. All other fields do.
+ * row, so new numbers change no job. A change of any other field counts, and so does gaining the first or losing the last of count and
+ * rate: jobs take no permits of a limit that only has a weight. Without the pause that follows, the backlog could start before the scan has
+ * given it the new permits.
  */
 function needsOtherPermits(limit: JobLimit, before: readonly JobLimit[]): boolean {
   const isCounted = ({ count, rate }: JobLimit): boolean => (count ?? rate) !== undefined;
@@ -321,7 +323,8 @@ export async function requireOrderKept(db: Db, limits: readonly JobLimit[]): Pro
 
 /**
  * Refuses to let a caller that is restricted to some tasks join a shared order of other tasks. A dead job blocks its key for all members,
- * so the caller could otherwise stop jobs that it has no access to.
+ * so the caller could otherwise stop jobs that it has no access to. A limit that is already a member may stay, or the caller's deployments
+ * would be refused once another task has joined.
  *
  * @throws AppError permission_denied
  */
@@ -363,7 +366,8 @@ export function limitsOfTask({ name: task, limits = [] }: TaskDefinition): reado
 
 /**
  * A stored limit for other jobs can have the same name as a declared limit. If the caller may not change limits, the declaration must not
- * replace it. Both then apply, and the declared limit gets a name that no call can give.
+ * replace it: a worker could otherwise lift an operator's limit from those other jobs. Both then apply, and the declared limit gets a name
+ * that no call can give.
  */
 function besideForeign(
   caller: Caller,
@@ -402,6 +406,8 @@ function requireRoom(
 ): void {
   const kept = stored.filter(({ ofTask }) => ofTask === undefined || !tasks.has(ofTask));
   const count = new Set([...kept, ...wanted].map(({ name }) => name)).size;
+  // Shared orders can take a namespace above the maximum. Its deployments are still accepted, as long as the number of limits does not
+  // grow.
   if (count <= Math.max(JOB_LIMITS_MAX, stored.length)) return;
   throw new AppError(
     "resource_exhausted",

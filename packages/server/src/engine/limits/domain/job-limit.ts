@@ -278,6 +278,7 @@ export class LimitedJobs {
       const isCounted = (limit.count ?? limit.rate) !== undefined;
       const taken = Number(textOf(limit.permits ?? "1", context) ?? 1);
       const key = storableKey(value);
+      // A key that had to be cut or cleaned is a problem, because two different keys could become one and share their permits.
       const fault =
         checkOrderedJob(limit, value, spec) ??
         (key === value ? checkPermits(taken, permitsMax(limit)) : badKey(value));

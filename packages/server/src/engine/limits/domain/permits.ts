@@ -256,7 +256,8 @@ export function decidePermits<Job extends Candidate>(
     const all = Object.entries(job.permits ?? {});
     const wanted =
       paid.size === 0 ? all : all.filter(([name]) => !paid.has(`${job.batchId} ${name}`));
-    // The order is checked in all keys, including those whose permits the batch already has.
+    // The order is checked in all keys, including those whose permits the batch already has. No permit stops the later items of such a
+    // batch, so an item could otherwise start although an earlier job of its key is not in the batch.
     const early = all.find(([name]) => !isNextInOrder(job, keys.get(name)));
     if (early !== undefined) {
       blocked.push({ job, key: TICKET_PREFIX + early[0] });
@@ -307,6 +308,8 @@ export function decidePermits<Job extends Candidate>(
   for (const name of new Set([...taken.keys(), ...awaited.keys()])) {
     const key = now.get(name);
     if (key === undefined || (key.rate ?? key.closedForMs) === undefined) continue;
+    // Jobs that an earlier lease has parked count too (`hasWaiting`). An opening wakes only a few jobs. If all of those start, the others
+    // need the next opening, or they would wait for the end of an attempt or for the sweep, although the rate allows them.
     const isAwaited = awaited.has(name) || key.hasWaiting === true;
     const wanted = awaited.get(name)?.map(({ job }) => job.permits?.[name] ?? 1) ?? [1];
     times.set(name, {
@@ -353,6 +356,7 @@ export function after(before: PermitKey, permits: number): PermitKey {
  */
 function openingOf(key: PermitKey, permits: number): Opening | undefined {
   if (key.isHeld === true) return undefined;
+  // `inUse: 0` asks only for the wait of the rate or the closed key. With a full count, the wait would be infinite.
   const inMs = waitMs({ ...key, inUse: 0 }, permits);
   if (key.rate === undefined || (key.closedForMs ?? 0) > 0) {
     return inMs === 0 ? undefined : { inMs, jobs: OPENING_JOBS_MAX };
@@ -363,6 +367,7 @@ function openingOf(key: PermitKey, permits: number): Opening | undefined {
   const everyMs = key.rate.perMs / key.rate.count;
   if (key.together !== undefined) {
     const { permits: size, returningTimes } = key.together;
+    // Wake the jobs only when the rate allows whole batches. Earlier, they would be parked again, or would start in small batches.
     const jobs = size * Math.ceil(GROUP_MS / everyMs / size);
     return {
       inMs: Math.max(inMs, waitMs({ ...key, inUse: 0 }, jobs)),

@@ -69,7 +69,12 @@ export function renamedLimits(
   return pairs;
 }
 
-/** Pairs a shared order that loses its last member with the new shared order that one of its members joins: `sharedAs` was renamed. */
+/**
+ * Pairs a shared order that loses its last member with the new shared order that one of its members joins: `sharedAs` was renamed.
+ *
+ * As a new row, the order would forget its dead jobs, and the jobs of the other member limits would pass them. It is no rename if a member
+ * stays under the old name, because that member still needs the tickets, or if the new name already has an order of its own.
+ */
 export function renamedSharedOrders(
   before: readonly StoredLimit[],
   after: readonly StoredLimit[],

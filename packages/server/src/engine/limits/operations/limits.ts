@@ -81,6 +81,7 @@ export const LIMITS = {
     payloads: "none",
     run: async (context: EngineContext, name: string): Promise<void> => {
       const { db, namespaceId } = context;
+      // The quota of running jobs is stored as a limit. Without this check, anyone who may change limits could lift their own quota.
       if (name === RUNNING_QUOTA) throw limitNotFound(name);
       // An inactive limit has no row, but deleting it forgets its saved state, and is no error. Check first: `remove` deletes the evidence.
       const isInactive = await withRetry(db, () => inactiveLimitExists(db, namespaceId, name));
@@ -169,6 +170,8 @@ async function remove(
   name: string,
 ): Promise<boolean> {
   const write = async (tx: Db, end: EndLimit): Promise<number | undefined> => {
+    // `changeLimits` would create the shared order again at once, under a new id. The tickets of its dead jobs would be lost, and jobs of
+    // the other member limits would pass them.
     if ((await limitList(tx, namespaceId)).some((one) => one.name === name && isSharedOrder(one))) {
       const message = `Cannot delete ${JSON.stringify(name)}: it ends with the last limit that shares it.`;
       throw new AppError("invalid_argument", message, { field: "name" });

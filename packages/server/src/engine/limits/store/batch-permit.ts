@@ -2,7 +2,8 @@
  * Statements about `baton.batch_permit`: the permits that a whole batch has taken in a key whose limit counts batches.
  *
  * The items of a batch end separately, and possibly on different servers. The row counts the items that still run, so that the permits are
- * given back once, with the last item. The transaction must have locked the keys.
+ * given back once, with the last item. With the first item, another batch could start while the rest still run, beyond the limit's count.
+ * The transaction must have locked the keys.
  */
 import { integerArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";

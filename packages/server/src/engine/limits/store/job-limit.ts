@@ -1,6 +1,7 @@
 /**
- * Statements about `baton.job_limit`, the definitions of limits. A write that changes which permits jobs need also requests a backlog scan,
- * in the same statement (limit-change.ts). The statements about keys and their permits are in permit.ts.
+ * Statements about `baton.job_limit`, the definitions of limits. A put that changes which permits jobs need also requests a backlog scan,
+ * in the same statement (limit-change.ts). Otherwise existing jobs would never come under the new limit. A delete needs no scan, because
+ * the key of a deleted limit blocks no job. The statements about keys and their permits are in permit.ts.
  */
 import { COUNT_MAX } from "../../../base/limits.ts";
 import { integerArray } from "../../../db/array-parameter.ts";
@@ -180,7 +181,12 @@ export async function limitDelete(
 /** Keys shown of each limit. */
 const KEYS_SHOWN_MAX = 10;
 
-/** The keys of each limit that are blocked, and those that use the most permits. */
+/**
+ * The keys of each limit that are blocked, and those that use the most permits.
+ *
+ * A key is shown as blocked only by a dead job that comes first in it. While the job of a run may pass that dead job, the key is in use,
+ * and is not shown as blocked.
+ */
 export function limitUse(
   db: Db,
   namespaceId: number,

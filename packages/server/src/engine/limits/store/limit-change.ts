@@ -87,6 +87,10 @@ export async function limitChangeLockOf(
 /**
  * Locks the oldest scan that is due and that no other server is working on. Scans that have paused lanes come first.
  *
+ * A scan that has paused lanes is not due during the first `PAUSED_MS_MIN`. Otherwise it could finish before a concurrent submit commits,
+ * and that job would start with the former limits. `not between` makes the scan due if the clock was set back, so that the lanes do not
+ * stay paused until the clock has caught up.
+ *
  * @param againMs how long after the change the second scan is due
  */
 export async function limitChangeLock(
@@ -218,6 +222,9 @@ export interface ChangedPermits {
  * A parked job is queued again, because it may wait for a key that it no longer has. A running job also keeps the permits that it has
  * taken, and those of its batch, or its end would not give them back. The statement decides by the locked row, because a job can have
  * started since the caller read it.
+ *
+ * A running job that needs no permits any more is left as it is. Merging with null would erase its permits, and its keys would count them
+ * as in use for ever.
  */
 export function jobPermitsPut(
   tx: Db,

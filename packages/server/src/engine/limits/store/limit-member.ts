@@ -56,6 +56,10 @@ export async function memberGet(
   });
 }
 
+/**
+ * Deletes the rows of ended jobs. It checks again that each job has ended, because a dead job may have been redriven since the caller's
+ * read. Without its row, that job would not count, and the cap would accept one job too many.
+ */
 async function memberDelete(
   tx: Db,
   members: readonly { readonly key: string; readonly job_id: string }[],

@@ -54,7 +54,9 @@ export function readyLock(
 }
 
 /**
- * Wakes the first parked jobs of each key. In each lane it wakes at most `wake`, and at most as many as the key has free permits.
+ * Wakes the first parked jobs of each key. In each lane it wakes at most `wake`, and at most as many as the key has free permits. There are
+ * two exceptions. In a key that counts batches, that number is multiplied, so that the woken jobs can fill their batches. And jobs with a
+ * reservation are woken in addition, because no job ahead of them can use their reserved permits.
  *
  * The bound is for each lane, because workers serve different lanes. If all woken jobs were in a lane without a free worker, the permits
  * would stay unused. It skips locked jobs, so it is safe to call under the locks of keys.

@@ -48,6 +48,8 @@ export function changeLimits<Result>(
     await limitSearchLock(tx, namespaceId, "search");
     const end: EndLimit = async (name) => {
       const limit = before.find((one) => one.name === name);
+      // A deployment saves the state, or its rollback would reset used rates, resume paused keys and let jobs pass dead ones. A command
+      // forgets it, so that a later limit of the same name does not begin with old pauses and blocked keys.
       if (limit !== undefined && savesState) await inactiveSave(tx, limit, stateKindsOf(limit));
       else await inactiveDelete(tx, namespaceId, { name });
       if (limit?.ofTask !== undefined && savesState)

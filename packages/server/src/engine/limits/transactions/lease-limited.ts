@@ -89,7 +89,12 @@ function lease(
           tx.unawaited((leased: readonly LeaseRow[]) => rows.push(...leased.toSorted(byPosition))),
           started.map(({ id }, index) => ({ id, workerId: workerIds[index] ?? 0 })),
         );
+      // The lanes count as emptied only if the read found fewer jobs than it asked for, and each of them has started or was parked. The
+      // slots or the bound on bytes can leave jobs undecided. They are still ready, and would wait for the next wake-up or poll if their
+      // lane were marked as empty.
       const isShort = ready.length < most;
+      // While permits are scarce, the lane is not prefetched from. A prefetched job keeps its permits while it waits for a slot, so parked
+      // jobs could not start on workers that are free.
       const isAwaited =
         blocked.length > 0 || keys.values().some((key) => key.hasWaiting || key.hasFollowers);
       return {

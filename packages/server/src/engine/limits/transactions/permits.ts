@@ -118,7 +118,8 @@ export async function givePermitsBack(tx: Db, ended: readonly Taking[]): Promise
 
 /**
  * The permits that become free when some of the ended jobs are items of batches. In a key that counts batches, the batch took its permits
- * once, and they are free only when its last item with that key ends.
+ * once, and they are free only when its last item with that key ends. If each item gave them back, the count would fall too low, and more
+ * batches would run than the limit allows.
  */
 async function freedByItems(
   tx: Db,
@@ -136,7 +137,11 @@ async function freedByItems(
   return freed;
 }
 
-/** Records the reservations of snoozed jobs, and deletes those of jobs whose attempts have failed. See store/reservation.ts. */
+/**
+ * Records the reservations of snoozed jobs, and deletes those of jobs whose attempts have failed. See store/reservation.ts.
+ *
+ * A failed job that kept its reservation would keep another job from starting for the whole delay before its retry.
+ */
 export async function keepReservations(
   tx: Db,
   ended: readonly {

@@ -38,7 +38,10 @@ export function sharedOrdersOf(limits: readonly JobLimit[]): readonly JobLimit[]
   );
 }
 
-/** Older code and clients know no `sharedAs`, so a definition without it does not leave the order. */
+/**
+ * Older code and clients know no `sharedAs`, so a definition without it does not leave the order. Otherwise one old worker would take its
+ * task out of the shared order, and a withdrawal could overtake a deposit of another task.
+ */
 export function keepingSharedOrder<Limit extends JobLimit>(
   limit: Limit,
   stored: readonly JobLimit[],

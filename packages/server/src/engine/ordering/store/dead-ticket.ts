@@ -32,7 +32,8 @@ interface RunStep {
 
 /**
  * A condition on a row of `job_turn`. To end a deadlock, another run was allowed to pass this dead job, and that run still has a job under
- * the ordered key. If the permission were withdrawn now, a second job of the key could start beside that job.
+ * the ordered key. If the permission were withdrawn before that job starts, the deadlock would return. If it were withdrawn later, a job of
+ * the holder could run between two attempts of that job, because the key's permit keeps other jobs out only during an attempt.
  */
 const isBorrowed = sql`
   case when is_lent then exists (select from baton.job_turn as other
@@ -54,6 +55,9 @@ export const DECLARED_STEPS = { release: -1, keep: -2 } as const;
 /**
  * Makes each run the holder of the tickets of its own dead jobs, and of the tickets whose holders are its failed `children`. A ticket that
  * a child has marked with `keep` stays so, unless the parent's step declares otherwise.
+ *
+ * A ticket also keeps its `keyOnFailure` mark when the same run adopts it again, which happens at each further failure in the run. If the
+ * step's number replaced the mark, a `keep` key would be freed once the function has moved on, and a `release` key could stay blocked.
  *
  * @param declared the steps that have just failed and have `keyOnFailure`
  * @returns the runs that have become holders
@@ -200,7 +204,8 @@ export function deadTicketWaits(db: Db): Promise<
 
 /**
  * Lends a dead ticket to another run, whose jobs may then pass it. It does nothing while a job that has passed the ticket is running,
- * because the right to start would move away from that job in the middle of its attempt.
+ * because the right to start would move away from that job in the middle of its attempt. If the attempt then failed, the other run's job
+ * would run before its retry.
  *
  * @param tx has locked the key
  * @returns whether the ticket was lent

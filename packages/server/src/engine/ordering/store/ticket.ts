@@ -149,6 +149,9 @@ export interface TicketEnd {
  * A job that will run again keeps its tickets. A dead job keeps them as dead tickets, unless the limit has `whenDead: "skip"`. All other
  * tickets are deleted.
  *
+ * A ticket moves to the front only once (`position > 0`). Repeated subtractions would overflow the bigint after a few attempts, and the end
+ * of the attempt could not be recorded.
+ *
  * @param hasRun whether these are the ends of attempts. The tickets that stay then move to the front; the file's header says why
  * @returns the keys of the deleted tickets
  */

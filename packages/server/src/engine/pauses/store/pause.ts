@@ -12,9 +12,11 @@ import type { Pausable, PausableKind, Pause } from "../domain/pause.ts";
 
 /**
  * For an outer row named `lane`: whether its jobs must not start. Either an operator has paused its namespace, queue or task, or a
- * deployment has changed the task's limits and not all jobs have their new permits yet.
+ * deployment has changed the task's limits and not all jobs have their new permits yet. Without the second case, that backlog would start
+ * without the new limits.
  *
- * The trigger `limit_change_release` repeats the condition on pauses, so change both together.
+ * The trigger `limit_change_release` repeats the condition on pauses, so change both together. Otherwise the end of a backlog scan could
+ * resume a lane that an operator has paused.
  */
 export const isLanePaused: Statement = sql`(exists (
              select from baton.pause
@@ -42,7 +44,10 @@ interface PauseRow {
   readonly then_stops: boolean;
 }
 
-/** For an outer row named `pause`: it has asked a worker to exit after its running jobs, and that worker is gone. */
+/**
+ * For an outer row named `pause`: it has asked a worker to exit after its running jobs, and that worker is gone. Such a pause has done its
+ * work, so lists hide it and pruning deletes it. If it stayed, the next worker of that name would be told to exit too.
+ */
 const isLeft: Statement = sql`(then_stops and not exists (
            select from baton.worker
             where worker.namespace_id = pause.namespace_id and worker.gone_at is null
