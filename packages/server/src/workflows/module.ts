@@ -186,7 +186,8 @@ export async function workflowModule(
     declares: { workflow: workflowSection({ ...engine, ...dependencies }) },
     loops: {
       end_rollouts: unlessIdle(ROLLOUT_POLL_MS, async () => lease.isLeader && rollouts.passOnce()),
-      // A server makes its first pass at once, because the leader may still be of the older release.
+      // Every server makes one pass, because the leader may still be of the older release, which lacks this loop. The runs would otherwise
+      // stay stuck until a newer server leads.
       wake_kept_runs: unlessIdle(KEPT_RUNS_POLL_MS, async () => {
         if (lease.isLeader || !hasWokenKeptRuns) announce(await wakeKeptRuns(db));
         hasWokenKeptRuns = true;
@@ -213,13 +214,13 @@ export async function workflowModule(
 
 const DAY_MS = 86_400_000;
 
-/** The longest that a run stays in a removed step after the last old worker has left. */
+/** How often the leader looks for runs that stay in a removed step after the last old worker has left. */
 const ROLLOUT_POLL_MS = 5_000;
 
-/** The longest that runs wait for each other's ordered keys. */
+/** How often the leader looks for runs that wait for each other's ordered keys. */
 const DEADLOCK_POLL_MS = 5_000;
 
-/** The longest that a run waits behind a kept step after a rolling upgrade. Each pass reads all commands of runs. */
+/** How often the leader wakes runs that may wait behind a kept step after a rolling upgrade. Each pass reads all commands of runs. */
 const KEPT_RUNS_POLL_MS = 60_000;
 
 /** Messages between runs in one pass of the loop. Small, because each needs a transaction of its own. */

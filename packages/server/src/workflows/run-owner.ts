@@ -78,7 +78,7 @@ async function doubtsOf(tx: Transaction, ended: readonly EndedJob[]): Promise<Do
     .map(({ jobId }) => jobId);
   const refused = new Set(ids);
   // The code of an attempt that has timed out may still be running, and have its effect after the refusal. So the refusal does not cover
-  // it.
+  // it. Otherwise a function would take its idempotent call for one without effect, and a late charge would not be listed as unresolved.
   if (ids.some((id) => doubted.has(id)))
     for (const row of await attemptsTimedOut(tx, ids)) refused.delete(row.job_id);
   return { doubted, refused };
@@ -119,6 +119,8 @@ async function jobsInDoubt(
     earlier.filter(({ error }) => isRefusal(error)),
     (row) => row.job_id,
   );
+  // Each attempt that was no refusal, such as a timeout or a lost worker, may have had the effect. Without the count of earlier refusals, a
+  // charge that was declined, redriven and declined again would be listed as in doubt.
   const doubted = open.filter(
     (job) => job.attempt > refusedLast(job) + (refused.get(job.jobId)?.length ?? 0),
   );

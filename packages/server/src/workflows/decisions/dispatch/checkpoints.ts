@@ -80,6 +80,8 @@ export class Checkpoints {
   /** Resolves when the checkpoint is durable or refused. */
   write(checkpoint: ScopedCheckpoint): Promise<CheckpointAck> {
     const { records } = checkpoint;
+    // The fast path only stores records, and answers with those same records. On it, a call or a wait would be stored but never begin, a
+    // permit would be neither given nor freed, and a checkpoint without records would not get the history that it asks for.
     const isAppended = records.length > 0 && records.every(isPlain) && !records.some(isLimited);
     const batcher = isAppended ? this.#plain : this.#others;
     return new Promise((resolve, reject) => add(batcher, { checkpoint, resolve, reject }));
@@ -143,7 +145,8 @@ export class Checkpoints {
         const { checkpoint } = call;
         const [fence, follower] = [fences.get(checkpoint), followers.get(checkpoint)];
         // The feed has only what came after the checkpoint. It is a complete answer only if the worker knew all earlier revisions, and if
-        // the run is neither paused nor being cancelled.
+        // the run is neither paused nor being cancelled. Otherwise the worker would miss a record, such as a timeout, or would go on
+        // starting steps in a paused run.
         if (follower !== undefined && fence?.revision === checkpoint.revision && !fence.is_held) {
           followers.delete(checkpoint);
           // Waiting does not pay if a job was queued. That job may need the very slot or permit that the function occupies, or it may end
@@ -194,7 +197,8 @@ export class Checkpoints {
       const { revision = fence?.revision ?? 0, records = [] } = page ?? {};
       resolve({
         ...{ jobId: checkpoint.jobId, attempt: checkpoint.attempt, revision, records },
-        // The worker must stop if its attempt no longer runs, or if it knows a revision that the database does not have.
+        // The worker must stop if its attempt no longer runs, or if it knows a revision that the database does not have. Otherwise it would
+        // go on running steps, such as a charge, beside its successor or from results that the run's history lacks.
         isStale: fence === undefined || fence.revision < checkpoint.revision,
         hasMore: revision < (fence?.revision ?? 0),
         isHeld: held.has(checkpoint) || fence?.is_held === true,

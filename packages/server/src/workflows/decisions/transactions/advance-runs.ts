@@ -178,10 +178,12 @@ function inherit(
     run.parent_id === null || run.is_parent_told ? undefined : above.get(run.parent_id);
   if (parent === undefined) return { isPaused: run.is_paused, isStopped: false };
   const { isPaused, isStopped } = inherit(parent, above, programs);
-  // A child that a `finally` step or a compensation has started is the parent's clean-up. It must run although the parent is stopping.
+  // A child that a `finally` step or a compensation has started is the parent's clean-up, and does not inherit the stop. Otherwise the
+  // refund workflow of a cancelled order would be cancelled at its start.
   const isCleanUp =
     unpackStep(run.parent_step ?? 0).step >= programOf(programs, parent.program_id).finallyFrom;
   return {
+    // A stopping parent passes on no pause. Otherwise the items in its `finally` would not run, and its cancel would need a resume.
     isPaused: run.is_paused || (isItem(run) && isPaused && !parent.is_ending),
     isStopped: !isCleanUp && (parent.is_ending || isStopped),
   };

@@ -195,6 +195,8 @@ async function continueChildren(
       return true;
     }
     const [end] = await store.runEndRead(tx, [id]);
+    // A retry has nothing to do in a child that has succeeded, so the step takes its result. For the other orders, such a child is reopened
+    // too. Otherwise it would never run with its new input, or never undo its steps.
     if (order === "continued" && end?.outcome === "succeeded") {
       ends.push(childEnded(step, branch, id, end));
       return true;

@@ -88,10 +88,12 @@ export async function decideApproval(
   const { view, link, row } = await findApproval(db, dependencies, token);
   const { namespace, runId, step } = view;
   const decided = { namespace, runId, step, isApproved: given.isApproved };
+  // The decider would refuse this too. The check only gives the caller a more specific error than `change_refused`.
   if (!view.isWaiting) {
     throw new AppError("approval_not_waiting", `Step ${step} is not awaiting approval.`, decided);
   }
-  // The call names no namespace. Only the link reveals it, so the caller's access is checked here.
+  // The call names no namespace. Only the link reveals it, so the caller's access is checked here. Otherwise a caller who has an approver's
+  // role, but only for other namespaces, could decide with a forwarded link.
   if (by.namespaces?.has(namespace) === false) {
     const message = `${JSON.stringify(by.name)} has no access to the namespace of this run.`;
     throw new AppError("permission_denied", message, decided);

@@ -43,7 +43,8 @@ export async function decideRun(
   batch.characters -= given.characters - budget.characters;
   batch.changes -= given.changes - budget.changes;
   batch.ms -= given.ms - budget.ms;
-  // The run ends, so the messages that it has not read must be settled.
+  // The run ends, so its mailbox is closed. Otherwise its unread messages would get neither a successor nor a warning, and callers that
+  // wait for a reply would not be woken.
   if (decided.end !== undefined && decided.state.mailbox !== undefined)
     Object.assign(decided, {
       effects: mergeEffects([

@@ -89,7 +89,8 @@ async function fire(
   const passed = await passLimits(tx, dependencies.owners, rows, isWoken);
   const effects = [await advanceRuns(tx, dependencies, passed, eventsOf)];
   for (const row of passed) {
-    // An item of `each` wakes its parent when it begins to wait for a signal. The parent may have buffered that signal already.
+    // An item of `each` wakes its parent when it begins to wait for a signal. The parent may have buffered that signal already. Nothing
+    // else would hand it over before the next signal arrives, so the item would wait for a signal that was sent long ago.
     const mayHand =
       (row.state.signals ?? row.state.mailbox) !== undefined && row.state.forks !== undefined;
     const isWokenByItem = eventsOf(row).some(({ kind }) => kind === "woken");

@@ -33,11 +33,14 @@ export function advanceRun(run: RunDraft): boolean {
   // A repair that only waited for an `each` to cancel its items is applied as soon as that is done, even while other steps run.
   if (deferred !== undefined && !isEnding(run) && !waitsForFork(run, deferred))
     return applyDeferred(run);
-  // Compensation must wait for all running steps. A cancelled job can still succeed, and its effect must then be undone too.
+  // Compensation waits for all running steps, because a cancelled job can still succeed. Otherwise the run could end first, and that job's
+  // charge would never be refunded.
   if (run.runningSteps().length > 0 || !isOver(run, TOP)) return false;
   // The run waits for its steps in `finally`. A run that its parent repeats does not wait for those that a forced cancel has cut off,
   // because they would never end.
   if (state.isClosing === true && state.repeat === undefined && !isOver(run, FINALLY)) return false;
+  // A child that its parent repeats (`repeat`) begins again only without leftovers. Otherwise it would go on as if a charge whose refund
+  // has failed were undone. With leftovers it ends, and lists them.
   if (state.isRestarting === true) {
     beginAgain(run);
   } else if (!willSucceed(run) && compensateNext(run)) {

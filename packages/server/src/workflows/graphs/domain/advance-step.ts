@@ -39,7 +39,9 @@ export function advanceStep(run: RunDraft, step: number): void {
 /** Starts a step, or leaves it out, when what it depends on has ended. */
 function consider(run: RunDraft, step: number): void {
   const { block, if: condition } = run.stepAt(step);
-  // A step in a block can start only while the block runs, and a step in `finally` only after the other steps have ended.
+  // A step in a block can start only while the block runs, and a step in `finally` only after the other steps have ended. `readiness` does
+  // not check that, and a wake-up touches all steps. So without this, a step would run although the `if` of its group is false, and an
+  // unlock in `finally` would run beside the work that needs the lock.
   const isBlockOpen =
     block === undefined
       ? !run.isFinally(step) || run.state.isClosing === true
@@ -65,7 +67,7 @@ function isTooLong(run: RunDraft, step: number): boolean {
   const { executions, executionsBefore = 0 } = run.state;
   const isFinally = run.isFinally(step);
   if (executions - executionsBefore < EXECUTIONS_MAX * (isFinally ? 3 : 1)) return false;
-  // Only a forced stop also stops the steps in `finally`.
+  // Only a forced stop also stops the steps in `finally`. Without the force, the run would wait for ever for this step, which cannot start.
   if (isFinally) run.state.isForced = true;
   const message = `A run executes at most ${EXECUTIONS_MAX} steps.`;
   run.stop({ state: "failed", error: { code: "run_too_long", message } });

@@ -33,6 +33,7 @@ export function timeOut(run: RunDraft, step: number, error: JobError, branch = 0
     run.settle(step, "failed");
     run.keepError(step, error);
   } else {
+    // `branchEnded` is not called for this branch. If it still counted as running, the stopped run would wait for its end for ever.
     fork.running -= 1;
     fork.failed.push(branch);
   }
@@ -46,6 +47,8 @@ export function failAttempt(run: RunDraft, step: number, error: JobError, output
   const { action, attempts } = run.stepAt(step);
   const count = (state.retries?.[step]?.count ?? 0) + 1;
   const isLast = attempts === undefined || count >= attempts.count;
+  // A stopped run starts no further attempt. If the step began a backoff all the same, the cancelled run could not end before that was
+  // over.
   if (isLast || facts.dialect.isFinalError(error, action.kind === "run") || run.isStopped(step)) {
     return run.fail(step, error, output);
   }

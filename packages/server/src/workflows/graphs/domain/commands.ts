@@ -139,7 +139,11 @@ export function repair(run: RunDraft, command: Repair, decided: ReadonlySet<numb
   }
 }
 
-/** Whether a repair is deferred because the run is ending and still has running steps. The repair of a step in `finally` applies at once. */
+/**
+ * Whether a repair is deferred because the run is ending and still has running steps. A retry that applied at once would miss the steps
+ * whose jobs are being cancelled, because those still count as running. Their ends would then fail the run again. The repair of a step in
+ * `finally` applies at once.
+ */
 export function waitsForEnd(run: GraphRun, command: Repair): boolean {
   const step = stepOf(command);
   const isLast = step !== undefined && run.isFinally(step) && !isCompensation(run, command);
@@ -198,6 +202,8 @@ function apply(run: RunDraft, command: Repair): void {
     return resetSteps(run, { continued: stepsIn(run, true, ["cancelled"]) });
   }
   const { isFinally, reset: undone, continued } = scopeOf(run, command);
+  // A stopped run starts no steps before `finally`, so the repair removes the stop. A command that names a step in `finally` leaves it in
+  // place. Otherwise a rerun of the clean-up of a cancelled order would also start the steps that the cancel has prevented.
   if (!isFinally || step === undefined) delete state.ending;
   if (!isFinally) leaveEnd(run);
   if (!isFinally) keepDelay(run);
@@ -274,6 +280,8 @@ function askAgain(run: RunDraft, rerun: number): number[] {
     const reference = new RegExp(`\\blinks\\W+${step.name}(?![\\w-])`);
     if (!repeated.has(number) && !senders.some((text) => reference.test(text))) continue;
     run.voidLinks(number);
+    // The rerun itself resets an approval that depends on it. What remains is an approval that was given, and whose link is sent again. It
+    // is reset too if the rerun repeats a step after it. Otherwise a payment would be made a second time on the first approval.
     if (repeated.has(number) || run.steps.get(number) !== "succeeded") continue;
     if (!stepsFrom(program, [number]).isDisjointFrom(repeated)) again.push(number);
   }

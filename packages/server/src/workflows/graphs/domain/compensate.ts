@@ -234,12 +234,14 @@ export function closeEntry(
 ): void {
   const log = logOf(run);
   const { compensates = 0 } = run.stepAt(step);
-  // If the keys differ, a rerun has renewed the key since this entry was pushed. The current key belongs to another effect, and must stay.
+  // If the keys differ, a rerun has renewed the key since this entry was pushed, and the current key belongs to the rerun's job. That key
+  // stays. If that job is in doubt, a retry under yet another key could charge twice.
   const isRenewed = isUndone && address !== undefined && key === keyOf(run, address);
   if (isRenewed) renew(run, "undone", address);
   if (address !== undefined) (log.renewed ??= {})[compensates] ||= isRenewed;
   log.undone &&= [...new Set([...log.undone, compensates])];
-  // An operator can dismiss one entry while another entry of the same compensation runs. That step must stay running.
+  // An operator can dismiss one entry while another entry of the same compensation runs. The step then stays running. Otherwise the end of
+  // that job would be ignored, and a refund that has succeeded would still be listed as unresolved.
   if (log.running?.step === step) return;
   run.settle(step, log.failed[step] === undefined ? "succeeded" : "failed");
   if (!isUndone && log.failed[step] === undefined) run.change(step, "skipped");
@@ -317,8 +319,9 @@ export function stopForLeftovers(
   if (childId === undefined) return false;
   if (error?.code !== CHILD_COMPENSATION_FAILED && error?.code !== COMPENSATION_FAILED)
     return false;
-  // An item in this run's log may still be undone, so its `each` gets an ordinary error. Other leftovers can be finished only in the child,
-  // and their error code must not be overwritten by a later item.
+  // A step with the code `child_compensation_failed` makes the run end with that code. An item in this run's log may still be undone, so
+  // its `each` gets an ordinary error: the run would otherwise report leftovers that no longer exist. Other leftovers can be finished only
+  // in the child. If a later item overwrote their code, the run's error would hide them.
   const isOwn =
     isLogged &&
     error.code === COMPENSATION_FAILED &&

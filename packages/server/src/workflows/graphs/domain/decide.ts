@@ -58,7 +58,7 @@ export function decide(
   known: KnownValues = () => undefined,
 ): Decided | Needs {
   // A decision that needs a stored value is abandoned, and called again with that value. It works on a copy, so that the second call does
-  // not apply the events twice. A run without stored values saves the copy.
+  // not apply the events twice. A run whose values are all at hand is never abandoned, and needs no copy.
   const mayNeed = state.hasRows === true || facts.input === undefined;
   const draft = mayNeed ? copyState(state) : state;
   const run = new RunDraft(program, facts, draft, known);

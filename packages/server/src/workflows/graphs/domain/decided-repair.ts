@@ -1,7 +1,7 @@
 /**
- * Applies the rule of repairs to a graph. `planGraphRepair` finds the steps that need an operator's decision, and `repairGraph` carries
- * out the repair and then the answers. Without them, a retry after a refund would keep the refunded charge and ship unpaid. repair-
- * rules/README.md has the rule and its terms.
+ * Applies the rule of repairs to a graph. `planGraphRepair` finds the steps that need an operator's decision, and `repairGraph` carries out
+ * the repair and then the answers. Without them, a retry after a refund would keep the refunded charge and ship unpaid.
+ * repair-rules/README.md has the rule and its terms.
  */
 import type { Answer, Danger } from "@baton/sdk/internal";
 

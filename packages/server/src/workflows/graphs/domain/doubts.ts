@@ -40,7 +40,8 @@ export function doubtEnded(run: RunDraft, step: number, ended: Ended): void {
   if (ended.state === "succeeded") return void delete state.doubts?.[key];
   // A clean failure does not remove an earlier doubt under the key, because the earlier job may still have had its effect.
   if (ended.isInDoubt !== true || !run.graph.compensations.has(step)) return;
-  // An earlier doubt under the key may still offer to run the job again, which a spent key forbids. So that doubt is dropped first.
+  // An earlier doubt under a spent key may still offer `undo`, which would run the job again. The new doubt does not, because `saveRedo`
+  // saves nothing for a spent key. `addDoubt` would replace the earlier doubt even without this line.
   if (isKeySpent(run, address)) delete state.doubts?.[key];
   addDoubt(run, address, () => ({
     message: cutText(errorOf(ended).message, MESSAGE_CHARACTERS_MAX),
@@ -81,7 +82,8 @@ export function prepareDoubt(
     return undefined;
   const address = stepAddressOf(run, step);
   const earlier = run.state.doubts?.[keyOf(run, address)];
-  // The key is in doubt from an earlier job already. Without `awaited`, a clean end of the running job cannot remove that doubt.
+  // The key is in doubt from an earlier job already, and that doubt stays. Its `awaited` is removed, so that `lateEnded` can no longer end
+  // it. Otherwise a clean end of the earlier job would take the step off the list, although the job that runs now may have charged.
   if (earlier !== undefined) return () => void delete earlier.awaited;
   const fork = run.state.forks[step];
   const entry = canUndo && fork === undefined ? saveRedo(run, address) : undefined;

@@ -67,7 +67,8 @@ export function advanceFork(run: RunDraft, step: number, action: EachAction): vo
   const fork = forkAt(run, step);
   startBranches(run, step, action, fork);
   const isComplete = fork.started === fork.count && (fork.again ?? []).length === 0;
-  // Even a fork that is stopping waits for its cancelled branches. One of them can still succeed, and must then get its undo entry.
+  // Even a fork that is stopping waits for its cancelled branches, because one of them can still succeed. If the step had ended, that
+  // success would be ignored: the item's charge would get no undo entry, and would never be refunded.
   if (fork.running > 0 || (!isComplete && fork.isStopping !== true)) return;
   if (isComplete && fork.failed.length <= (action.failuresMax ?? 0)) {
     if (run.values.isRead(step)) run.state.values[step] = { branchCount: fork.count };
@@ -106,7 +107,8 @@ function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fo
     const branch = again ?? fork.started++;
     const childlessIndex = again === undefined ? -1 : (fork.childless?.indexOf(again) ?? -1);
     if (childlessIndex >= 0) fork.childless?.splice(childlessIndex, 1);
-    // A branch that runs again continues its earlier child run, unless it never had one or that child must be replaced.
+    // A branch that runs again continues its earlier child run, unless it never had one or that child must be replaced. A new child would
+    // repeat the steps of the item that had succeeded.
     const hasChild = again !== undefined && action.action.kind === "run" && childlessIndex < 0;
     const names = withNames(context, { item: list[branch] ?? null, index: branch });
     const mayRepeat = action.action.kind === "run" && run.state.keys !== undefined;

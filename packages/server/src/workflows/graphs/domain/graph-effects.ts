@@ -45,7 +45,8 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
   return run.program.steps.flatMap(({ action, compensates }, step): GraphEffect[] => {
     const isUndone = [step, ...run.blocksAround(step)].some((one) => undone.has(one));
     const isNamed = named !== undefined && step >= named && step < run.endOf(named);
-    // Baton knows what a declared compensation has undone, and the operator has decided about the named step by naming it.
+    // Baton knows what a declared compensation has undone, and the operator has decided about the named step by naming it. If these counted
+    // as effects, the repair could be refused until the operator answered questions that are settled already.
     if (compensates !== undefined || isUndone || isNamed || !isWork(run, step)) return [];
     // A repair of the main steps runs all of `finally` again at the next end. A step there may have released a lock that the run still
     // needs.

@@ -79,7 +79,11 @@ export function addToRanges(renewals: Renewals, { line, index }: KeySlot): void 
   renewals[line] = [...others, [before?.[0] ?? index, after?.[1] ?? index]];
 }
 
-/** How often a step address was renewed: by itself, with a whole iteration or step, or with a block around it. */
+/**
+ * How often a step address was renewed: by itself, with a whole iteration or step, or with a block around it. A renewal is stored only for
+ * the address that was undone or rerun. Without the sum, a charge in a refunded group would keep its key, and the provider would ignore it
+ * after a retry.
+ */
 function countAt(
   run: GraphRun,
   renewals: Renewals | undefined,

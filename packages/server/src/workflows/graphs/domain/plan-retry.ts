@@ -28,6 +28,8 @@ export function planRetry(
   const { undone = [], renewed } = run.state.undo ?? {};
   retry();
   if (hasLeftovers(run.state)) return plannedCompensations(run);
+  // `undone` also has the steps that an operator has dismissed. Those keep their keys, and `renewed` is false for them. If the plan
+  // announced a new key, the operator would expect a new charge, while the provider returns the old one.
   const renewedSteps = new Set([
     ...undone.filter((step) => renewed?.[step] !== false),
     ...repeated,
@@ -55,6 +57,8 @@ export function planRetry(
     const items = run.state.forks[step]?.again ?? [];
     return (items.length === 0 || items.length > ITEMS_MAX ? [undefined] : items).map((branch) => {
       const address = stepAddressOf(run, step, branch);
+      // The plan shows a key only if one job will get exactly that key. An `each` that is listed as a whole has a key for each item, and
+      // the jobs of translated workflows use their ids. An operator would look for any other key at the provider in vain.
       const hasKey =
         kind === "job" &&
         (action.kind === "job" || branch !== undefined) &&

@@ -42,8 +42,9 @@ export function refusalOf(
   if (isCompensation(run, command)) {
     return state.undo?.failed[step] === undefined ? `Step ${name} has not failed.` : undefined;
   }
-  // A rerun, skip or redrive must not start work while compensations are due or running. A step could take effect again before its first
-  // effect is undone.
+  // A rerun, skip or redrive is refused while compensations are unfinished or still to come, because it would not do what the operator has
+  // asked for. With leftovers, `apply` in commands.ts only works on the compensations, so a rerun would be confirmed and never happen. In a
+  // run that is about to compensate, a rerun or skip would be deferred, and then also repeat all steps that were undone meanwhile.
   const isBusy = isEnding(run) && run.runningSteps().length > 0;
   if (hasLeftovers(state) || (isBusy && (state.undo?.count ?? 0) > 0 && !willSucceed(run))) {
     return "The run's compensations are not complete. Wait for its end, and retry it if they fail.";
@@ -56,8 +57,9 @@ export function refusalOf(
 }
 
 /**
- * Refuses a retry that would repeat a step or compensation that is in doubt and not idempotent. A retry names no step, so by itself it is
- * no permission to charge a second time.
+ * Refuses a retry that has to repeat a step or compensation that is in doubt and not idempotent. A retry names no step, so it is no
+ * permission to charge a second time. `spendKey` and `retryCompensations` would prevent that charge anyway. But without this refusal the
+ * retry would be accepted, would repeat the undone steps, and would then fail at the same step again.
  */
 function doubtRefusal(run: RunDraft, decided: ReadonlySet<number> | undefined): string | undefined {
   const { state, steps, program } = run;
@@ -70,6 +72,8 @@ function doubtRefusal(run: RunDraft, decided: ReadonlySet<number> | undefined): 
     return step === undefined || hasOthers ? undefined : spentText(run, { step, path: [] });
   }
   if (state.spent === undefined) return undefined;
+  // An operator's decision about a step lifts the refusal. An `each` is checked all the same, because its items have spent keys of their
+  // own, which `freeKey` for the whole step does not free.
   return [...program.steps.keys()]
     .filter((step) => ["failed", "cancelled"].includes(steps.get(step)) && !isTolerated(run, step))
     .filter((step) => decided?.has(step) !== true || state.forks[step] !== undefined)

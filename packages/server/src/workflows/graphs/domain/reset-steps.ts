@@ -115,6 +115,7 @@ export function resetSteps(
       // effect.
       const isStartedByOther =
         any.includes(step) && any.some((one) => steps.get(one) === "succeeded");
+      // A step in a case that its switch did not choose stays skipped. If it became pending, it would run beside the chosen case.
       if (wiped.has(next) || isUnchosen(run, next) || (isStartedByOther && !isRerun)) continue;
       // Under Conductor's rules, a retry resets only the later steps that the failure has blocked.
       if (isRerun || !facts.dialect.isRepairPlain || steps.get(next) === "blocked") wipe(next);

@@ -62,8 +62,8 @@ export function openEntries(run: RunDraft): {
     ...Object.values(log.failed)
       .flat()
       .sort((a, b) => b - a),
-    // A run that succeeds keeps its effects, so its untried entries are not open. A restart discards them without undoing them, so there
-    // they are.
+    // A run that succeeds keeps its effects, so its untried entries are not open. Otherwise every paid order would list its charge as
+    // unresolved. A restart discards those entries without undoing them. They are open then, or nothing would show the first charge.
     ...(willSucceed(run) && run.state.isRestarting !== true
       ? log.again
       : waitingEntries(log)

@@ -308,7 +308,8 @@ export class RunDraft extends GraphRun<DialectFacts> {
       if (!this.isStopped(step) || isBlock(action)) continue;
       const isBetweenAttempts = this.state.retries?.[step]?.isDelayed === true;
       const isIdle = isBetweenAttempts || !this.cancelWork(step);
-      // No end will arrive for a step without live work, so it is cancelled here. An `each` is ended by `advanceFork`.
+      // No end will arrive for a step without live work, such as a wait for a signal. It is cancelled here, or the stopped run would go on
+      // waiting for it. An `each` is ended by `advanceFork`.
       if (isIdle && action.kind !== "each") this.settle(step, "cancelled");
     }
   }
@@ -337,6 +338,8 @@ export class RunDraft extends GraphRun<DialectFacts> {
         if (!("earlier" in work)) fork.childless?.push(branch);
       }
     }
+    // Withdrawn work never reports an end. If it counted as live, a run that starts a step and is stopped in the same decision would wait
+    // for that end for ever.
     const hasWork = fork === undefined ? withdrawn.length === 0 : fork.running > 0;
     if (hasWork) this.#stopped.push(packed);
     return hasWork;

@@ -185,7 +185,8 @@ export class RunValues {
     const isKept = output !== undefined && own !== undefined && isOutputKept(own);
     if (!this.isRead(step) && !isKept) return;
     if (output !== undefined && !this.fitsState(output, state.values)) {
-      // A value in the state has priority over the row, so that of an earlier execution must go.
+      // A value in the state has priority over the row. If the small output of an earlier execution stayed, later steps would get that
+      // instead of the new output.
       delete state.values[step];
       this.save({ step, what: "output", value: output });
     } else {
@@ -203,8 +204,8 @@ export class RunValues {
   /** Stores the output of one branch of an `each`. @param output absent if the branch has none, or has failed */
   keepBranch(step: number, branch: number, output: string | undefined): void {
     if (!this.isRead(step)) return;
-    // A missing row reads as null. But if the run has rows, an earlier execution may have left an output for this branch, which must be
-    // overwritten.
+    // A missing row reads as null. But if the run has rows, an earlier execution may have left an output for this branch. It is
+    // overwritten, or later steps would see that old result for an item that has failed.
     if (output === undefined && this.#run.state.hasRows !== true) return;
     this.save({ step, what: "output", branch, value: output ?? "null" });
   }
@@ -263,6 +264,8 @@ export class RunValues {
     const own = this.#rows.get(key);
     if (own !== undefined)
       return (own.value ??= own.text === undefined ? null : readJson(own.text));
+    // A run without rows must not ask for one. `decide` may be working on its state without a copy, so a second call would apply the events
+    // twice.
     if (!this.#hadRows && ref.what !== "input") return null;
     const known = this.#known(ref);
     if (known === undefined) {
@@ -280,7 +283,8 @@ export class RunValues {
     const ref = { step, what: "branches", branchCount } as const;
     const outputs = [...asList(this.read(ref))];
     let characters = this.#hadRows ? (this.#known(ref)?.characters ?? 0) : 0;
-    // The outputs that this decision has saved are not in rows yet, so they are laid over those that were read.
+    // The outputs that this decision has saved are not in rows yet, so they are laid over those that were read. Otherwise the next step
+    // would see null for the items that have ended last.
     for (const { step: saved, what, branch, value } of this.saved) {
       if (saved !== step || what !== "output" || branch === undefined) continue;
       characters += value.length;

@@ -65,7 +65,8 @@ export function waitingEntries({ count, again }: UndoLog): number[] {
 
 /** Removes any entry from the log, for an operator who undoes or dismisses it out of order. */
 export function removeEntry(log: UndoLog, number: number, step: number): void {
-  // `count` stands for all entries below it, and cannot express a gap. So they are listed in `again` first.
+  // `count` stands for all entries below it, and cannot express a gap. So they are listed in `again` first. Otherwise the entry would stay
+  // in the log, and a retry would send a refund that the operator has dismissed.
   if (number >= 0 && number < log.count)
     Object.assign(log, { again: waitingEntries(log), count: 0 });
   log.again = log.again.filter((one) => one !== number);

@@ -95,11 +95,13 @@ export function takeBack(run: RunDraft, steps: ReadonlySet<number>): void {
       state.replaced?.[step] ?? values.read({ step, what: "replaced" }, inRows),
     );
     // The step saves only what its latest execution has replaced. If an earlier execution wrote the variable, its old value is not known.
+    // The variable then keeps its value, instead of getting one that belongs to another execution.
     if (!(Number(before["execution"]) <= execution)) continue;
     const [old, writers] = [asRecord(before["variables"]), asRecord(before["setBy"])];
     if (Object.hasOwn(old, name)) variables.set(name, old[name]);
     else variables.delete(name);
     setBy.delete(name);
+    // Going back only to earlier writers makes sure that this loop ends.
     if (typeof writers[name] === "number" && writers[name] < by) setBy.set(name, writers[name]);
   }
   state.variables = Object.fromEntries(variables);

@@ -50,7 +50,8 @@ export function startWait(
   const buffered = signal === undefined || action.isApproval ? undefined : handed(run, signal);
   if (buffered !== undefined)
     return receive(run, step, { payload: JSON.stringify(buffered.payload) });
-  // The signals for an item of `each` are sent to its parent, so the item must register its wait there.
+  // The signals for an item of `each` are sent to its parent, so the item registers its wait there. Otherwise the signal would stay in the
+  // parent's buffer, and the item would never get it.
   if (signal !== undefined && run.program.isPart === true)
     run.awaited.push({ step: run.packed(step), signal });
   if (dueMs === undefined) return;
@@ -145,7 +146,8 @@ export function signalled(
     (waiting === undefined || isLinkVoid(run.state, waiting, executions))
   ) {
     // If the decision were buffered, it would apply to a request that the approver has not seen: the next iteration, or the step after a
-    // retry.
+    // retry. A void link is refused for the same reason. `findApproval` refuses most such links, but takes no lock. Only this check catches
+    // a reset of the step since then.
     throw new RefusedChange(`Step ${approved} is not awaiting approval.`);
   }
   // The sender names the execution that it has seen waiting. The step may have asked something else since.

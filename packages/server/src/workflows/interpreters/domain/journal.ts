@@ -2,7 +2,7 @@
  * The journal of an interpreted run in memory. It tracks the entries that a decision changes, so that only those are written.
  *
  * A journal is cached between decisions. Heads and small payloads stay in memory. Large payloads are read on demand and dropped after the
- * decision, so that a few runs with large outputs cannot fill the cache.
+ * decision, so that a few runs with large outputs do not evict the other journals. journals.ts bounds the cache as a whole.
  */
 import { readJson } from "../../../base/json/exact-json.ts";
 
@@ -26,7 +26,10 @@ export type ReadPayloads = (
   side: Side,
 ) => Promise<ReadonlyMap<number, string>>;
 
-/** Larger payloads are read when a decision needs them, and forgotten after it. */
+/**
+ * Larger payloads are read when a decision needs them, and forgotten after it. `entryList` compares this number with a payload's bytes, but
+ * the journal compares it with characters.
+ */
 export const SMALL_PAYLOAD_BYTES_MAX = 2_048;
 /** About the memory that an entry takes besides its payloads. */
 const HEAD_CHARACTERS = 400;
@@ -104,6 +107,8 @@ export class Journal {
     this.#forget(side, number);
     this.#texts[side].set(number, text);
     this.#characters += text.length;
+    // `takeChanges` drops these payloads. That is an optimisation, and changes no result. If they stayed, they would count for the cache's
+    // bound and evict other runs' journals, which the next decisions about those runs would have to read again.
     if (text.length > SMALL_PAYLOAD_BYTES_MAX) this.#large.push([side, number]);
   }
 

@@ -110,7 +110,8 @@ export interface JournalChanges {
 
 /**
  * Writes the changes of decisions about locked runs. A null payload is sent as an empty text, which no JSON is, and keeps the stored
- * payload. So a change of status need not read and rewrite a large input.
+ * payload. So a change of status need not read and rewrite a large input. Without the `case` in the update, such a change would erase
+ * the task's input and output.
  */
 export async function entryWrite(tx: Db, journals: readonly JournalChanges[]): Promise<void> {
   const put = journals.flatMap(({ runId, entries }) => entries.map((one) => ({ runId, ...one })));
@@ -160,7 +161,8 @@ export async function entryNote(
  * The state and attempts of live and finished jobs, by id. Jobs that retention has deleted are missing.
  *
  * `baton.attempt` has the earlier attempts, and the job's own row has the current or last one (`is_own`). A snooze without an error is a
- * job that was given back before a worker saw it, and does not count as an attempt.
+ * job that was given back before a worker saw it, and does not count as an attempt. Otherwise a task that no worker has
+ * polled would be shown as started.
  */
 export async function jobProgress(
   db: Db,

@@ -1,8 +1,8 @@
 /**
  * This server's cache of journals, which lets most decisions about an interpreted run read no entries.
  *
- * Each decision makes a new stamp, and stores it both in the run's state and with the cached journal. A cached journal is used only if the
- * two stamps are equal. They differ after a rollback, and after a decision on another server. An outdated journal would make the
+ * Each decision makes a new stamp, and stores it both in the run's state and with the cached journal. A decision uses a cached journal only
+ * if the two stamps are equal. They differ after a rollback, and after a decision on another server. An outdated journal would make the
  * interpreter start a task twice, or wait for one that was never started.
  */
 import { randomUUID } from "node:crypto";
@@ -91,6 +91,8 @@ export class Journals {
   #add(id: string, kept: Omit<Kept, "characters">): void {
     this.#remove(id);
     const { characters } = kept.journal;
+    // Eviction bounds the server's memory, and only costs the evicted runs a read. A journal that exceeds the bound by itself evicts all
+    // others, and is still kept.
     for (const oldest of this.#kept.keys()) {
       if (this.#characters + characters <= KEPT_CHARACTERS_MAX) break;
       this.#remove(oldest);

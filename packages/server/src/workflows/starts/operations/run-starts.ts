@@ -110,6 +110,8 @@ export const RUN_STARTS = {
         context,
         numberedSpecs(requests.map(withValidTrace), []),
       );
+      // `runs` lacks the invalid requests, so the answers would go to the wrong callers. And the runs start all or none, so one full limit
+      // would refuse the calls of the others too.
       if (problems.length > 0 || !runs.every(isBatchable)) return [];
       const { db, namespaceId } = context;
       return withRequestId(db, { namespaceId, requestId }, () =>

@@ -270,6 +270,7 @@ async function claimKeys(
       const { key, given, jobId, isFreedAtEnd, keepMs } = claim;
       const holder = holders.get(key);
       assert(holder !== undefined, "the row of a key is locked since its claim");
+      // The run has won its key, in this try or in an earlier one. It is no duplicate of itself.
       if (holder.job_id === jobId) continue;
       // This kind of key counts only while its run is unfinished. Nothing frees it at the run's end, so the next start takes it over here.
       if (isFreedAtEnd && (await runOutcome(tx, namespaceId, holder.job_id)) !== "running") {
@@ -316,6 +317,8 @@ async function holdersOf(
   const firsts = [...new Map(claims.toReversed().map((claim) => [claim.key, claim])).values()];
   firsts.sort((a, b) => (a.key < b.key ? -1 : 1));
   const lost = await idempotencyClaim(tx, namespaceId, firsts, firsts[0]?.keepMs ?? 0);
+  // If two calls of one batch have the same key, only the first claim was sent, and the second does not appear in `lost`. Without the
+  // comparison of the lengths, both calls would start a run.
   if (lost.length === 0 && firsts.length === claims.length) return undefined;
   const takenKeys = await idempotencyTaken(
     tx,

@@ -137,7 +137,7 @@ export function requireStep(number: number | undefined, name: string): number {
   throw new AppError("step_not_found", `The run has no step ${JSON.stringify(name)}.`, { name });
 }
 
-/** What each run gets when the budget of its batch is used up, so that small runs never wait for large ones. */
+/** What each run gets when the budget of its batch is used up, so that a small run behind a large one still makes progress. */
 export const RUN_BUDGET_MIN = { characters: 256 * 1024, changes: 100, ms: 10 };
 
 export interface VersionedSteps {

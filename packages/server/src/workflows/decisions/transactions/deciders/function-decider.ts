@@ -117,7 +117,8 @@ export const FUNCTION_DECIDER: Decider = {
     if (run.closing !== undefined)
       listUnresolved(run, stored ?? (await recordListForDecider(tx, row.id)));
     await writeAtOnce(tx, row, run);
-    // `continueAsNew` has replaced the input, from which the keys of `cancelOn` and `signalOn` are computed.
+    // `continueAsNew` has replaced the input, from which the keys of `cancelOn` and `signalOn` are computed. Without new subscriptions,
+    // events for the old input would cancel or signal the run, and those for the new one would miss it.
     if (run.anew?.input !== undefined)
       await subscribeRuns(tx, dependencies, [
         { id: row.id, programId: row.program_id, taken: row.state.taken },

@@ -74,7 +74,8 @@ export const GRAPH_DECIDER: Decider = {
         continue;
       }
       // Another call of `decide` follows, which reads large values from their rows. So the new values are written here instead of in
-      // `writeRuns`, and a new reader forgets the old ones.
+      // `writeRuns`, and a new reader forgets the old ones. Otherwise a step that starts in that call would get null, or an old value, for
+      // an output that the previous call has saved.
       await runValueSave(
         tx,
         answer.values.map((value) => ({ ...value, runId: row.id })),

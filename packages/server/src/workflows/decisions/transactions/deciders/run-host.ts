@@ -36,7 +36,10 @@ import { startChildren } from "../child-runs.ts";
 import type { Children, RunDependencies } from "../../../runs/transactions/run-dependencies.ts";
 import { hasTranslatedParent } from "./translated-parent.ts";
 
-/** The most bytes of large payloads that one decision may read. It bounds the server's memory. */
+/**
+ * Bounds the large payloads that one decision may read, and so the server's memory. Earlier reads count by their characters, so text
+ * outside ASCII can exceed it in bytes.
+ */
 const READ_BYTES_MAX = 4 * RUN_GATHERED_BYTES_MAX;
 
 const stepNumbers = new WeakMap<Program, ReadonlyMap<string, number>>();
@@ -254,6 +257,8 @@ export class LockedRunHost implements RunHost {
    * @returns when the run is woken next
    */
   setTimer(setMs = Number.POSITIVE_INFINITY): number | undefined {
+    // A timer that has fired is gone. If it counted as the earlier one, no new timer would be set, and the next timeout of a task would
+    // never fire.
     const pendingMs = setMs > this.nowMs ? setMs : Number.POSITIVE_INFINITY;
     if (this.wakeMs >= pendingMs) return Number.isFinite(pendingMs) ? pendingMs : undefined;
     this.children.timers.push(resumeTimer(this.run.id, "woken", this.wakeMs));
