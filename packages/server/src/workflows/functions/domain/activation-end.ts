@@ -51,8 +51,9 @@ export function activationEnded(run: FunctionDraft, job: Activation, ended: Ende
   if (job.isStopping === true || state !== "dead") return;
   const hasFailed = run.facts.steps.has(FAILURE);
   const isBlocked = error?.code === BLOCKED.code;
-  // A job dies when it has lost too many workers. If the function has recorded something during this job, it is probably not the cause, and
-  // it gets a new job. The same holds for a blocked event loop once the function has failed, so that its compensations can finish.
+  // A job dies when it has lost too many workers. If the run's revision has grown during this job, as it does with each checkpoint, the
+  // function is probably not the cause, and it gets a new job. Otherwise a long function would fail only because several workers have
+  // crashed under it. The same holds for a blocked event loop once the function has failed, so that its compensations can finish.
   const hasProgressed = run.facts.revision > job.revision + 1;
   if (hasProgressed && (error?.code === "lost_too_often" || (isBlocked && hasFailed))) return;
   if (run.own.undoing !== undefined) noteUndoProblem(run, error?.message);
@@ -146,6 +147,8 @@ function returned(run: FunctionDraft, given: unknown): void {
       run.nextStep = nextStepOf(result["nextStep"]);
     return;
   }
+  // A worker cannot have read the revision that this decision writes, or a later one. If such a number became `seenRevision`, the next
+  // signals and results would not wake the function.
   if (kind === "suspended" && typeof revision === "number" && revision < run.facts.revision) {
     [own.seenRevision, own.probe] = [revision, undefined];
     own.hasCaught = result["hasCaught"] === true || undefined;

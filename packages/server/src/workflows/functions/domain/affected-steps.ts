@@ -45,7 +45,9 @@ export function causesOf(steps: Steps): ReadonlySet<string> {
   const { target = "", output = "null" } = steps.get(FAILURE) ?? {};
   const summary = readJson(output);
   const causes: unknown = isJsonObject(summary) && summary["causes"];
-  // Without a cause, the target is the last failure that the code has seen. A stop can come just after the replay of a kept one.
+  // If the error has no cause, the target is only the last failure that the code has seen. A stop can come just after the replay of a
+  // failure that the code had caught, and that an earlier repair has kept. That failure is no cause. Otherwise the next retry would try a
+  // declined card again, although a voucher has paid instead.
   const last = steps.get(target);
   const wasCaught =
     last && steps.has(STOP) && Array.isArray(causes) && stepsKeptAhead(steps).has(last);
@@ -73,7 +75,8 @@ export function unrecordedStarts(
     if (isBehind || keptAhead.length === 0) return isBehind;
     const path = new Set([step]);
     for (const { after = 0 } of path) path.add(byNumber.get(after) ?? step);
-    // The path of such a step begins at a kept record, which those before it have led to.
+    // `path` has the step and the records that have led to it. A kept effect outside of it still lay ahead, so the worker has deferred the
+    // step. If the step is itself kept ahead, its path begins at a kept record, and the code has passed the effects before that.
     const from = keptAhead.includes(step) ? ([...path].at(-1)?.number ?? 0) : 0;
     return keptAhead.some((one) => isDone(one) && one.number > from && !path.has(one));
   };
@@ -82,6 +85,10 @@ export function unrecordedStarts(
       const { kind, state, number, after = 0, isUndoable, isIdempotent } = step;
       const wasOpen =
         kind === "step" && state === "cancelled" && after < stoppedAt && number > stoppedAt;
+      // A step with a compensation or with `idempotent: false` records its start, so `isInDoubt` judges it. A step in a later round has
+      // begun before, and workers do not defer it. If a step that has run were missed here, no operator would be asked whether a reaction
+      // has refunded it. If a deferred step were included, its worker would no longer defer it after the retry, and a renamed charge could
+      // pay twice.
       return (
         wasOpen &&
         !isUndoable &&
@@ -136,6 +143,8 @@ export function affectedSteps(
   let latestStart = -1;
   for (const step of steps) {
     const { name, number, after = 0, state } = step;
+    // An `(accepted)` marker without a target lasts only until the next repair (see `accept`), so it is discarded like the markers of the
+    // end.
     const isLapsed = name.startsWith(ACCEPTED) && step.target !== FAILURE;
     if (isMarker(name) && !MARKERS_OF_ENDS.has(name) && !isLapsed) continue;
     // `Promise.all` reports only its first failure, and a stop reports none. The code has not handled the other failures, so those steps
@@ -152,6 +161,10 @@ export function affectedSteps(
     // cannot tell them apart, so every effect that started after the failure counts as a reaction.
     const isLateEffect =
       after >= seenAt && isAction(step) && (isDone(step) || (isInDoubt(step) && !isUnfinished));
+    // The other three cases also find steps without an effect, such as a sleep in `catch`, whose old result the retry must not replay: a
+    // step that began after the stop, one that follows a reaction or the failure, and one that ended after the failure and is a clean-up or
+    // follows a kept reaction. In the last case, `after` can name a record from before an earlier repair, so only that test sees that an
+    // unlock has run again. Without it, the retry would go on without its lock.
     const isReaction =
       isLateEffect ||
       after >= stoppedAt ||
@@ -200,6 +213,8 @@ export function requireSameNumbers(steps: readonly RecordedStep[], { all }: Affe
       0,
     );
     if (
+      // A discarded step is delayed only if the step before it runs again too. Otherwise the replay creates it at the same point as before,
+      // and it gets its old number.
       alike.some(
         ({ step, count }) =>
           count < keptMax && discarded.has(step.number) && discarded.has(step.after ?? 0),

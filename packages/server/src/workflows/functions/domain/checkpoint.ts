@@ -83,7 +83,9 @@ export function acceptedRecords(
   const byName = Map.groupBy(unknown, ({ name }) => name);
   return records.filter(({ record, request, limits, release }) => {
     if (release !== undefined) return true;
-    // Any unread record of this step may be the answer to this very request, so the worker must read it before it asks again.
+    // Any unread record of this step may be the answer to this very request, so the worker must read it before it asks again. If the answer
+    // was a grant, `isOvertaken` would take the repeated request for the outcome of the running attempt, and the step would ask for permits
+    // that it already has.
     if (limits !== undefined) return !isPausedOrStopping && !byName.has(record.name);
     if (byName.get(record.name)?.some((other) => isOvertaken(record, other)) === true) return false;
     // A `running` record without a duration asks to start a step. With a duration, it only reports code that already runs.

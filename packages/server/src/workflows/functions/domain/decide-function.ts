@@ -108,6 +108,8 @@ export function isDue(run: FunctionDraft): boolean {
   // A pause does not keep a stopped run from cleaning up and ending, unless the run itself waits for code that can clean up.
   const canPause = state.ending === undefined || (own.isStopPaused === true && facts.isMismatched);
   const isPaused = facts.isPaused && canPause && !run.isResumed;
+  // A wake-up or a resume asks for a probe, but only a run that is paused for a mismatch gets one. Otherwise a run that an operator has
+  // paused would start jobs, and a resumed run would first get a job that starts no step.
   run.isProbing &&= isPaused && facts.isMismatched;
   const mustWait = facts.isWaiting || (isPaused && !run.isProbing) || run.pause !== undefined;
   return (

@@ -25,6 +25,7 @@ export function cancel(
   if (isForced === true || state.isClosed === true || run.own.undoing !== undefined)
     return abort(run, state.ending ?? { state: "cancelled", error });
   // Ancestors and limits repeat their cancels, and send `isForced: false`. Only a second cancel from a caller asks for the second stop.
+  // Otherwise one cancel of a parent could cut off a child that has caught its stop in order to finish its work.
   if (isForced === undefined && state.ending !== undefined) stopAgain(run);
   stop(run, { state: "cancelled", error });
 }
@@ -39,7 +40,8 @@ export function restart(run: FunctionDraft, isLatest = false): void {
   const hasEnded = isLatest || (state.isClosed ?? own.undoing) !== undefined;
   // The effects of a generation that has succeeded are wanted. Those of any other generation are listed as unresolved.
   const isKept = hasEnded && ((own.ended ?? state.ending)?.state ?? "succeeded") === "succeeded";
-  // The row already counts the next generation, but the keys of the discarded steps contain the previous one.
+  // The row already counts the next generation, but the keys of the discarded steps contain the previous one. With the row's number, the
+  // unresolved steps would show keys that no service has seen. A second restart before the calls have ended keeps the first one's values.
   own.restarted ??= { generation: facts.generation - 1, isKept };
   run.generation = own.restarted.generation;
   cancel(run, { kind: "cancelled", reason: "The run was restarted.", isForced: true });

@@ -233,6 +233,7 @@ export function stepsOf(records: readonly StepRecord[]): ReadonlyMap<string, Rec
       return { ...record, ...doubt, startedMs: atMs - durationMs, round, afterName };
     }
     const given = Object.fromEntries(Object.entries(record).filter(([, one]) => one !== undefined));
+    // A final record replaces the error even if it has none. Otherwise a step that succeeds would show the error of an earlier attempt.
     return { ...before, ...given, isInDoubt, ...(isFinal(record) && { error }) };
   };
   for (const record of records) foldRecord({ steps, resets }, record, merge);

@@ -176,8 +176,9 @@ function unresolvedIn(
     const hasResult = state === "succeeded" || recovery?.state === "succeeded";
     // The compensation needs a result. Only a second attempt could give one, and that could repeat the effect.
     const mustNotRun = !hasResult && step.isIdempotent === false && step.isUndoneByKey !== true;
-    // A compensation is known only to code that has reached its step. If a retry has kept the step's result and the worker has
-    // cleaned up without it, then the retry ended earlier, and so would each replay for an undo.
+    // A compensation is known only to code that has reached its step. If a retry has kept the step's result and the worker has cleaned up
+    // without it, then the retry ended earlier, and so would each replay for an undo. The operator would be offered an undo that never
+    // refunds anything.
     const isPassedOver =
       isDurable && hasCleanedUp === true && state === "succeeded" && keptAhead.has(step);
     const isReachable = hasUndoBegun || (state !== "reset" && !isPassedOver);

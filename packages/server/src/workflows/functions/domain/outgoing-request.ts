@@ -60,6 +60,8 @@ export function readOutgoing(
   const { runId, name, payload, id = sent.idempotencyKey ?? "", timeoutMs, ...keyed } = data;
   const to = runId ?? keyed;
   const needed = PERMISSIONS[kind].concat(startOf(to) ? "runs:start" : []);
+  // An identity that is restricted to tasks is refused whatever its permissions are, because this step could reach the runs of any
+  // workflow.
   if (caller.tasks !== undefined || !needed.every((one) => isPermitted(caller, one)))
     throw new AppError(
       "permission_denied",

@@ -66,7 +66,9 @@ function tolerateReactions(
   // The reaction may have refunded a step that has succeeded, and the retry would then ship unpaid. Only one exposed step is tolerated,
   // and it must be in doubt.
   if (affected.hasThrown || exposed.some(isDone) || exposed.length > 1) return undefined;
-  // A step that has only begun late, in a branch of its own, is ordinary work, and no release has repeated it.
+  // A step also counts as a reaction if it has only begun after the failure, in a parallel branch. It then follows a record that the repair
+  // keeps. It is ordinary work, such as a payment, which the retries of earlier releases did not repeat. So a script must not repeat it
+  // unasked, unless it is declared idempotent.
   const discarded = new Set(affected.all.values().map(({ number }) => number));
   if (reactions.some((one) => !discarded.has(one.after ?? 0) && one.isIdempotent !== true))
     return undefined;
@@ -75,8 +77,9 @@ function tolerateReactions(
   const hasCleanUp = reactions.some(({ isCleanUp }) => isCleanUp);
   if (exposed.length === 0 && !hasCleanUp) return { accepted: reactions, warning: kept };
 
-  // The remaining cases are safe only if the run pauses before new work. Workers pause only for a reaction that began after all other work
-  // had ended.
+  // In the remaining cases, a reaction may have refunded the step in doubt, or a clean-up has spent its key. They are safe only if the run
+  // pauses before new work, which would otherwise ship unpaid or run without its lock. Workers pause only for a reaction that began after
+  // all other work had ended.
   const { number: workEnd = 0 } =
     steps.findLast(
       (one) => !affected.reactions.has(one) && !isMarker(one.name) && !one.compensates,

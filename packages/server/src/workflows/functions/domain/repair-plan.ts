@@ -145,6 +145,10 @@ export class RepairPlan {
     if (isDone(step) && this.isRerun(step)) return true;
     if (answer === "happened") return false;
     const danger = this.dangers.get(step);
+    // Suppose that a loop has paid one item as `pay` and has failed at the next as `pay~2`, and that an operator makes `pay` run again. The
+    // loop may then take another course, so `pay~2` can be another item. Under the old key, its service would answer for the earlier item,
+    // and the new one would not be paid. So an unfinished step gets a new key if it shares its base name with such a step. A step in doubt
+    // needs an answer for that: it may have paid, and a new key could pay twice. For a reaction, `needsNewKey` gives the same result.
     if (!isDone(step) && (danger === "reaction" || this.#renewedNames.has(baseOf(step.name))))
       return answer !== undefined || !this.#isInDoubt(step);
     return needsNewKey({ hasSucceeded: isDone(step), danger }, answer);
@@ -290,6 +294,8 @@ export class RepairPlan {
     const kept = new Set<RecordedStep>();
     const { steps, resets } = this.#history;
     const open = unreachedEffects(steps, resets);
+    // `leading` collects the numbers of the records from which a chain of `after` leads to a remaining effect. It starts with the effects
+    // that an earlier repair has left open, and the loop follows the chains backwards.
     const leading = new Set(open.map(({ target = "" }) => steps.get(target)?.number));
     for (const step of this.steps.toReversed()) {
       const { answer } = this.decisions.get(step) ?? {};
@@ -299,6 +305,8 @@ export class RepairPlan {
       const isWanted = this.isRerun(step) || answer === "again" || answer === "happened";
       if (isCaught && leading.has(step.number) && !isWanted) kept.add(step);
     }
+    // An undone step that keeps its record keeps its compensation's record too. Otherwise a refunded charge would count as paid again, and
+    // a later failure would refund it a second time.
     for (const undo of this.steps) {
       const step = steps.get(undo.compensates ?? "");
       if (step && this.undone.has(step) && (kept.has(step) || !all.has(step))) kept.add(undo);
@@ -336,7 +344,9 @@ export class RepairPlan {
     }
     const reversed = withDanger("maybe_reversed").find((one) => isDone(one) && this.hasNewKey(one));
     const reactions = withDanger("reaction");
-    // A loop has gone on after a failure. If the failed item now takes further steps, they get the numbers of later items.
+    // Suppose that a loop runs `pay` and `mail` for each item, and has gone on after the first `pay` failed. The second item has then
+    // recorded `pay~2` and `mail`. If both are kept and the first `pay` succeeds, the first item takes the record of `mail`: it gets no
+    // mail, and the second item gets two. If the failed and the kept steps all have one base name, the repair is allowed.
     const kept = reactions.filter((one) => this.#stays(one));
     const numbered = kept.find((one) => this.#isNumbered(one));
     const names = [...kept.map(({ name }) => name), ...causesOf(this.#history.steps)];

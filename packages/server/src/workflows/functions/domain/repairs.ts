@@ -262,6 +262,8 @@ function requireProgress(run: FunctionDraft, steps: readonly RecordedStep[], cod
   const { steps: byName } = run.facts;
   const failed = steps.findLast(({ state, compensates }) => state === "failed" && !compensates);
   const hasThrown = byName.has(FAILURE) && !byName.has(STOP) && !CODES_OF_BUGS.test(code);
+  // If the retry repeats no step, the same code throws the same error again, although the operator was told that the retry is accepted.
+  // Where a deployment may have changed the code, the retry can help, so it only gets a warning.
   if (run.plan.length > 0 || failed === undefined || !hasThrown) return;
   if (run.facts.isSameCode !== true)
     return warn(
@@ -353,7 +355,9 @@ function requireRepeatable(undo: RecordedStep | undefined): void {
 /** The names of the steps whose compensations are due or have begun, and are not complete. */
 export function leftoversOf(facts: Pick<FunctionFacts, "steps" | "resets">): readonly string[] {
   const owed = owedCompensations(facts.steps, facts.resets).values();
-  // The function may have failed before it came back to them, and would do so in every replay.
+  // A step that is kept ahead is no leftover until its compensation has begun. The function may have failed before it came back to that
+  // step, and then no replay reaches the compensation. As a leftover, it would make every retry only compensate, and the run could never go
+  // on.
   const keptAhead = stepsKeptAhead(facts.steps);
   const names = [
     ...inOrder(facts.steps).filter((one) => one.compensates !== undefined || !keptAhead.has(one)),

@@ -67,6 +67,8 @@ export function resetSteps(
     // A step that has happened keeps its record. An unanswered question gets here only in a dry run, which lists it as a question.
     if (answer === "happened" || (answer === undefined && plan.dangers.has(step))) continue;
     const isUndo = step.compensates !== undefined;
+    // A finished compensation gets a new key too. If the repeated charge must be refunded as well, its service would otherwise answer with
+    // the first refund, and keep the money.
     const isNewKey =
       plan.hasNewKey(step) || (isUndo && isDone(step)) || (isValue(step) && spent.has(step.number));
     const isRepeated = (plan.isRerun(step) || answer === "again") && !undone.has(step);
@@ -74,7 +76,8 @@ export function resetSteps(
     const known = isUndo ? step : { ...step, isInDoubt: plan.staysInDoubt(step) };
     reset(run, known, isNewKey, predecessors.get(step.after ?? 0));
     if (isUndo || isMarker(step.name) || step.kind === "race") continue;
-    // An approval is not asked again, unless its step gets a new key or its rejection has ended the function.
+    // An approval's decision is kept for an identical request, so that the approver is not asked twice. It is not kept in a rerun, if the
+    // step gets a new key, or if its rejection has ended the function. A kept rejection would fail every retry in the same way.
     const isDecided = step.decision !== undefined && !isNewKey && !causes.has(step.name);
     if (step.decision)
       run.own.decisions &&= run.own.decisions.filter(({ name }) => name !== step.name);
@@ -116,7 +119,9 @@ function keepEffects(run: FunctionDraft, { decisions, dangers }: RepairPlan): vo
     if (dangers.get(step) === "reaction") accept(run, name, FAILURE);
     if (!isDone(step) || output !== undefined) recordResult(run, step, output);
   }
-  // Workers expect the code to reach at once what is recorded after the last reset.
+  // Workers expect the code to reach at once what is recorded after the last reset. A given result may lie behind steps that run again, so
+  // a reset must follow it, or the worker would pause the run for a missed step. If the history has `(failure)`, the repair resets that
+  // anyway.
   if (decisions.size > 0 && !run.facts.steps.has(FAILURE))
     run.tell({ name: FAILURE, kind: "failure", state: "reset" });
 }
@@ -236,6 +241,8 @@ export function reset(
     ...{ name, kind, state: "reset", round: isNewKey ? round + 1 : round },
     ...(hasEffect && { isInDoubt: true, key: jobKeyOf(step), target: predecessor }),
     ...(hasEffect && { isUndoable, isIdempotent, isUndoneByKey }),
+    // The reset of an unfinished compensation names its step, so that `owedCompensations` still finds it if the run ends before it begins
+    // again. Otherwise a retry could go on with a charge that may have been refunded.
     ...(compensates && (!isDone(step) || isUnsettled(step)) && { compensates }),
     ...(isValue(step) && !isNewKey && { output: step.output }),
   });

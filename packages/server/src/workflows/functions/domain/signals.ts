@@ -94,7 +94,8 @@ export function restoreSignals(
     run,
     [...discarded].filter((step) => step !== rerun && !losers.has(step)),
   );
-  // A signal that a discarded wait has just given back may also have reached a later wait that is kept.
+  // A signal that a discarded wait has just given back may also have reached a later wait that is kept. If it stayed in the buffer, the
+  // function would handle it twice.
   dropSignals(run, keptArrivals);
   [run.held, run.hasReturnedSignals] = [[...keptArrivals], true];
 }

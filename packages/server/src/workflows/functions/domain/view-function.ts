@@ -129,7 +129,8 @@ export function attemptsIn(
     // `waiting` ends an attempt that is followed by another: a retry if it has an error, and otherwise a snooze.
     const isEnd = state === "waiting" || state === "succeeded" || state === "failed";
     const isAttempt = isEnd || state === "running";
-    // The running attempt has no record of its end. If another attempt follows, its worker was lost. Otherwise it was cancelled.
+    // The running attempt has no record of its end, and would otherwise be missing from the list. If another attempt follows, its worker
+    // was lost. If any other record follows, it was cancelled.
     if (running !== undefined && (!isAttempt || running.attempt !== attempt))
       attempts.push({ ...running, finishedAt, outcome: isAttempt ? "lost" : "cancelled" });
     running = state === "running" ? own : undefined;

@@ -32,7 +32,8 @@ export function checkpointed(run: FunctionDraft, records: readonly CheckedRecord
   for (const checked of records) {
     const { record, request, returned = [], warning } = checked;
     const address = addresses.get(record.name);
-    // The step is already in the queue of a limit, even if its wait is refused below. The run must know that, so that it leaves the queue.
+    // The step is already in the queue of a limit, even if its wait is refused below. Only a run with `hasLimits` leaves its queues.
+    // Without the flag, permits would be reserved for a step that has failed, while other steps wait for them.
     if (record.kind === "step" && request?.waitsFor !== undefined) run.own.hasLimits = true;
     // The step already waits, so the record can only cancel it. A second request must not start a second job.
     if (address !== undefined) {
@@ -176,10 +177,12 @@ export function callEnded(
 ): void {
   const wait = run.own.waits[step];
   const { workId } = wait ?? {};
-  // Addresses are reused, so the end of other work is ignored. The ids cannot be compared in two cases: a child that could not start has
-  // none, and a continued job gets a new id if its earlier attempt has not stopped yet.
+  // Addresses are reused, so the end of other work is ignored. Otherwise a call could get the result of an old job. The ids cannot be
+  // compared in two cases: a child that could not start has none, and a continued job gets a new id if its earlier attempt has not stopped
+  // yet.
   if (workId !== undefined && wait?.isAgain !== true && workId !== (jobId ?? childId)) return;
-  // The call may be recovered to get a result for its compensation. The recovery must continue this job, under its key.
+  // The call may be recovered to get a result for its compensation. The recovery must continue this job, under its key. Under another key
+  // it would charge a second time, and only that second charge would be refunded.
   if (isInDoubt && wait?.isUndoable && jobId !== undefined) run.keepWork(wait);
   // An idempotent handler that reports "no effect" under a key also answers for the earlier attempts under that key, so the step is not in
   // doubt. A step with `byKey` keeps its doubt, because that compensation also guards against a request that arrives late.

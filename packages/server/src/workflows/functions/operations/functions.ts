@@ -82,6 +82,8 @@ export const FUNCTIONS = {
       // A recovery continues the child of the step that it recovers. A compensation has a child of its own.
       const step = name === compensationOf(compensates) ? name : compensates || name;
       const [, childId] = own?.continued?.findLast(([one]) => one === step) ?? [];
+      // This operation does not need `payloads:read`. Without the test of the job, a worker that knows only a run's id could read its
+      // children's inputs.
       if (childId === undefined || own?.job?.id !== jobId) return {};
       const [child] = await withRetry(db, () => runStartRead(db, childId));
       return { input: child?.input };

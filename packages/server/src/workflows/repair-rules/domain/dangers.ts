@@ -40,6 +40,8 @@ export function dangerOf(effect: Effect, hasReaction: boolean): Danger | undefin
   if (effect.isDeduplicated === true) return undefined;
   // A step in doubt runs again under its old key, which is safe unless its service ignores keys.
   if (!effect.hasSucceeded) return effect.isIdempotent === false ? "in_doubt" : undefined;
+  // A succeeded step that is declared idempotent may run again unasked, unless a later effect may use its result. If a second read returned
+  // a shorter list, the keys of later payments would go to other items, which would then not be paid.
   return effect.isIdempotent === true && effect.feedsLaterEffect !== true ? undefined : "outdated";
 }
 
@@ -53,6 +55,8 @@ export function needsNewKey(
 ): boolean {
   if (answer === undefined || answer === "happened") return false;
   if (hasSucceeded || danger === "reaction") return true;
+  // For a charge in doubt that a reaction may have refunded, `not_happened` can mean that it was made and refunded, so its key may be
+  // spent. `again` leaves open that the charge stands, and a new key could then charge twice.
   return danger === "maybe_reversed" && answer === "not_happened";
 }
 

@@ -136,6 +136,8 @@ export const RUN_CHANGES = {
           apply(context, runId, changeRun, { kind: "signalled", ...signal }, requestId),
         );
       };
+      // A parsed payload can need far more memory than its text. Large signals of a namespace are therefore parsed and sent one at a time,
+      // so that a burst of them does not exhaust the server's memory.
       return parsedBytesOf(Buffer.from(payload)) > CONCURRENT_SIGNAL_BYTES_MAX
         ? context.addressQueues.inTurn(`signals of ${namespaceId}`, payload.length, send)
         : send();
@@ -264,6 +266,7 @@ export const RUN_CHANGES = {
         const message = `Run ${runId} is still running. Cancel it first.`;
         throw new AppError("change_refused", message, { runId });
       }
+      // Removing the run would delete the only list of its remaining effects, such as a charge that was never refunded.
       if (state.unresolvedCount !== undefined) {
         const message = `Cannot remove run ${runId}. ${unresolvedText(state)} Undo or dismiss them first.`;
         throw new AppError("change_refused", message, { runId });

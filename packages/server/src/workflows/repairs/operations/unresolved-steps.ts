@@ -75,7 +75,8 @@ export const UNRESOLVED_STEPS = {
           message: `steps must have 1 to ${CHANGED_MAX} items, got ${steps.length}`,
         });
       const items = [];
-      // The last first: a run numbers its steps of one name, so a dismissal renames those after it.
+      // The last step is dismissed first. A run numbers its unresolved steps of one name, so a dismissal renames those after it. In the
+      // listed order, they would be refused as missing or changed.
       for (const listed of steps.toReversed()) {
         const { runId, step } = listed;
         const resolved = { kind: "resolved", name: step, action: "dismiss" } as const;

@@ -37,7 +37,11 @@ export async function summaryOf(
     ...requestOf(repair, named, state.function, childId),
     isAll: state.function?.isOutdated,
   });
+  // Contradictory decisions about a child must refuse the parent's repair here. The child itself would refuse them only later, when the
+  // parent has already repeated its own steps.
   if (childId !== undefined) plan.requireConsistent();
+  // A child goes on if an earlier repair has kept it for its call, or if this one discards the call and keeps its key. A call with a new
+  // key starts another child, and one that is skipped or has happened starts none. Questions about those children would decide nothing.
   const calls = new Map<string | undefined, boolean>(
     state.function?.continued?.map(([, calledId]) => [calledId, true]),
   );

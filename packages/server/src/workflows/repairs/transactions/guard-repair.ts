@@ -94,11 +94,13 @@ async function guardSteps({ tx, programs, row, by }: Guard, isAffected: IsAffect
   const program = await programs.get(tx, row.program_id);
   const steps = program.steps.filter((_, number) => isAffected(number));
   const parents = deciderOf(row.state, program).parentSteps(program, isAffected);
+  // The approvals of a function are in no program. They are known only from the histories, once the function has asked for them.
   for (const { name, approvers } of parents.length === 0 ? [] : await recordedApprovals(tx, row.id))
     requireApprover(name, approvers, by);
   for (const id of parents.length === 0 ? [] : await runProgramsBelow(tx, row.id, parents)) {
     steps.push(...(await programs.get(tx, id)).steps);
   }
+  // The loop appends the steps of each child workflow, and so visits them too. `seen` ends it for a workflow that calls itself.
   const seen = new Set<string>();
   for (const step of steps) {
     requireApprover(step.name, approvalOf(step)?.approvers, by);
@@ -122,6 +124,8 @@ function leftOutAfter(program: Program, skipped: number): IsAffected {
   return (number) => {
     const step = program.steps[number];
     if (step === undefined || number === skipped || !after.has(number)) return false;
+    // An approval with a condition, or inside a block, may be left out once the skipped step has no output. Skipping `score` could then
+    // bypass an approval that only high scores need. A later step that is no approval counts for the approvals of its child runs.
     const isCertain = step.if === undefined && step.when === undefined && step.block === undefined;
     return !isCertain || approvalOf(step) === undefined;
   };

@@ -11,7 +11,10 @@ import { runFinishedStateSet, runFunctionsBelow } from "../../runs/store/run-tre
 import type { RunRow } from "../../runs/store/run.ts";
 import { summaryOf, type Row, type Summary } from "./function-summary.ts";
 
-/** The most child functions that one repair plans. Each needs a read of its whole history. */
+/**
+ * Bounds the child functions that one repair plans, because each needs a read of its whole history. One more is fetched to detect an
+ * excess, and is planned too.
+ */
 const CHILDREN_MAX = 1_000;
 
 interface Relative extends Summary {
@@ -38,6 +41,8 @@ export async function planChildFunctions(
   for (const [id, one] of runs) {
     // The repaired run itself has no callers.
     if (one.callerIds.length === 0 || !one.isContinued) continue;
+    // A refund in a caller or in a run below may have reversed this child's charge, which its own history does not show. So the child is
+    // planned again, and asks about every effect. Otherwise it would keep the charge, and ship unpaid.
     const hasOuterReaction =
       isExposed(id) || one.callerIds.some((callerId) => runs.get(callerId)?.hasReaction);
     const plan = hasOuterReaction
@@ -73,11 +78,15 @@ export async function functionsBelow(
   const states = storedStepStates(top.state);
   for (const { id, caller_id: callerId, call_id: callId, top_step: step } of below) {
     const caller = found.get(callerId);
+    // Below a function, a child counts if that function's plan discards its call. Below a repaired graph, it counts if its step has failed
+    // or was cancelled. Otherwise the operator would be asked about children whose failures were handled, and which do not run again.
     const isDiscarded =
       caller?.calls.has(callId) ??
       (callerId === top.id && ["failed", "cancelled"].includes(states.get(unpackStep(step).step)));
     const row = isDiscarded ? await runFull(tx, top.namespace_id, id) : undefined;
     if (row === undefined || (!caller?.calls.has(id) && (await runIsSuperseded(tx, id)))) continue;
+    // A child does not go on if its call, or a call above it, is settled or gets a new key. It then gets no questions and no decisions. It
+    // is still summarised, because its reaction may have reversed the effects of its callers.
     const isContinued =
       caller === undefined || (caller.isContinued && caller.calls.get(callId) === true);
     const summary = await (isContinued

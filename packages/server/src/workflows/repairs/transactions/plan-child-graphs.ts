@@ -40,6 +40,7 @@ export async function planChildGraphs(
   }: { readonly retry: Retry; readonly isContinued: (child: FailedBelow) => Promise<boolean> },
 ): Promise<ChildGraphs> {
   const candidates: FailedBelow[] = [];
+  // Only graphs whose programs have steps that can react to a failure are planned here, so the retry lists no questions of other graphs.
   for (const child of await runsFailedBelow(tx, top.id))
     if (hasReactions(await dependencies.programs.get(tx, child.program_id))) candidates.push(child);
   if (candidates.length > CHILDREN_MAX)
@@ -55,7 +56,8 @@ export async function planChildGraphs(
   let hasWarned = false;
   for (const child of candidates.slice(0, CHILDREN_MAX)) {
     const { id } = child;
-    // A child that the retry does not continue, or whose work another child has replaced, runs nothing again.
+    // A child that the retry does not continue, or whose work another child has replaced, runs nothing again. Its questions would refuse
+    // the retry until the operator had decided about steps that never run.
     if (!(await isContinued(child)) || (await runIsSuperseded(tx, id))) continue;
     const row = await runFull(tx, top.namespace_id, id);
     const plan = row && (await planOfGraph(tx, dependencies, row, retry, id));

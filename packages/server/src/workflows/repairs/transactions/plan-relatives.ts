@@ -54,6 +54,8 @@ export async function planRelatives(
       top.state,
       `The child run ${child.row.id} has reacted to its failure. If it has reversed a step that is kept, this run goes on without that effect.`,
     );
+  // A rerun lists no questions of its children. But a child's reaction may have refunded a step that the rerun keeps, so a caller that can
+  // answer is asked about those steps.
   if (repair.kind === "rerun")
     return {
       questions: [],
@@ -67,8 +69,9 @@ export async function planRelatives(
     (id) => isBelowReaction || aboveReaction.has(id),
   );
   if (repair.kind === "retried") requireTaken(repair, [graphs, ...runs.values()]);
-  // A reaction in another run may have reversed this run's effects. Released programs were never refused because of a graph or its
-  // children, so in those cases a caller that cannot answer is only warned.
+  // A reaction in another run may have reversed this run's effects. Without `hasOuterReaction`, the repair would keep a charge that a child
+  // has refunded, and ship unpaid. Released programs were never refused because of a graph or its children, so a caller that cannot answer
+  // is not asked if this run is a graph, or if the reaction is in a child graph.
   const isExposed =
     ((!isGraph || isAsking) && (isBelowReaction || aboveReaction.has(top.id))) ||
     (isAsking && graphs.hasReaction);

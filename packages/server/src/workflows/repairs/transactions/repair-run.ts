@@ -158,7 +158,7 @@ async function admitRepair(
   by: Approver | undefined,
 ): Promise<AdmittedRepair> {
   const { dependencies, runId } = run;
-  // This reads finished runs, so it must come before the run is revived.
+  // This reads finished runs, so it must come before the run is revived. Afterwards no run would count as superseded.
   const isSuperseded = await runIsSuperseded(tx, runId);
   const { row, wasOver } = await lockRevived(tx, run);
   const program = await dependencies.programs.get(tx, row.program_id);
@@ -175,7 +175,8 @@ async function admitRepair(
   // A run with unfinished compensations only finishes those. It starts no new work, and no limit or key may delay a refund.
   if (!hasLeftovers(row.state)) {
     requireIndependent(row, program);
-    // A rerun asks for the repetition, and Conductor allows it.
+    // The parent has already repeated or skipped the work of a superseded child, so a retry could pay a second time. A rerun asks for that
+    // repetition, and Conductor's rules allow it.
     const mayRepeat =
       repair.kind === "rerun" || deciderOf(row.state, program).reopensParent(dependencies, program);
     if (isSuperseded && !mayRepeat)
@@ -332,6 +333,8 @@ export async function reopenParent(
   if (!isItem(row) && !deciderOf(row.state, program).reopensParent(dependencies, program))
     return NO_EFFECTS;
   const branch = row.parent_branch ?? undefined;
+  // The child may have failed again within this transaction. Only a parent with a journal takes that failure with the redrive. Any other
+  // parent stays as it is, because its step has nothing to go on with.
   const [end] = await store.runEndRead(tx, [row.id]);
   const failure = end &&
     end.outcome !== "succeeded" && { failure: childEnded(step, branch, row.id, end) };

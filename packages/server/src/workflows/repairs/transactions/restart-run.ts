@@ -72,7 +72,9 @@ export function restartRun(
     await runCommandSupersede(tx, runId);
     await runDescendantsForget(tx, runId);
     if (latest !== undefined) {
-      // Executions go on counting: what is left of the old program belongs to none of these.
+      // The state begins anew for the latest program, but `executions` goes on counting. Otherwise step addresses would repeat, and a late
+      // event of the old program could be taken for one of a new step. The unresolved steps stay listed, so that no effect is forgotten,
+      // but the new program cannot undo them.
       const { executions = 0, hasRows = false, journal } = row.state;
       const own = row.state.function && { function: row.state.function };
       const kept = { executions, hasRows, ...(journal && { journal }), ...own, isStarted: true };
@@ -118,7 +120,8 @@ async function withNewLimit(
   };
   const had = (limit: ReturnType<typeof limitOf>): boolean =>
     limit.limit_key === before.limit_key && limit.limit_count === before.limit_count;
-  // A limit that does not follow from the definition was given by the call that started the run, and stays.
+  // A limit that does not follow from the definition was given by the call that started the run, and stays. Otherwise a restart would drop
+  // that limit, and the run could work beside the others of its key.
   const isOfCall = !had(limitOf(before));
   const limit = limitOf(after);
   return isOfCall || had(limit) ? undefined : { ...after, ...limit, is_waiting: false };
