@@ -144,7 +144,9 @@ export async function startCore(options: EngineOptions): Promise<Core> {
     now,
     onError,
   };
-  // A restore breaks all connections. So checking each new connection is enough to keep every statement away from a restored database.
+  // A failover, or a restore that replaces the database, breaks all connections. So each new connection is checked before its first use.
+  // Otherwise this server would write to the restored tables with ids from its caches that they may no longer have. If connections survive
+  // a restore, a failed renewal of the lease runs the same check (loops.ts).
   for (const pool of [core.db, core.reads, core.leases])
     pool.checkConnections((connection) => requireUnrestored(core, connection));
   return core;

@@ -54,7 +54,7 @@ const SWEEP_REST_TIMES = 20;
 /** Interval between looks for jobs that others of higher priority keep waiting. */
 const AGE_INTERVAL_MS = 5_000;
 
-/** Jobs that waited for too long end at most this much later. */
+/** Interval between looks for jobs that have waited for too long. After a slow sweep it is longer, see {@link SWEEP_REST_TIMES}. */
 const EXPIRE_INTERVAL_MS = 1_000;
 
 /** Interval between looks at the dead rows of live jobs: at 30,000 jobs a second there are 150,000 by then. */
@@ -106,7 +106,8 @@ function leaseLoops(core: Core, { workerEndpoint, departure }: Dispatch): Loops 
     // them as connected here.
     if (!(await lease.renew().catch((error: unknown) => failIfReset(core, error)))) {
       workerEndpoint.close("server_lease_lost");
-      // A restore can also have removed this server's row. Then the server must fail, and not rejoin.
+      // A restore can also have removed this server's row. Then the server must fail, and not rejoin: its caches and its memory of running
+      // attempts would describe rows that no longer exist.
       await requireUnrestored(core, core.leases);
       logger.warn(
         "this server was declared dead; it rejoins the cluster and its workers reconnect",

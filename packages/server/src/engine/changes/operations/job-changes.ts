@@ -71,7 +71,7 @@ export const JOB_CHANGES = {
       entryId?: string,
     ): Promise<readonly SubmitResult[]> => {
       const { aroundSubmit, namespace } = context;
-      // A call with unread jobs is refused as a whole.
+      // A call with unread jobs is refused as a whole, so the plugins' middleware is skipped. It would see only some of the call's jobs.
       if (aroundSubmit === undefined || (unread?.length ?? 0) > 0)
         return submitJobs(context, specs, unread, requestId, entryId);
       return aroundSubmit(namespace, specs, (jobs) =>
@@ -102,6 +102,8 @@ export const JOB_CHANGES = {
       const items = await settleRequest(db, namespaceId, requestId);
       const ids = items.map(({ id }) => id);
       const jobs = await withRetry(db, () => jobHolders(db, ids));
+      // Receipts belong to no caller. Without this check, a restricted caller that knows a request id could read the ids and states of other
+      // tasks' jobs.
       if (jobs.some(({ task }) => caller.tasks?.has(task) === false)) {
         const message = `Request ${uuidOf(requestId)} has submitted jobs of tasks that this caller may not use.`;
         throw new AppError("permission_denied", message);
@@ -239,6 +241,8 @@ export async function repeatingOwner(
   const owner = await withRetry(db, async () => (await jobOwner(db, jobId)).map(ownerOf)[0]);
   if (owner === undefined || owners[owner.kind]?.redrive === undefined || job.state !== "dead")
     return undefined;
+  // The policy has only checked the task of this job. But the run goes on to start its later steps, so a restricted caller could set off
+  // tasks that it may not use.
   if (caller.tasks === undefined) return owner;
   const message = `Job ${jobId} is a step. Redriving it continues its run, which needs access to all tasks.`;
   throw new AppError("permission_denied", message);

@@ -58,7 +58,12 @@ export interface NewBulkChange extends Pick<
   readonly namespaceId: number;
 }
 
-/** @returns false when this many changes run in the namespace already */
+/**
+ * Stores a change. A repeat after a lost response meets its own row, and `on conflict` lets it succeed instead of failing on the id.
+ *
+ * @returns false when this many changes run in the namespace already. The count takes no lock, so concurrent calls can exceed the limit.
+ *   For a repeat, it includes the change itself
+ */
 export async function bulkChangeInsert(
   db: Db,
   change: NewBulkChange,
@@ -132,7 +137,10 @@ export async function bulkChangeNext(db: Db): Promise<string | undefined> {
   return row?.id;
 }
 
-/** Locks a running change, unless another server works on it. */
+/**
+ * Locks a running change, unless another server works on it. It checks the state again, or a change that an operator has just stopped would
+ * still change another step's jobs.
+ */
 export async function bulkChangeLock(tx: Db, id: string): Promise<RunningChange | undefined> {
   const [row] = await tx.query<Row & { readonly after: string }>(
     sql`

@@ -97,6 +97,8 @@ async function redriveStep(
     const changedJobIds = moved.map((job) => job.id);
     const queuedLaneIds = [...new Set(moved.map((job) => job.lane_id))];
     return stepOf(jobs, changedJobIds, { queuedLaneIds, changedJobIds }, (job) => {
+      // The reason is inferred from the row as it was found. A job with a unique key gets `unique_key_in_use` even if it was left out because
+      // another transaction had it locked.
       if (job.run_id) return "step_of_run";
       if (job.is_in_doubt) return "in_doubt";
       return job.unique_key ? "unique_key_in_use" : "changed_meanwhile";
@@ -106,7 +108,8 @@ async function redriveStep(
 
 /**
  * Changes jobs together, under a savepoint. If that fails, it halves them. A job that fails alone is quarantined and skipped, so that the
- * others are still changed.
+ * others are still changed. Trouble of the database is rethrown instead, and the step is tried again. Otherwise a deadlock or a timeout
+ * would make the cursor pass a healthy job for good.
  */
 function changeEach<Job extends { readonly id: string }>(
   tx: Transaction,

@@ -171,7 +171,8 @@ async function lockDead(tx: Db, namespaceId: number, jobId: string): Promise<str
 }
 
 /**
- * Redrives up to `limit` dead jobs that match, oldest first. Jobs stay dead if they are in doubt, or a live job has taken their unique key.
+ * Redrives up to `limit` dead jobs that match, oldest first. Jobs stay dead if they are steps of runs, are in doubt, or a live job has
+ * taken their unique key.
  *
  * @returns their lanes, one for each job
  * @throws AppError invalid_argument
@@ -188,6 +189,7 @@ export function redriveJobs(
   readonly inDoubtCount?: number;
 }> {
   const most = checkLimit(limit);
+  // Only refuses. The statements below ignore the filter's states, so without this a filter for queued jobs would redrive dead ones.
   statesWithin(filter, ["dead"], "redrive");
   return database.transaction(async (tx) => {
     const { moved, hasMore } = await redriveFound(tx, limitRedriven, namespaceId, filter, most);
@@ -211,6 +213,8 @@ export async function redriveFound(
   readonly hasMore: boolean;
 }> {
   const locked = await store.deadLockMany(tx, namespaceId, filter, most + 1);
+  // Only an optimisation. Two dead jobs can have one unique key, and only one can be live. `redriveLocked` would leave out the second too,
+  // but only after a series of failed inserts.
   const keys = new Set<string>();
   const chosen = locked.slice(0, most).filter(({ unique_key: key }) => {
     if (key === null) return true;
@@ -229,7 +233,7 @@ type MovedJobs = Awaited<ReturnType<typeof store.jobRedrive>>;
 
 /**
  * Redrives locked dead jobs, except those whose unique key another job has taken since it was checked. Such a job fails the insert, so
- * the batch is halved until only that job is left out.
+ * the batch is halved until only that job is left out. Otherwise one concurrent submit would roll back the redrive of all the others.
  */
 async function redriveLocked(tx: Transaction, jobIds: readonly string[]): Promise<MovedJobs> {
   const moved = await isolate(
@@ -245,7 +249,8 @@ type LockStatement<Row> = (tx: Db, namespaceId: number, jobId: string) => Promis
 
 /**
  * Locks a live or finished job. A job can move from one table to the other between the two statements, so it is missing
- * only when a single statement, which sees both tables at one instant, does not find it.
+ * only when a single statement, which sees both tables at one instant, does not find it. Without that check, a cancel that races with
+ * a redrive could report `job_not_found` for a job that exists.
  *
  * @param locks one statement for each table, the likelier first
  * @throws AppError job_not_found

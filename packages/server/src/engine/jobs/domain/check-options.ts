@@ -50,9 +50,10 @@ function checkAmong(
   const { excludes, toleratedMax, atLeast } = option;
   const rival = excludes?.find((name) => Reflect.get(others, name) !== undefined);
   if (rival !== undefined) return problemAt(field, `and ${rival} are mutually exclusive, got both`);
-  // Earlier releases accepted longer values for this option, so only the wider bound refuses. {@link untidyRunOptions} reports values
-  // between the two.
+  // Earlier releases accepted longer values for this option, so only the wider bound refuses. Otherwise an upgrade would refuse the runs
+  // of clients that have worked so far, such as those with a long `correlationId`. {@link untidyRunOptions} reports values between the two.
   if (toleratedMax !== undefined) return checkText(field, String(value), toleratedMax);
+  // `atLeast` names the option whose value is this one's minimum.
   const bound = atLeast && { min: Number(Reflect.get(others, atLeast)) };
   return checkOption(bound ? { ...option, ...bound } : option, field, value);
 }

@@ -94,6 +94,8 @@ function labelsIn(value: unknown): Labels {
 export function hasLabels(worker: Labels, wanted: Labels = {}): boolean {
   return Object.entries(wanted).every(([name, value]) => {
     const own = Object.hasOwn(worker, name) ? worker[name] : undefined;
+    // For this label, `value` lists the hashes to avoid. Matched like other labels, it would send the job back to the very workers whose
+    // templates do not fit its input. A worker without the label is not excluded.
     if (name === TEMPLATES_LABEL) return own === undefined || !value.includes(own);
     if (own === undefined) return false;
     if (!value.startsWith(LEAST)) return own === value;

@@ -1,6 +1,6 @@
 /**
- * Operations that list, count and watch the jobs of a filter. The finished jobs can be millions and have few indexes, so every read of
- * them is bounded, and says when its answer is partial.
+ * Operations that list, count and watch the jobs of a filter. The finished jobs can be millions and have few indexes, so lists stop after
+ * a time, and counts at a number of jobs. Their answers say when they are partial.
  */
 import { encodeCursor } from "../../../base/cursor.ts";
 import { jobIdTimeMs } from "../../../base/job-id.ts";
@@ -28,7 +28,7 @@ import { finishedJobBelow, historyOf, isRareTag, jobCounts, jobList } from "../s
 import type { EngineContext } from "../../context.ts";
 import { JOB_PAYLOADS, OF_FILTER, withinTasks, withoutRunPayloads } from "./job-policy.ts";
 
-/** Rows of each table that an exact count looks at. That can take seconds of PostgreSQL's time. */
+/** The matching jobs of each table at which an exact count stops. That can take seconds of PostgreSQL's time. */
 const EXACT_COUNT_MAX = 1_000_000;
 
 /**
@@ -77,7 +77,10 @@ export const JOB_LISTS = {
       );
     },
   }),
-  /** By state; counting stops at 1,000,000. With `isQuick` at 10,000, and only the latest 100,000 finished jobs count. */
+  /**
+   * By state; counting stops at 1,000,000 in each table. If the filter needs a scan of the finished jobs, `isQuick` stops at 10,000, and
+   * looks only at the latest 100,000 jobs of each finished table, unless the filter has a tag.
+   */
   jobCount: operation({
     ...READS,
     run: async (
@@ -129,7 +132,7 @@ async function jobPage(
 ): Promise<Page<JobView>> {
   const { reads, namespaceId, holds: waitReasons } = context;
   // A cursor is valid only for the filter that it was made for. The next page may come from an older server that does not know
-  // `hideEndedFunctions`, and would refuse a cursor that includes it.
+  // `hideEndedFunctions`, and would refuse a cursor that includes it with `invalid_cursor`.
   const { hideEndedFunctions: _hide, ...released } = filter;
   const list = ["jobs", withoutInstants(released)];
   const { tag } = filter;
@@ -161,6 +164,8 @@ async function jobPage(
           )
         : undefined,
   });
+  // A search that ran out of time has a short page, perhaps an empty one. `page` would take that for the last page, and the caller would
+  // never see the older jobs that match. So the cursor is made from the id at which the search stopped.
   const found =
     stoppedAt === undefined
       ? page(list, items, limit, (job) => job.id)

@@ -69,7 +69,9 @@ export async function systemJobNeeds(
   { lanes, namespaceId }: EngineContext,
   jobs: readonly Pick<JobSpec, "task" | "queue">[],
 ): Promise<readonly Permission[]> {
-  // A job that names no queue goes to its task's queue, which may be the system queue. So those tasks are loaded first.
+  // A job that names no queue goes to its task's queue, which may be the system queue. So those tasks are loaded first. Otherwise
+  // a task that this server has not cached would seem to use the default queue, and its job would pass without the extra permissions.
+  // Invalid names are not looked up, because the submit refuses them anyway.
   const tasks = new Set(jobs.flatMap(({ task, queue }) => (queue === undefined ? task : [])));
   await lanes.requireTasks(
     namespaceId,

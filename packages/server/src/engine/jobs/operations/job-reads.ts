@@ -50,6 +50,8 @@ export const JOB_READS = {
   jobSpecGet: operation({
     ...OF_JOB,
     permission: "payloads:read",
+    // The input of a function's job repeats that of its run. `jobGet` hides it from callers without `runs:read`, and without this check
+    // they could read it here.
     alsoNeeds: async (context, jobId) =>
       isOfFunction(await requireJob(context, jobId)) ? ["runs:read"] : [],
     payloads: "none",

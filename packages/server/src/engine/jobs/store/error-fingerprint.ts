@@ -43,7 +43,14 @@ export function fingerprintOf(task: Statement, code: Statement, message: Stateme
   return sql`${FINGERPRINT_PREFIX}::text || left(encode(sha256(convert_to(${text}, 'UTF8')), 'hex'), 16)`;
 }
 
-/** False for a dead step whose run an operator has told to repeat or skip it since it died. */
+/**
+ * False for a dead step that was repaired since it died. Its row can stay in `job_dead`, so its error group would otherwise keep listing a
+ * failure that is dealt with. One of three commands to its run counts as a repair:
+ * - one that covers the whole run, such as a retry;
+ * - one that names this step by its number;
+ * - any other rerun, redrive or skip of a step, or a command to an interpreted run, once the run has succeeded. Such a command may have no
+ *   step number, as in a durable function. Without the test for success, repairing one step would hide the other dead steps of the run.
+ */
 export const isUnrepaired = sql`(job.run_id is null or not exists (
   select from baton.run_command as command
    where command.run_id = job.run_id and command.at >= job.finished_at
@@ -82,6 +89,9 @@ const hasDeadWork = sql`exists (
 /**
  * True for the dead job of a function that has only passed on another failure: a rejected approval, or a dead job, which is in a group
  * itself. A failed compensation is a failure of its own.
+ *
+ * It reads the first cause from the record `(failure)`, and then the record of the step with that name. If that step has no dead job, as
+ * after the timeout of a child run, the function's job stays in a group, or no group would show the failure.
  */
 const isConsequence = sql`case
   when job.run_id is not null and job.lane_id in ${FUNCTION_LANES} and ${errorMember(sql`job.error`, "code")} <> 'compensation_failed'

@@ -134,7 +134,10 @@ export function readerClaim(
   );
 }
 
-/** Moves a cursor, unless another server has taken over its lease. */
+/**
+ * Moves a cursor, unless another server has taken over its lease. Otherwise a server whose plugin was slow could move the cursor back behind
+ * its successor's progress, and the listener would get those events again.
+ */
 export async function readerMove(
   db: Db,
   name: string,
@@ -151,7 +154,7 @@ export async function readerMove(
 
 /**
  * For how many days events must be kept, so that every listener gets those that it has not seen. A listener that no server has run
- * for a week counts as turned off.
+ * for a week counts as turned off. Otherwise the cursor of a plugin that was removed would keep all later events forever.
  */
 export async function readerUnsentDays(db: Db): Promise<number> {
   const [row] = await db.query<{ days: number | null }>(sql`

@@ -64,6 +64,12 @@ export async function eventFloor(db: Db): Promise<number> {
 /**
  * Translates a position that a watcher saved before migration 0003 renumbered its event; returns any other unchanged. A position
  * that fits both numberings counts as new, which may repeat events but skips none.
+ *
+ * That migration gave each transaction 64 positions instead of 16. Untranslated, an old position points too far back, so its watcher would
+ * get old events again, or `sequence_expired`. Translating a new position by mistake would skip events. So a position counts as old only
+ * if its translation is among the renumbered events, and one of these holds:
+ * - its remainder is 16 or more, which no job event has in the new numbering;
+ * - no event has that position. This proves something only above the floor, because events below it were deleted.
  */
 export async function eventPosition(db: Db, saved: number): Promise<number> {
   // Inside a batch, a watcher's position is one below that of its event.

@@ -141,7 +141,10 @@ export function jobWithUniqueKey(
     select job.id, lane.task from baton.job join baton.lane on lane.id = job.lane_id where unique_key = ${uniqueKey}`);
 }
 
-/** `isDoubt` of a row called `job`. */
+/**
+ * The condition that a row called `job` has died in doubt, like `isDoubt` in domain/at-most-once.ts. It needs the flag besides the code,
+ * because a handler can throw an error with the code `in_doubt`. Redrives by filter would otherwise leave that ordinary job dead.
+ */
 export const isInDoubt = sql`(${hasCode(sql`job.error`, IN_DOUBT)} and job.error::text like '%"isInDoubt":true%')`;
 
 /** Counts the jobs that {@link deadLockMany} leaves out for being in doubt. */
@@ -160,6 +163,9 @@ export async function deadCountInDoubt(
 /**
  * Locks the dead jobs that a redrive by filter may repeat, oldest first. It leaves out steps of runs, jobs in doubt, whose effect could
  * happen twice, and jobs whose unique key a live job has taken.
+ *
+ * The unique index would keep the last kind dead anyway. But those jobs would use up `limit` in every call, so a caller that repeats the
+ * redrive while it has more might never reach the later jobs.
  */
 export function deadLockMany(
   tx: Db,
@@ -231,6 +237,9 @@ export function attemptsFailed(
 /**
  * Puts dead jobs back to their queues with their failures forgiven and their deadline lifted; the attempt number goes on,
  * and the last attempt moves to the kept ones.
+ *
+ * Two notes are removed from the options. With `isSuperseded`, the redriven job would get no retry. With `batchSizeMax`, it would stay
+ * restricted to the small batches that its earlier failures have led to.
  *
  * @param jobIds dead jobs locked by this transaction
  */

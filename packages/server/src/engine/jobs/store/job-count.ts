@@ -1,4 +1,7 @@
-/** Statements that count jobs. Each looks at a bounded number of rows. */
+/**
+ * Statements that count jobs. `most` bounds the matches, not the rows that are read, so a filter that few jobs match can still read a whole
+ * table. `latest` prevents that for the finished jobs, of which there can be millions. Without it, a quick count could take seconds.
+ */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { LIVE_STATES, type JobState } from "../domain/job.ts";
@@ -54,7 +57,8 @@ export async function jobCount(
     select state, count(*) as count from (${all}) as job group by state`);
   const counts = { ...NO_JOBS };
   for (const { state, count } of rows) counts[state] = count;
-  // If a table's count has reached `most`, the table may have more matches.
+  // If a table's count has reached `most`, the table may have more matches. The states of one table share that limit, so their sum is
+  // compared. Compared state by state, a count that was cut off would be reported as exact.
   const tableCounts = [
     counts.waiting + counts.scheduled + counts.queued + counts.running,
     counts.succeeded + counts.cancelled,

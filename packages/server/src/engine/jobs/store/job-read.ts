@@ -104,7 +104,12 @@ async function jobRow(db: Db, namespaceId: number, jobId: string): Promise<JobRo
   return moved;
 }
 
-/** The step that a job of a run belongs to. Nothing when the run is no longer kept. */
+/**
+ * The step that a job of a run belongs to. Nothing when the run is no longer kept.
+ *
+ * The steps of a graph are listed in its program, and `job.step` has the index. Those of a durable function are not, so the name comes from
+ * the record that names this job. A job without such a record, like the one that runs the function itself, is shown as `(function)`.
+ */
 export async function jobStep(
   db: Db,
   jobId: string,
@@ -450,8 +455,15 @@ export interface RecordedAttempt extends AttemptKey {
 }
 
 /**
- * Returns those of these outcomes that are already recorded: the caller just repeats them. Lost ones are never among them: the
- * server found the attempt lost, and its worker must hear so.
+ * Returns those of these reported outcomes that are already recorded. It is asked about outcomes that match no running attempt, as when a
+ * worker reconnects and reports again. The returned ones are acknowledged as accepted, and the others are refused as stale. Neither answer
+ * changes the job, and the worker forgets the outcome after both. A refusal makes the worker log a `stale_lease` warning, and counts in
+ * the metric `stale_writes_total`.
+ *
+ * `lost` is never returned. A worker reports `lost` when it gives up an attempt: its lease has expired, for example behind a blocked event
+ * loop, or it shuts down before the handler ends. The server records the same outcome when it takes a job from a silent worker. Without
+ * `<> 'lost'`, that record would pass for the worker's own report, and the warning and the metric would not show that the job was taken
+ * away. The price is a needless warning when a worker really repeats its own `lost`.
  */
 export function attemptRecorded(
   db: Db,

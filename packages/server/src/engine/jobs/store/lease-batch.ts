@@ -31,7 +31,10 @@ export function runsWith(workerIds: Statement): Statement {
   return sql`${isListedInBatch(sql`where batch.worker_id = any(${workerIds})`)} and job.worker_id = any(${workerIds})`;
 }
 
-/** Like {@link runsWith}, for jobs that were leased more than `forMs` ago. It skips young batches, which can list many short jobs. */
+/**
+ * Like {@link runsWith}, for jobs that were leased more than `forMs` ago. It skips young batches, which can list many short jobs. A batch
+ * of a later generation is never skipped: {@link leaseBatchTidy} has made it anew, so it can be young although its jobs are old.
+ */
 export function runsLongWith(workerIds: Statement, forMs: number): Statement {
   const inOldBatch = isListedInBatch(sql`
              where batch.worker_id = any(${workerIds})
@@ -99,7 +102,7 @@ const GENERATION_MAX = 9;
  * need not step over them.
  *
  * It skips a worker whose row is locked, because that transaction may be reclaiming the worker's jobs, and would miss a batch that is
- * replaced meanwhile.
+ * replaced meanwhile. The jobs of that batch would stay `running` until a later sweep over gone workers finds them.
  *
  * @param restMs how old a batch of the first generation must be
  * @param batchesMax the most batches to look at

@@ -98,7 +98,8 @@ function keptMs(receipt: Receipt): number {
  * Inserts receipts in the transaction of their jobs or runs. Fails when a request id is taken.
  *
  * @param isRepeat whether an earlier try of this server may have committed the same receipts. A stored receipt with the same ids is then
- *   no conflict
+ *   no conflict. Otherwise the repeat would fail on its own receipt, and an accepted call would get `request_id_used`. A tombstone, or the
+ *   receipt of another call, has other ids and still conflicts
  */
 export async function receiptInsert(
   tx: Db,
@@ -132,6 +133,9 @@ export async function receiptFind(
 /**
  * Reads the receipt of a request, or leaves a tombstone. Waits for a transaction that is inserting the receipt.
  *
+ * A tombstone proves nothing while a server that writes no receipts runs, or has stopped only recently: that server may have committed the
+ * request without a trace. Without `is_known`, the client would be told that nothing was committed, and would create its jobs twice.
+ *
  * @returns no items for a tombstone; undefined when a server without receipts may have taken the request
  */
 export async function receiptSettle(
@@ -160,7 +164,8 @@ export async function receiptSettle(
 
 /**
  * Lets deferred receipts expire like others, except those of jobs or runs that the caller could not have asked for. They cannot belong to one
- * identity: relays with different keys finish each other's entries.
+ * identity: relays with different keys finish each other's entries. Without the exception, a restricted caller could release the receipt
+ * of another relay's entry. After it has expired, that relay could send the entry again, and create its job or run twice.
  *
  * @returns false while a server runs that writes no receipts
  */

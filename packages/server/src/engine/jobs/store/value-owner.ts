@@ -45,6 +45,9 @@ export function valuesOwn(db: Db, payloads: readonly Owned[]): Promise<unknown> 
  * The condition that a row called `stored_value` is in a namespace, and that a caller may read it. A caller that is restricted to tasks
  * may read the values of those tasks' jobs, and values without an owner, such as its own fresh upload. If it is a worker, it may also
  * read the values of runs that have a live job of its tasks, because functions read those.
+ *
+ * Without the test of tasks, such a caller could download the large payloads of any task, given their ids. An app event counts as a run
+ * here, or a value that only an event owns would pass for one without an owner.
  */
 export function isValueOf({
   namespaceId,
@@ -72,7 +75,12 @@ function isOfTasks(caller: Caller): Statement {
              where value_id = stored_value.id) as owner)`;
 }
 
-/** The id of one of these values that is missing, not readable by the caller, or not completely uploaded. Undefined if all are usable. */
+/**
+ * The id of one of these values that is missing, not readable by the caller, or not completely uploaded. Undefined if all are usable.
+ *
+ * Without the test of access, a restricted caller could name a foreign value in the input of its own job. That job would become an owner,
+ * and the caller could read the value. Without the count of chunks, a job would be accepted whose input no worker can load.
+ */
 export async function valueUnusable(
   db: Db,
   scope: Pick<Scope, "namespaceId" | "caller">,

@@ -1,7 +1,8 @@
 /**
  * Effects are what a write has caused beyond its own rows: jobs that became ready, attempts to stop, caches to reload. A transaction
  * returns them, and its caller gives them to the announcer (watching/dispatch/announcer.ts) after the commit. Before the commit, a woken
- * loop would not see the change yet. A lost effect only causes a delay, because polls find the same changes.
+ * loop would not see the change yet. A lost effect only delays work, because polls find the same changes. Lost `arrivals` and `endings`
+ * are missing from metrics and charts.
  */
 import type { AttemptRef, FinalState, Outcome } from "../domain/job.ts";
 

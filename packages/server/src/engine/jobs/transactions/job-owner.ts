@@ -2,8 +2,9 @@
  * Owners of jobs: workflow runs and schedules. An owner reacts in the transaction that ends its job, so that no crash can come
  * between the two.
  *
- * Locks are taken in one order everywhere: worker, owner (ascending by id), job, everything else. So code that ends jobs in a
- * transaction calls {@link lockOwners} before it locks any of them.
+ * Locks are taken in one order: worker, owner (ascending by id), job, everything else. So code that ends jobs in a
+ * transaction calls {@link lockOwners} before it locks any of them. Otherwise it could deadlock with an owner that cancels its own jobs.
+ * The redrive of a tick is an exception: it locks the dead job first, and retries after a deadlock (changes/README.md).
  */
 import { reasonOf } from "../../../base/error-reason.ts";
 import type { Caller } from "../../../base/scope.ts";
@@ -184,7 +185,8 @@ export async function reactToEnds(
 
 /**
  * Lets all owners of one kind react together. If that throws, it splits them under savepoints, so that one faulty owner cannot keep the
- * jobs of the others from ending.
+ * jobs of the others from ending. Trouble of the database is rethrown instead, so that the whole transaction is tried again. Otherwise a
+ * deadlock or a timeout would give a healthy run the error `owner_failed`.
  */
 async function reactOrFail(
   tx: Transaction,

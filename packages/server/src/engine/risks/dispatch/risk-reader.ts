@@ -120,8 +120,8 @@ export class RiskReader {
   #askOne({ find }: RiskSource, query: RiskQuery): Promise<readonly Found[]> {
     return this.#reads.transaction(async (tx) => {
       await riskTimeoutsSet(tx.unawaited(), TIMEOUTS);
-      // PostgreSQL's timeout applies to each statement alone. This one bounds the whole source, so that one with many statements returns
-      // its connection too.
+      // PostgreSQL's timeout applies to each statement alone. This one refuses further statements once that time is over, so that a source
+      // with many statements returns its connection too. A statement that has begun still gets its full time.
       const over = AbortSignal.timeout(TIMEOUTS.statementMs);
       const db: Db = {
         query: async (statement, name) => {

@@ -58,6 +58,7 @@ export function maySeeKind(caller: Caller, kind: RiskKind): boolean {
 
 export function maySee(caller: Caller, { kind, namespace, task, needs }: Found): boolean {
   if (!maySeeKind(caller, kind) || (needs && !isPermitted(caller, needs))) return false;
+  // A restricted caller sees no subject that names no task, because it may concern any task. Its name and count would reveal their work.
   if (caller.tasks && (task === undefined || !caller.tasks.has(task))) return false;
   return namespace !== null || maySeeInstallation(caller);
 }

@@ -132,6 +132,9 @@ const LASTS: Partial<Record<RiskKind, Statement>> = {
 /**
  * The incidents of the last day whose causes last, and the template mismatches of any age whose jobs still wait. The latest of each kind
  * first.
+ *
+ * Incidents of the installation (namespace 0) are returned for every namespace, or the list of one namespace would not show a lost server.
+ * `maySee` hides them from restricted callers. Each kind has its own limit, so that a flood of one kind cannot push out the others.
  */
 export function incidentList(
   db: Db,

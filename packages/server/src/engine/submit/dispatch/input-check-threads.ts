@@ -12,9 +12,11 @@ import type { SchemaInput, Verdict } from "./input-schema.ts";
 
 const THREADS_MAX = 4;
 /**
- * A call that has waited longer for a thread is refused, so that the queue of calls, and the memory of their inputs, stays small. The
- * short limit applies only if a check of the same namespace timed out during the wait. Otherwise it would refuse innocent calls on a busy
- * machine, where starting a thread alone takes seconds.
+ * A call that has waited longer for a thread is refused, unchecked, when it gets one. So a queue of slow calls empties quickly, instead of
+ * keeping their inputs in memory while each uses its full time.
+ *
+ * The short limit applies only if a check of the same namespace timed out during the wait. Otherwise it would refuse innocent calls on a
+ * busy machine, where starting a thread alone takes seconds.
  */
 const WAIT_MS_MAX = { behindTimeouts: 5_000, otherwise: 60_000 };
 const PROGRAM = new URL(

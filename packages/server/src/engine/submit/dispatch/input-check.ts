@@ -233,6 +233,8 @@ export class InputCheck {
     }
     const startMs = performance.now();
     const fullAtMs = Math.max(this.#fullAtMs.get(namespaceId) ?? 0, startMs);
+    // The credit is stored as the time at which it is full again, so this product is how much of it is spent. Without the credit, a stream
+    // of slow inputs from one namespace would get a full slice for each call, and occupy the main thread.
     const hasCredit = (fullAtMs - startMs) * CREDIT_FRACTION < CREDIT_MS_MAX;
     const { compileMs, checkMs } = hasCredit ? SLICE : MINIMAL_SLICE;
     const texts = inputs.map(({ schema }) => schema);

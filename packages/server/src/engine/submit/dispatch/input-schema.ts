@@ -91,15 +91,15 @@ function compile(text: string): InputSchema {
     const faults = validate(value) ? [] : takeFaults(validate);
     if (!isJob || !faults.some(needsSecret)) return faults;
     // A job's input can have placeholders for secrets, whose faults do not count. `validate` stops at the first fault, so a second
-    // validator must look for real faults behind it.
+    // validator must look for real faults behind it. Otherwise an input with a placeholder would be accepted whatever else is wrong with it.
     validateAll ??= new Ajv2020({ ...options, allErrors: true }).compile(schema);
     validateAll(value);
     return takeFaults(validateAll).filter((fault) => !needsSecret(fault));
   };
   // The Python SDK marks values that only its worker can check, such as those of subclasses.
   const marker = "x-workerChecks" in schema ? schema["x-workerChecks"] : undefined;
-  // An input with that marker is accepted unchecked. When code in another language passes such a value on, it escapes the marker with `~`,
-  // so that form counts too.
+  // An input with that marker is accepted unchecked, or the server could refuse a value that the worker accepts. When code in another
+  // language passes such a value on, it escapes the marker with `~`, so that form counts too.
   const exemptions =
     typeof marker === "string"
       ? [
@@ -181,7 +181,10 @@ function nodeCountOf(root: object): number {
 
 const REFERENCES: ReadonlySet<string> = new Set(["$ref", "$dynamicRef"]);
 
-/** Whether a pattern has a choice to come back to: a quantifier with a range, or many alternatives. */
+/**
+ * Whether a pattern has a choice to come back to: a quantifier with a range, or many alternatives. Its schema then gets an infinite cost.
+ * Otherwise a short input would be checked without a time limit, and a pattern such as `(a+)+$` could block the whole server.
+ */
 function mayBacktrack(source: string): boolean {
   const plain = source.replaceAll(/\\.|\[(?:\\.|[^\]\\])*\]|\(\?[:=!<]+/gs, "x");
   return /[*+?]|\{\d+,/.test(plain) || plain.split("|").length > ALTERNATIVES_MAX;

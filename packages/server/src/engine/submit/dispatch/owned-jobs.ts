@@ -89,7 +89,8 @@ export class OwnedJobs {
     const { id, namespaceId, owner, spec, effectKey = id, attemptsBefore, hasStreams } = owned;
     const lane = this.#laneOf(owned);
     if (lane === undefined) throw new Error(`the lane of job ${id} was not looked up`);
-    // A task that no worker has registered yet has the defaults.
+    // The owner's `taskDefaults` apply to a task that is unknown, or that only a polling Conductor worker has registered, with general
+    // defaults. Otherwise the first poll would give retries to an undefined task in a dynamic fork, which Conductor tries only once.
     const known = this.#lanes.task(namespaceId, spec.task);
     const isDefined = known !== undefined && !isWithoutDefinition(known);
     const task = isDefined ? known : { name: spec.task, ...known, ...owned.taskDefaults };

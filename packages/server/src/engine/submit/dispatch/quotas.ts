@@ -35,7 +35,10 @@ interface Use {
   filledAtMs: number;
 }
 
-/** Counting takes at most a tenth of a connection's time, also when programs submit to a full namespace all the time. */
+/**
+ * After a count, the next one waits nine times as long as it took, but at most a second. Otherwise programs that keep submitting to a full
+ * namespace would keep a connection busy with counts.
+ */
 const REST_PER_COUNT = 9;
 const REST_MS_MAX = 1_000;
 
@@ -74,7 +77,8 @@ export class Quotas {
   ): Promise<Result> {
     const use = this.#uses.get(namespaceId);
     if (use === undefined) return submit();
-    // The estimate does not know which jobs have started since the last count. So count again before refusing.
+    // The estimate does not know which jobs have started since the last count. Without a new count, a namespace whose workers keep
+    // up would be refused, although few of its jobs wait.
     if (isFull(use, jobCount)) await this.#count(use);
     if (isFull(use, jobCount)) throw queueFull(use);
     takeTokens(use, jobCount);

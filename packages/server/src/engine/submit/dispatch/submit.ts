@@ -83,7 +83,7 @@ export class Submissions {
       bulks: new Batcher({ ...shared, writesMax: 1, write: (calls) => this.#writeBulks(calls) }),
     });
     // Calls with keys are written one batch at a time. With two concurrent writes, an earlier debounced call could commit last, and its
-    // input would win.
+    // input would win. Small calls and bulks have separate batchers, so this order holds only within each of the two.
     this.#batchers = { none: batchers(2), permits: batchers(2), keys: batchers(1) };
     this.#pace = new SubmitPace(options);
   }

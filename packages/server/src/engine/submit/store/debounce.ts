@@ -90,7 +90,11 @@ export interface Replacement {
 
 /**
  * Gives existing holders the input, options and delay of new jobs. The start moves back by the delay, but not beyond `maxDelayMs` after
- * the holder's creation. A holder that has had an attempt gets a new effect key.
+ * the holder's creation. A holder that has had an attempt gets a new effect key. Under the old one, the provider that its handler calls
+ * would drop the new input as a duplicate.
+ *
+ * A holder that is already due and past `maxDelayMs` keeps its state and queue position (`is_staying`), if its lane, priority and permits
+ * stay the same. Otherwise each call would send it to the end of a long queue, and under steady calls it would never start.
  *
  * A holder is not replaced if it is running, or has a ticket in an ordered key. A new job with a `whenFull` limit replaces only a holder
  * with the same permits: the limit has counted the holder under its key, so a change of keys would bypass the limit.

@@ -38,7 +38,7 @@ export interface InsertedJob {
  * else `queued`.
  *
  * A job with a worker is queued all the same if its lane is paused. The statement checks that itself, because this server's cache may not
- * know yet of a pause that was set through another server.
+ * know yet of a pause that was set through another server. Without the check, new jobs could start after the pause was confirmed.
  *
  * @returns only the rows whose state the caller may not know: scheduled and waiting ones, and queued ones of paused lanes. With
  *   `skipConflicts`, all inserted rows; a missing job has lost to another row with its id or unique key
@@ -171,6 +171,8 @@ const TIMES: ColumnGroup = {
     ${text(({ delayMs }) => delayMs)}::bigint as delay_ms,
     ${text(({ queueTimeoutMs }) => queueTimeoutMs)}::bigint as queue_timeout_ms,
     ${text(({ deadlineMs }) => deadlineMs)}::bigint as deadline_ms`,
+  // The queue timeout of a job that starts at once is saved in `leased_start_by`. If that lease is undone, it is restored from there.
+  // Otherwise the job would return to its queue with no timeout.
   columns: sql`run_at, start_by, leased_start_by, finish_by`,
   values: sql`
     case when state = 'scheduled' then ${RUN_AT} end,

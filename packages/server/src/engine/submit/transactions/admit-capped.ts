@@ -47,6 +47,7 @@ export async function decideCapped(
   const capped = items.flatMap(({ job: { id, extra }, task, callerTasks, alwaysWaits }) =>
     extra?.caps ? [{ id, caps: extra.caps, task, callerTasks, alwaysWaits }] : [],
   );
+  // Also true if no job has a cap. No job can then be refused or replace another, so no lock is needed.
   if (capped.every(({ alwaysWaits }) => alwaysWaits)) return ALL_WAIT;
   const keys = [...new Set(capped.flatMap(({ caps }) => caps.map(({ key }) => key)))];
   // The three statements are sent together, but run in order. So the reads see all that the previous owner of the locks has committed.
@@ -78,6 +79,8 @@ export async function settleCapped(
 ): Promise<{ readonly endedIds: ReadonlySet<string>; readonly effects: Effects }> {
   const caps = new Map<string, EndingCap>();
   for (const [id, cap] of dropped) if (accepted.has(id)) caps.set(id, cap);
+  // An older job is cancelled only if its replacement was inserted. Otherwise a submit that its unique key has kept out would cancel a job
+  // and leave none in its place.
   for (const [id, cap] of replaced) if (accepted.has(cap.byJobId)) caps.set(id, cap);
   const ending = [...caps.keys()];
   const staying = [...accepted].filter((id) => !dropped.has(id));

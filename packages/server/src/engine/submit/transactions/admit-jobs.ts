@@ -73,7 +73,8 @@ export interface Admitted {
 
 /**
  * Runs an admission in a transaction of its own. Jobs without keys or limits need only the insert, which then runs without `begin` and
- * `commit`: one statement instead of three.
+ * `commit`: one statement instead of three. The others need the transaction. For example, an idempotency key that was committed before a
+ * failed insert would answer each retry with the id of a job that does not exist.
  */
 export function inOwnCommit<Result>(
   database: Database,
@@ -221,6 +222,7 @@ async function insertContested(
   const superseded = await assignDebounceKeys(
     tx,
     namespaceId,
+    // A dropped job is already cancelled. If it took its debounce key, it would supersede the earlier job, and neither might run.
     accepted.filter(({ job }) => !caps.dropped.has(job.id)),
   );
   return mergeEffects([debounced.effects, effects, superseded]);

@@ -31,6 +31,8 @@ export async function settleRequest(
   given: RequestId,
 ): Promise<readonly Required<ReceiptItem>[]> {
   const requestId = checkedUuid(given);
+  // An id with a fingerprint comes from a REST caller, which sends the same id again after a refusal. A tombstone would then keep that
+  // request from being accepted, even after the cause of the refusal is gone.
   if (typeof given !== "string" && !(await hasReceipt(db, namespaceId, given))) return [];
   const items = await withRetry(db, () => receiptSettle(db, namespaceId, requestId));
   if (items !== undefined) return items;
