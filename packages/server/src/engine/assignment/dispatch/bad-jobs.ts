@@ -25,8 +25,11 @@ export class BadJobs {
       batchMax: LEASE_BATCH_MAX,
       next,
       take: async (most, among) => {
+        // `DueBatches` first probes all the first jobs of the lanes. If that fails, it names halves of them (`isOnly`) until the bad job is
+        // alone.
         const ids = among.isOnly ? among.ids : (await next(most, among)).map(({ id }) => id);
-        // The probe only shows whether these jobs can be leased. It has no worker, so it must never commit.
+        // The probe only shows whether these jobs can be leased, so it is always rolled back. A commit would leave healthy jobs `running`
+        // without any worker. Every other error is passed on, because that is how `DueBatches` recognizes a bad job.
         await db
           .transaction(async (tx) => {
             await jobLeaseProbe(tx, ids);

@@ -214,6 +214,9 @@ export class Leaser {
       const emptied = lanesEmptied(quotas.rows, byLane);
       const { hasMoreLimited } = leased;
       looked.forEach((lane, index) => {
+        // A lane that has filled its lease quota, or had none, may have more jobs. So may a lane with limits whose lease has examined only
+        // its first jobs and found their keys full: jobs of other keys can be behind them. If such a lane were marked empty, these jobs
+        // would wait beside idle workers until the next wake-up or poll.
         if (!emptied.has(lane.id) || (lane.isLimited && hasMoreLimited)) return;
         this.#foundTooFew(lane, searches[index]?.from ?? LANE_HEAD, wakeUps[index] ?? -1);
       });
@@ -370,6 +373,8 @@ export class Leaser {
     if (searches.length === 1) return { rows: searches, searchMs: 0 };
     const { rows, searchMs } = await laneQuotas(this.#options.db, searches, slotCount);
     const readyCount = rows.reduce((sum, row) => sum + row.count, 0);
+    // With fewer jobs than slots, every lane keeps its full quota, because only a lane that falls short of its quota is marked empty.
+    // Otherwise an empty lane would keep its backlog, and the group would search it in an endless loop.
     if (readyCount < slotCount) return { rows: searches, searchMs };
     // There is a job for every slot. Lanes that have none of the first jobs are left out.
     const counts = new Map(rows.map((row) => [row.lane_id, row.count]));

@@ -125,6 +125,8 @@ export class PoisonJobLeaser {
       if (leftCount <= 0) return;
       if (session.deadline && !(await this.#hasTime(session, lane, crashCount))) continue;
       const room = Math.min(leftCount, roomOf(session, crashCount), LEASE_BATCH_MAX);
+      // A worker that has its most poison jobs gets no more: if the culprit kept running beside the same healthy poison jobs, they would
+      // all die with `lost_too_often`. A polling worker is never reserved, because ordinary leases give it poison jobs.
       if (room <= 0 || !session.isAvailable || session.isPolling) continue;
       const sinceMs = this.#draining.get(session);
       const hasWaited = now() - (sinceMs ?? now()) >= drainMs(crashCount);
@@ -182,7 +184,10 @@ function ordinarySlots(session: WorkerSession): number {
   return slots;
 }
 
-/** Whether another worker may be drained. Once half of a group idles for poison jobs, the rest is left to ordinary jobs. */
+/**
+ * Whether another worker may be drained. Once half of a group idles for poison jobs, the rest is left to ordinary jobs. Otherwise a few
+ * poison jobs could reserve every worker, and no healthy job would start meanwhile.
+ */
 function mayDrain(session: WorkerSession, { workers }: WorkerGroup, plan: Plan): boolean {
   const isIdling = (other: WorkerSession): boolean =>
     other !== session && plan.reserved.has(other) && other.loadCount < other.capacity;

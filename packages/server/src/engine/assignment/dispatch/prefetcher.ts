@@ -102,13 +102,16 @@ export class Prefetcher {
     const { db, owners, workers, announce } = this.#options;
     const jobs = prefetched.take(Infinity).map(({ job }) => job);
     const refs = jobs.map(({ id, attempt }) => ({ jobId: id, attempt }));
-    // The table shows these jobs as running until the commit. A reconciliation must not take them for undelivered and send them.
+    // The table shows these jobs as running until the commit. A reconciliation would take them for undelivered and send them to the worker,
+    // and after the commit they would be leased again and run twice.
     for (const ref of refs) session.ending.add(ref);
     prefetched.isRecalled = false;
     const resume = pauseDeliveries(session, prefetched);
     try {
       announce(await undoLeases(db, owners, session.key, jobs));
     } catch (error) {
+      // A closed session has no stream to close or to send on. The jobs stay leased, until the worker's next connection gets them or they
+      // are taken back.
       if (session.isClosed) throw error;
       // The undo may still commit, so the jobs cannot be sent. A retry could undo their next lease, which has the same fence. The worker's
       // next connection makes a late undo do nothing, and reads from the table which jobs the worker has.

@@ -54,6 +54,7 @@ export class LeaseStart {
     const usualMs = Math.min(tookMs, this.#headMs);
     this.#headMs = tookMs;
     this.#isHeadSlow = usualMs > SLOW_MS;
+    // An optimisation: the head rests only while the lane is busy, or while searching from there is slow.
     if (hasMore || this.#isHeadSlow)
       this.#restsUntilMs = nowMs + Math.min(REST_MS_MAX, usualMs * REST_TIMES);
   }
@@ -69,6 +70,9 @@ export class LeaseStart {
       this.lookFromHead();
       return 0;
     }
+    // Searches from the head are slow, so the lane counts as empty without one, but only after a look-back has found too few jobs as well.
+    // Without the look-back, a job that committed just after jobs with later positions were leased would wait beside idle workers until the
+    // rest ends, for up to REST_MS_MAX.
     if (from === this.#lookedBackFrom) return Math.max(0, this.#restsUntilMs - nowMs);
     this.#looksBack = true;
     return 0;
@@ -97,7 +101,10 @@ export class LeaseStart {
   }
 }
 
-/** The earlier of two positions: the given one, and the first position of this priority. */
+/**
+ * The earlier of two positions: the given one, and the first position of this priority. Without that step back, an urgent job would wait
+ * for the next search from the head, while less urgent jobs start.
+ */
 function atLatest(start: LanePosition, priority: number): LanePosition {
   return priority > start.priority ? { priority, position: 0 } : start;
 }

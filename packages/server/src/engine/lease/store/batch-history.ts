@@ -19,8 +19,15 @@ export function insertBatchHistory(leased: Statement): Statement {
       select batch_id, array_agg(id), array_agg(attempt) from ${leased} group by batch_id`;
 }
 
-/** The batches of a job's latest attempts, oldest first. A lease that was undone has no attempt, so its row is never found. */
+/**
+ * The batches of a job's latest attempts, oldest first. A lease that was undone has no attempt, so its row is never found.
+ *
+ * One statement can lease several batches at the same instant, so the row must also list this job with this attempt number. Otherwise the
+ * view could show the items of another batch.
+ */
 export function batchesOfJob(db: Db, jobId: string): Promise<readonly AttemptBatchView[]> {
+  // Only attempts with the batch's `leased_at` count, or an item's failure in an earlier or later batch would be shown as a failure in this
+  // one. The test of `finished_at` only lets PostgreSQL skip older partitions.
   const hasFailed = sql`leased_at = batch.leased_at and finished_at >= batch.leased_at and outcome in ('retry', 'failed', 'timed_out', 'lost')`;
   return db.query(sql`
     select own.attempt, cardinality(batch.job_ids) as size, cardinality(failed.ids) as "failedCount",

@@ -316,7 +316,7 @@ function toWorkers(workerIds: readonly number[], inputBytesMax: number): LeaseFr
   };
 }
 
-/** The CTE `open_lane`: the lanes of these quotas that are not paused. Reading the table stops a server whose cache misses a pause. */
+/** The CTE `open_lane`: the lanes of these quotas that are not paused. Otherwise a server that has missed a pause would start their jobs. */
 export function openLane(quotas: readonly LaneQuota[]): Statement {
   return sql`open_lane as (
       select lane.id, share.most, share.urgency, share.position
@@ -331,7 +331,12 @@ export function openLane(quotas: readonly LaneQuota[]): Statement {
     )`;
 }
 
-/** The condition that a row called `job` can be leased from {@link openLane}. */
+/**
+ * The condition that a row called `job` can be leased from {@link openLane}.
+ *
+ * Without `crashes`, poison jobs are left out. They keep their queue positions, so they would otherwise be leased together with the same
+ * healthy jobs after every crash, until those die with `lost_too_often`.
+ */
 export function isReadyIn(quotas: readonly LaneQuota[]): Statement {
   const { crashes, among, fit } = quotas[0] ?? {};
   const canStart = fit === undefined ? isReady : sql`${isReady} and ${fitsInto(fit)}`;
@@ -393,6 +398,11 @@ export async function jobLeaseProbe(tx: Db, jobIds: readonly string[]): Promise<
     select length(leased::text) from leased`);
 }
 
+/**
+ * A lease leaves `is_in_line` set, so only the test of `state` keeps a running job from being leased to a second worker. The test of the
+ * two timeouts covers the time until the sweep ends an expired job, which would otherwise start after its queue timeout or deadline. The
+ * comparison of positions is only an optimisation: see dispatch/lease-start.ts.
+ */
 const isReady = sql`job.lane_id = open_lane.id
                   and job.is_in_line
                   and job.state = 'queued'

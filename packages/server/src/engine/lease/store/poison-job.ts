@@ -15,7 +15,11 @@ export interface PoisonJobRow {
   readonly queued_count: number;
 }
 
-/** The poison jobs that wait in lanes without a pause, those with the fewest crashes first. */
+/**
+ * The poison jobs that wait in lanes without a pause, those with the fewest crashes first.
+ *
+ * Paused lanes are left out because workers would be reserved for jobs that cannot start, and would get no jobs of other lanes meanwhile.
+ */
 export function poisonJobWaiting(db: Db): Promise<readonly PoisonJobRow[]> {
   return db.query(
     sql`
@@ -44,6 +48,9 @@ export async function poisonJobCrashes(
  * Replaces the error `worker_lost` of attempts by the cause that their worker reports afterwards. A worker with a blocked event loop can
  * report that only after its jobs were taken back, and the user would otherwise never see the cause. The jobs get the error too, unless
  * they have ended or have another error.
+ *
+ * The attempt must be this worker's: the caller has not checked that, because the attempt no longer runs. Otherwise one worker could write
+ * `event_loop_blocked` onto the job of another, and that job would die at its next crash (see `decideOutcome`).
  */
 export async function attemptExplainLoss(
   db: Db,

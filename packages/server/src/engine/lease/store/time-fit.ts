@@ -18,11 +18,13 @@ export interface TimeFit {
 }
 
 /**
- * The condition that a row called `job` fits into a worker's time. A job of a task fits by its attempt timeout, and never if it has none. A
- * job of a function fits by the timeout of its next step (`nextStep`), plus the time for a replay.
+ * The condition that a row called `job` fits into a worker's time. A job of a task fits by its attempt timeout. A timeout of 0 means no
+ * limit, so such a job never fits: the worker's end could cut it off. A job of a function fits by the timeout of its next step (`nextStep`),
+ * plus the time for a replay. While its next step is unknown, it needs only the time for the replay.
  *
- * A function whose next step was too long gets another try on a worker with another code version, or a shorter timeout could never be
- * deployed. Only a worker that has connected since the job was created tries: two versions would otherwise pass it back and forth.
+ * A function whose next step was too long gets another try on a worker with another code version, whose timeout for that step may be
+ * shorter. Otherwise the run would go on waiting for a worker with more time, even after the deployment that fixes it. Only a worker that
+ * has connected since the job was created tries: two versions would otherwise pass the job back and forth.
  */
 export function fitsInto({ leftMs, connectedForMs, timeouts, codeVersions }: TimeFit): Statement {
   const version = sql`(${JSON.stringify(codeVersions)}::jsonb->>job.lane_id::text)`;

@@ -95,7 +95,8 @@ export class EndWriter {
 
   /**
    * Returns the outcomes that are not recorded: the attempt never ran, or it has another outcome. The others are repeats, such as those of
-   * a worker that has reconnected before its acknowledgement, and count as accepted.
+   * a worker that has reconnected before its acknowledgement, and count as accepted. A `lost` outcome is always returned: see
+   * `attemptRecorded`.
    */
   async unrecorded<Reported extends AttemptRef>(
     reported: readonly Reported[],
@@ -183,6 +184,7 @@ export class EndWriter {
     }
     if (unmatched.size === 0 && later.length === 0) return [];
     // A fence that matched nothing is not always stale: an earlier write, whose response was lost, may have recorded this very outcome.
+    // Without this lookup, the worker would be told that its result was refused, although the job has ended with it.
     const reported = first.filter(({ jobId, attempt }) => unmatched.has(fenceOf(jobId, attempt)));
     return this.unrecorded([...reported, ...later], (end) => end.outcome);
   }
@@ -267,6 +269,8 @@ function resultBytes(end: AttemptEnd): number {
 /**
  * Separates the first end of each fence from later ones. A worker that reconnects may repeat an outcome, or contradict it, and the
  * statements need distinct fences.
+ *
+ * Of two ends with one fence, a statement would write either one, and both would be acknowledged as accepted.
  */
 function firstOfEachFence(
   ends: readonly AttemptEnd[],

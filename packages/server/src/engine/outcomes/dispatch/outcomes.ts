@@ -115,7 +115,8 @@ export class Outcomes {
         continue;
       }
       // Undoing a lease makes the job's next lease reuse the fence. A worker that could still get the job again would ignore it as a
-      // duplicate. So a lease is undone only for a worker that gets no further jobs.
+      // duplicate, and the job would be `running` without a handler. So a lease is undone only for a worker that gets no further jobs. For
+      // any other worker, the attempt ends like any other, and uses its attempt number.
       if (outcome.isUnstarted === true && session.hasLastJob) {
         unstarted.push(leased);
         continue;
@@ -237,6 +238,8 @@ export class Outcomes {
       if (row === undefined) {
         over.push(outcome);
       } else if (row.worker_id !== session.id && !this.#isShared(session, row.lane_id)) {
+        // The attempt runs, but at another worker: a lease that was undone passes its fence on to the next lease. The statements that end
+        // attempts compare only the fence, so without this refusal a worker could end another's job, even in another namespace.
         foreign.push(outcome);
       } else {
         if (row.worker_id !== session.id) {

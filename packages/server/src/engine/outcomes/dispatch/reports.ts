@@ -60,6 +60,8 @@ export class Reports {
    */
   async logs(lines: readonly NewLogLine[]): Promise<void> {
     for (const line of lines) {
+      // A full batcher refuses further lines with an error. Waiting well before that slows a worker that logs faster than the database
+      // writes, instead of losing its lines.
       if (this.#isHalfFull()) await this.#logs.idle();
       this.#logs.add({ kind: "line", line }, 1, line.message.length + (line.fields?.length ?? 0));
     }

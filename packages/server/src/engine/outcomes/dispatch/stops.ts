@@ -113,6 +113,8 @@ export class Stops {
         }
         if (leased.stop === undefined) {
           const reason = this.#dueReason(leased);
+          // A polling client may have sent its heartbeats to another server. Stopping it here at once would fail a healthy attempt behind a
+          // load balancer, so the table is read first.
           if (reason === "heartbeat_timed_out" && session.isPolling) {
             silent.set(leased, session);
             continue;
@@ -151,7 +153,8 @@ export class Stops {
     for (const [leased, session] of silent) {
       const { jobId, attempt, heardAtMs } = leased;
       leased.heardAtMs = Math.max(heardAtMs, heard.get(fenceOf(jobId, attempt)) ?? heardAtMs);
-      // The attempt may have ended or been stopped during the read. It must have been due before the read, which misses later heartbeats.
+      // The attempt may have ended or been stopped during the read. It is compared with the time at which the read began, because the read
+      // misses later heartbeats. Compared with the present, a healthy attempt could time out merely because the read was slow.
       const isRunning = session.find(jobId, attempt) === leased && leased.stop === undefined;
       if (this.#isStopped || !isRunning || this.#dueAtMs(leased) > askedAtMs) continue;
       const reason = this.#dueReason(leased);

@@ -141,7 +141,9 @@ export function decideOutcome(
     case "lost":
       // The worker was alive and could not get its lease confirmed, which no job causes.
       if (error?.code === LEASE_LOST) return again(0);
-      // The job has blocked a worker before, and is lost again. It ends with that error, before it takes down further workers.
+      // The job has blocked a worker before, and is lost again. It ends with that error, before it takes down further workers. A harmless
+      // loss, such as a worker that was stopped, says nothing about the job. Without that exception, a deployment would kill a job that has
+      // blocked a worker only once.
       if (ended.blockedError !== undefined && !HARMLESS_LOSSES.includes(error?.code ?? "")) {
         const state = ended.isCancelRequested ? "cancelled" : "dead";
         return finish(state, { lostCount: lostCount + 1 }, ended.blockedError);
@@ -152,6 +154,7 @@ export function decideOutcome(
     case "retry":
     case "timed_out": {
       const counts = { failureCount: failureCount + 1 };
+      // Only the attempt timeout can be fatal. A missed heartbeat has the same outcome with another code, and is still retried.
       const isTooLong = reported.kind === "timed_out" && error?.code === "timed_out";
       if (isTooLong && ended.retry.isTimeoutFatal === true && !ended.isCancelRequested) {
         return finish("dead", counts, { ...error, code: FATAL_TIMEOUT });

@@ -364,7 +364,16 @@ export function jobReschedule(
       left join moved using (id, attempt)`);
 }
 
-/** The update of {@link jobReschedule}. It leaves `queue_position` alone, so a job that is retried at once keeps its position. */
+/**
+ * The update of {@link jobReschedule}. It leaves `queue_position` alone, so a job that is retried at once keeps its position.
+ *
+ * It skips a job whose row says that it is cancelled or superseded. The server may have decided on the retry from memory, before it heard
+ * of the cancel, and the job would then run again although the user has cancelled it.
+ *
+ * `crash_count` grows with each loss that the job may have caused, except while its batch is being halved. It returns to 0 when the job has
+ * run without a crash, or a healthy job would stay a poison job through all its retries. A job keeps the count if it has at most
+ * ALONE_CRASHES losses left. Starting again from 0, it could die with `lost_too_often` beside another culprit before it is run alone.
+ */
 const moveBack: Statement = sql`
       update baton.job
          set state = case when held.delay_ms > 0 then 'scheduled' else 'queued' end::baton.job_state,

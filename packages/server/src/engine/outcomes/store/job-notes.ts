@@ -39,7 +39,12 @@ export async function jobHear(db: Db, namespaceId: number, fence: AttemptKey): P
        and lane.id = job.lane_id and lane.namespace_id = ${namespaceId}`);
 }
 
-/** The time since {@link jobHear}, for those of these attempts that have such a heartbeat. One of an earlier attempt does not count. */
+/**
+ * The time since {@link jobHear}, for those of these attempts that have such a heartbeat. One of an earlier attempt does not count.
+ *
+ * The comparison with `leased_at` also drops jobs without any stored heartbeat. `greatest` ignores a null, so they would seem to have been
+ * heard just now, and the attempt of a dead client would never reach its heartbeat timeout.
+ */
 export function jobHeard(
   db: Db,
   fences: readonly AttemptKey[],

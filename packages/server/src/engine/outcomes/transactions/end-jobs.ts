@@ -189,7 +189,8 @@ async function endEach(
     return { unmatched, effects: { ...moved.effects, changedJobIds, endings } };
   }
   // A fence also matches nothing if the job has an owner or permits that the caller did not know of, such as those of a new limit. Such an
-  // outcome is not stale, and must be written as attended.
+  // outcome is not stale, and must be written as attended. Otherwise the worker's result would be refused, and the job would stay `running`
+  // although its handler has finished.
   const found =
     unmatched.length === 0 ? [] : await findAttended(db, [...reschedules, ...plain], unmatched);
   attended.push(...found);
@@ -233,7 +234,8 @@ function endOwnedAtOnce(
     const locking = lockToReact(tx, owners, ownersOf(ends));
     const finishing = finish(tx, inOrder, "unlimited").then((unmatched) => {
       isStale = unmatched.length > 0;
-      // The owners are already reacting to all these outcomes, including the stale one. Throwing rolls that back.
+      // The owners are already reacting to all these outcomes, including the stale one. Throwing rolls that back. Otherwise a run would
+      // continue with the result of an attempt that no longer counts, while the job may be running again elsewhere.
       if (isStale) throw new Error("not all of these attempts run");
     });
     // `finishing` is awaited below. Until then, its rejection must not count as unhandled.
@@ -269,6 +271,8 @@ async function endAttended(
   if (ends.every(isLimitedFinish)) return endLimited(tx, ends);
   const [running] = await Promise.all([jobLockRunning(tx, ends.map(keyOf)), locking]);
   const fences = new Set(running.map(({ id, attempt }) => fenceOf(id, attempt)));
+  // Stale ends are dropped here, because the owners react to every finished end below, whether or not its statement has matched a row.
+  // Otherwise a run would continue with a late result, or react twice to a repeated one.
   const matched = ends.filter(({ jobId, attempt }) => fences.has(fenceOf(jobId, attempt)));
   const reschedules = matched.filter(isReschedule);
   const moved = reschedules.length === 0 ? NOTHING_MOVED : await reschedule(tx, reschedules, true);

@@ -94,7 +94,8 @@ export function reapGoneWorker(
   return database.transaction(async (tx) => {
     const gone = await workerGoneWithLeases(tx, 1, among);
     // A lost worker may also have jobs that it did start, and that `takeBack` has quarantined. An at-most-once job among them must end in
-    // doubt instead of running again.
+    // doubt, or it could charge a card twice. A worker that left in order has started none of its remaining jobs, so they are queued again
+    // instead of dying in doubt.
     const mayHaveBegun = gone[0] && (await workerWasLost(tx, gone[0].id));
     return takeBack(tx, owners, gone, { ...GIVEN_BACK, mayHaveBegun, isUnstarted: !mayHaveBegun });
   });

@@ -78,6 +78,8 @@ export class Lanes {
    * bounds of one read are read when they are first used.
    */
   async load(): Promise<void> {
+    // An older server can join again after a rollback, and would repeat jobs with `idempotent: false`. So the next such submit checks
+    // again.
     this.hasAtMostOnce = false;
     const [lanes, paused, tasks] = await Promise.all([
       store.laneList(this.#db, LANES_MAX),
@@ -228,7 +230,7 @@ export class Lanes {
     const before = names.flatMap((name) => tasks.get(name) ?? []);
     const rows = await store.taskList(this.#db, namespaceId, TASKS_MAX, names);
     // Only entries that are unchanged since before the read are removed. A concurrent, later read may have found a task that this one
-    // missed.
+    // missed. If that entry were removed, the task's jobs would get the default retry policy and timeouts until it is read again.
     for (const known of before) if (tasks.get(known.name) === known) tasks.delete(known.name);
     for (const row of rows) tasks.set(row.name, row);
   }

@@ -1,3 +1,4 @@
+/** The shape of a task's definition: the options that a caller can set, the view that the API returns, and the server's own type. */
 import { JOB_OPTIONS, optionsAt } from "@baton/sdk/internal";
 import { Type } from "typebox";
 

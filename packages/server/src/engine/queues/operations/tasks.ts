@@ -54,6 +54,7 @@ export const TASKS = {
       if (isAtMostOnce(given)) await lanes.requireAtMostOnce();
       const definition = {
         ...given,
+        // The caller has not mentioned limits. Without this, changing only a description would delete the task's limits.
         ...(options?.keepsLimits && { limits: known?.limits }),
         // Only a worker's manifest declares a batch, so a caller cannot change or remove it.
         batch: known?.batch,
@@ -63,7 +64,9 @@ export const TASKS = {
       await withRetry(db, () => laneStore.taskPut(db, namespaceId, [definition], isNewOnly));
       await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
       announce({ changedTasks: [{ namespaceId, names: [name] }] });
-      // Code can declare this task too. The fields that the caller has stated are recorded as an override of that declaration.
+      // Code can declare this task too. The fields that the caller has stated are recorded as an override of that declaration. Without the
+      // override, the next election among the workers' manifests would undo this change. An empty list counts as not stated, so that it
+      // does not override the limits or notifications that the code declares.
       const stated = Object.entries(given).filter(
         ([field, value]) =>
           field !== "name" && value !== undefined && JSON.stringify(value) !== "[]",

@@ -20,6 +20,8 @@ export interface MixedLevels {
 /**
  * Finds namespaces whose ready jobs have different priorities, by one probe for each lane and priority.
  *
+ * Paused lanes are left out. Their urgent jobs keep nobody waiting, and other jobs would be lifted to their priority for no reason.
+ *
  * @param serverId the calling server. Nothing is found unless it is the leader, so that only one server lifts jobs
  */
 export function levelsMixed(db: Db, serverId: number): Promise<readonly MixedLevels[]> {
@@ -105,8 +107,12 @@ export function levelsMixedWaiting(
 /**
  * Lifts old jobs: gives them the top priority, and every nth queue position among the jobs of the top level.
  *
+ * If the top level has fewer than `every` jobs, one job is still lifted, to the position behind them. Otherwise a short queue of urgent
+ * jobs that never runs empty would starve the old jobs for ever.
+ *
  * @param options `liftedIds` are the jobs of earlier lifts. No job of a lane is lifted while one of these still waits there, or each pass
- * would put more old jobs ahead of the urgent ones
+ * would put more old jobs ahead of the urgent ones. This holds for each lane separately: a lifted job in a lane without a worker never
+ * starts, and would stop the lifts of all other lanes
  * @returns the lifted jobs
  */
 export function jobLift(

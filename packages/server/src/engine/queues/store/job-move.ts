@@ -17,7 +17,11 @@ export interface QueueLane {
   readonly isLimited: boolean;
 }
 
-/** The lanes of a queue that have ready jobs and no pause. @param isUnserved only lanes without a worker selector and without a worker */
+/**
+ * The lanes of a queue that have ready jobs and no pause. With `isUnserved`, it returns only lanes whose jobs may move to the pull queue:
+ * those without a worker selector and without a worker. Otherwise a pulling client would get jobs that require labels, or would take jobs
+ * from the task's own worker. A worker that is reconnecting still counts.
+ */
 export function laneWithJobs(
   db: Db,
   namespaceId: number,
@@ -152,7 +156,14 @@ export function readyInputs(
   );
 }
 
-/** Moves those of these jobs that are still ready in a lane to another one. @returns how many */
+/**
+ * Moves those of these jobs that are still ready in a lane to another one.
+ *
+ * The caller has read the jobs without a lock, so their lane and state are checked again. Otherwise it would overwrite the lane of a job
+ * that has started meanwhile, or that another server has just sent to another version.
+ *
+ * @returns how many
+ */
 export async function readyMoveSome(
   db: Db,
   ids: readonly string[],

@@ -125,7 +125,9 @@ export async function nameCounts(
 }
 
 /**
- * Queues with their numbers of live jobs, each counted up to `most` for each lane and no further.
+ * Queues with their numbers of live jobs. Counting stops at `most`, so that a list of queues does not read millions of rows. For queued
+ * jobs, that bound applies to each queue. For waiting, scheduled and running jobs, it applies to the whole namespace, so a queue's count
+ * can be too low when other queues have many such jobs.
  *
  * @param name only this one
  */
@@ -285,7 +287,8 @@ export async function taskRecent(db: Db, limit: number): Promise<readonly TaskOf
 
 /**
  * Those of these lanes whose task has `idempotent: false`: by its definition, or by the declaration of this worker. That counts although
- * the worker is gone, because its code ran the attempts. See jobs/domain/at-most-once.ts.
+ * the worker is gone, because its code ran the attempts. `taskColumns` sees only workers that are not gone, so without `is_own`, a job that
+ * only this worker has declared so would run a second time after its crash. See jobs/domain/at-most-once.ts.
  */
 export async function lanesAtMostOnce(
   db: Db,
@@ -309,6 +312,7 @@ export interface TaskOfNamespace {
 
 function toTask(row: TaskRow): TaskDefinition {
   // While any worker declares the task as not idempotent, that overrides the stored definition, which other code may have replaced.
+  // Otherwise the start of a worker with older code would make the server retry jobs that may have charged a card.
   const declared = row.is_at_most_once && { idempotent: false };
   return { name: row.name, ...row.definition, ...declared, updatedAt: row.updated_at };
 }

@@ -106,9 +106,13 @@ async function room(
       lanesLeft: LANES_MAX - counts.lanes - newLanes.length,
       queuesLeft: QUEUES_MAX - counts.queues - newQueues.length,
     });
+    // A refused call creates none of its lanes, not even those that fit. They would use up the namespace's bounds for jobs that were never
+    // accepted, and later calls would be refused.
     if (own.refusals.size > 0) return own.refusals;
     newQueues.push(...own.queues);
     newLanes.push(...own.lanes);
+    // Later calls treat these as existing. Otherwise two calls with the same new name would count twice, and one could be refused although
+    // there is room.
     for (const queue of own.queues) queues.add(queue);
     for (const lane of own.lanes) lanes.add(laneKey(lane));
     return own.refusals;

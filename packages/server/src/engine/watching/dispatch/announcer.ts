@@ -85,7 +85,8 @@ export class Announcer {
       this.#withLanes(queuedLaneIds, (lanes) => leaser.wakeLanes(lanes));
     if (requeuedLaneIds.length > 0) {
       this.#withLanes(requeuedLaneIds, (lanes) => {
-        // Requeued jobs keep their old positions, which may be before the point where the next lease would start its search.
+        // Requeued jobs keep their old positions, which may be before the point where the next lease would start its search. Without a
+        // search from the head, newer jobs would overtake them until the next such search is due.
         for (const lane of lanes) lane.leaseStart.lookFromHead();
         leaser.wakeLanes(lanes);
       });
@@ -115,6 +116,7 @@ export class Announcer {
 
 /** Whether anything has happened. Background passes announce empty effects too, which must not keep an idle server awake. */
 function hasAny(effects: Effects): boolean {
+  // A 0 counts, because `dueInMs: 0` means that something is due now.
   return Object.values(effects).some((one) =>
     Array.isArray(one) ? one.length > 0 : one === 0 || one,
   );

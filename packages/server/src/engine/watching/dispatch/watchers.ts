@@ -365,7 +365,9 @@ export class Watchers {
     );
     const last = rows.at(-1)?.sequence ?? position;
     if (rows.length < PAGE_EVENTS) return { events: rows, lastSequence: last };
-    // The page may end in the middle of a sequence. A cursor after that sequence would skip its other rows, so it is left to the next page.
+    // The page may end in the middle of a sequence. A cursor after that sequence would skip its other rows, and the client would miss these
+    // events without knowing. So the last sequence is left to the next page. If it fills the whole page, the page is taken as it is, or the
+    // watch would never advance. Further rows of that sequence are then skipped.
     const whole = rows.filter((row) => row.sequence < last);
     const events = whole.length > 0 ? whole : rows;
     return { events, lastSequence: events.at(-1)?.sequence ?? last };

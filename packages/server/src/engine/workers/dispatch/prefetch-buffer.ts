@@ -84,6 +84,8 @@ export class PrefetchBuffer<Of extends Job> {
   /** How many jobs the buffer should have: the worker's rate of short attempts times HORIZON_MS (Little's law). */
   get window(): number {
     const ended = this.#endedBy(this.#now());
+    // A worker that ends few attempts gets no prefetch: jobs would wait in its buffer until they are recalled, while other workers could
+    // run them. The bound on bytes keeps up to JOBS_MAX large inputs for each worker from filling the server's memory.
     if (ended < ENDED_MIN || this.#bytes >= BATCH_BYTES_MAX) return 0;
     return Math.min(JOBS_MAX, Math.floor((ended * HORIZON_MS) / DECAY_MS));
   }

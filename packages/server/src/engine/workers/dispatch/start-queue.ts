@@ -20,6 +20,8 @@ export class StartQueue<Member> {
 
   push(member: Member): void {
     this.#members.push(member);
+    // `first` drops only the ended members at the front. While the first member waits for long, those that end behind it would pile up in
+    // memory. The threshold doubles, so that cleaning costs a constant time for each push.
     if (this.#members.length < this.#cleanAt) return;
     this.#clean();
     this.#cleanAt = 2 * this.#members.length + LEFT_MIN;
@@ -49,6 +51,7 @@ export class StartQueue<Member> {
     return member;
   }
 
+  /** Drops the members before the head once they are more than half of the array. A queue that never runs empty would keep them longer. */
   #tidy(): void {
     if (this.#head > LEFT_MIN && 2 * this.#head > this.#members.length) this.#clean();
   }

@@ -56,6 +56,8 @@ export class WorkerDeadline {
     const timeouts: Record<number, number> = {};
     const codeVersions: Record<number, string> = {};
     for (const lane of lanes) {
+      // `fitsInto` recognizes a lane of functions by its entry in `codeVersions`, so a function without a version gets an empty one.
+      // Without an entry, its jobs would be judged like tasks without a timeout, and this worker would not get them.
       if (lane.isFunction)
         codeVersions[lane.id] = byWorkflow.get(lane.task.slice(FUNCTION_TASK_PREFIX.length)) ?? "";
       else timeouts[lane.id] = usualTimeoutMs(lane);

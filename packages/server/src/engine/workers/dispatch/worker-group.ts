@@ -301,7 +301,12 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     }
   }
 
-  /** Whether a job of this size can go to a worker. The keeper takes one-slot jobs only while enough slots remain for its large job. */
+  /**
+   * Whether a job of this size can go to a worker. The keeper takes jobs of the size that it waits for, and no other multi-slot jobs. It
+   * takes one-slot jobs only while they leave room for its large job: with 16 slots and a job of 4, they may use 12. Without this bound,
+   * small jobs would take each slot that becomes free, and the large job would not start while they keep coming. If it took no small jobs
+   * at all, the other 12 slots would idle.
+   */
   #hasFree(worker: WorkerSession, slots: number): boolean {
     if (!worker.hasFree(slots)) return false;
     const keeper = this.#keeper;
@@ -360,6 +365,8 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
       const workers = this.reserve(jobsMax, slots);
       const ahead = this.#reserveAllAhead(lanes, jobsMax - workers.length);
       if (workers.length + ahead.length === 0) {
+        // A worker with a deadline keeps no slots: the large job may never fit into its time, and the slots would idle until the worker
+        // ends.
         if (slots > 1 && !this.deadline) this.#keepSlots(slots);
         continue;
       }
@@ -396,7 +403,12 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     if (worker !== undefined) this.#keeper = { worker, slots };
   }
 
-  /** Releases the kept slots when no job of their size is ready any more, or when the keeper takes no jobs. */
+  /**
+   * Releases the kept slots when no job of their size is ready any more, or when the keeper takes no jobs.
+   *
+   * Otherwise the slots would idle for a job that has started elsewhere, or a worker that has left would stay the keeper, so that no other
+   * worker keeps slots for the large job.
+   */
   #checkKeeper(): void {
     if (this.#keeper === undefined) return;
     const { worker, slots } = this.#keeper;
@@ -412,7 +424,8 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
     while (workers.length < most) {
       const worker = this.pick(undefined, slots);
       if (worker === undefined) {
-        // The count says that a slot is free, but no worker has one. The count has drifted, and is corrected.
+        // The count says that a slot is free, but no worker has one. The count has drifted, and is corrected. A large job, or a keeper, can
+        // also find no worker while slots are really free. Setting the count to 0 then would leave those slots unused.
         if (workers.length === 0 && slots === 1 && this.#keeper === undefined) this.#freeCount = 0;
         break;
       }

@@ -272,6 +272,8 @@ export class WorkerSession {
   /** Whether the worker was silent for too long. The bound is its lease, and is longer for an idle worker, which sends fewer heartbeats. */
   isSilent(nowMs: number): boolean {
     if (this.mayHaveUnread(nowMs)) return false;
+    // A worker that got a job and has not answered since keeps the short bound, even if the server has ended that job meanwhile. Otherwise
+    // a dead worker whose jobs time out would count as idle, and would be given further jobs for longer.
     const isOwing = this.held.size > 0 || this.#owesAnswerSinceMs > this.#heardAtMs;
     return this.silentMs(nowMs) > (isOwing ? this.leaseMs : idleSilenceMsMax(this.leaseMs));
   }
@@ -389,6 +391,8 @@ export class WorkerSession {
     const { prefetched } = this;
     if (prefetched === undefined) return [];
     const free = this.#capacity - this.#leasedSlots - this.#reservedSlots;
+    // A job that was sent can no longer be recalled. Without a free or lent slot, it would wait behind a slow handler while other workers
+    // idle.
     const end = prefetched.entries.findIndex(
       ({ job: { lane } }, index) => lane.isHeld || index >= free + prefetched.lentTo(lane),
     );
@@ -524,6 +528,7 @@ export class WorkerSession {
    * runs.
    */
   #canStart({ lane }: LeasedAttempt): boolean {
+    // Without this case, that job and all behind it would never count as started, so their attempt timeouts would never fire.
     if (this.#startedSlots === 0) return true;
     return this.#startedSlots + this.#taken(lane.slots) <= this.slots;
   }

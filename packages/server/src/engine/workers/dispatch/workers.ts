@@ -252,6 +252,8 @@ export class Workers {
       const runningMs = ref.runningMs ?? (ref.isTimedFromLease === true ? job.leasedAgoMs : 0);
       this.#track(session, { ...job, runningMs });
     }
+    // A worker discards its unsent outcomes of stale attempts. An attempt that it has given up (`isLost`) is therefore not named, or its
+    // report would never arrive, and the user would see `worker_lost` instead of the cause, such as a blocked event loop.
     welcome(
       presented.filter((ref) => ref.isLost !== true && !own.has(fenceOf(ref.jobId, ref.attempt))),
     );
@@ -338,14 +340,16 @@ export class Workers {
       // has it. A prefetched job goes to the closed session's buffer, whose recall undoes the lease.
       const isGone = session.isClosed && !session.isPolling && slot.recallCount === undefined;
       if (isGone || !session.isReady || slot.reconcileCount !== session.reconcileCount) {
-        // The worker has reconnected or was reconciled during the lease, so it may have the job already. The table decides what it gets.
+        // The worker has reconnected or was reconciled during the lease, so it may have the job already, and may even have finished it.
+        // Sending it from here could run it twice, and a closed stream would not deliver it at all. The table decides what the worker gets.
         this.reconcile(session.id);
         return;
       }
       // A draining worker must get no further job. If it has a buffer, the job goes there and is recalled, which costs no attempt.
       if (slot.recallCount !== undefined || (session.isDraining && session.prefetched)) {
         session.prefetch(job);
-        // A recall during the lease also applies to this job.
+        // A recall during the lease also applies to this job. Otherwise it would start in spite of the cancel or the lower limit that
+        // caused the recall.
         if (slot.recallCount !== session.prefetched?.recallCount) session.recall();
         return;
       }

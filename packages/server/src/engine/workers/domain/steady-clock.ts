@@ -62,6 +62,9 @@ export class SteadyClock {
     const { gapMs } = this;
     this.#readingMs = this.read();
     this.#renewedAtMs += gapMs;
+    // After an outage the clock stands still for a while. Otherwise healthy workers that cannot reconnect yet would be declared lost, and
+    // their jobs would run again. The gap is compared with the one before, because with a database that stays slow every gap would count as
+    // an outage. The clock would then hardly run, and the jobs of a dead worker would not be taken back.
     if (gapMs > Math.max(trustedMs, OUTAGE_TIMES * this.#lastGapMs))
       this.#recoveredAtMs = this.#renewedAtMs + Math.min(gapMs, RECOVERY_MS_MAX);
     this.#lastGapMs = gapMs;

@@ -40,6 +40,9 @@ interface MissingVersion extends RiskRow<"workflow" | "codeVersion"> {
 /**
  * The code versions that have pinned runs but no connected worker. These runs cannot continue. The query skips through the index from
  * version to version, and counts runs only for the versions that it returns.
+ *
+ * A worker that drains or is detached does not count as having its version, because it takes no jobs. Otherwise the list of risks would not
+ * warn of these runs while the last worker of their version shuts down.
  */
 export function codeVersionsMissing(db: Db, query: RiskQuery): Promise<readonly MissingVersion[]> {
   const pinned = sql`select namespace_id, workflow, pinned_version from baton.run where pinned_version is not null

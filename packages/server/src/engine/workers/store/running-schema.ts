@@ -29,10 +29,16 @@ const isRunning = sql`worker.gone_at is null and not worker.is_draining`;
 
 /**
  * The start of the restart grace period, for rows called `worker` and `manifest`. A worker that has left since then is expected back.
- * Without the grace period, a canary would kill the jobs of the only old worker whenever that one restarts. Code that declares no grace
- * period gets the default one, which only delays the failure of jobs that no other version accepts.
+ * Suppose that the only worker of the old version restarts beside a worker of a new version. Without the grace period, the jobs that only
+ * the old input schema accepts would be released to the new worker, and would die there. Code that declares no grace period gets the
+ * default one, which only delays the failure of jobs that no other version accepts.
  */
 const graceStart = sql`baton.clock() - coalesce(manifest.restart_grace_ms, ${GRACE_MS_DEFAULT}::integer) * interval '1 ms'`;
+/**
+ * The condition that a worker runs, or is within its grace period. That period counts from when the worker went, or from when its version
+ * ceased to take jobs (`idle_since`), whichever is earlier. Without an end to it, jobs would wait for ever for a version that was removed.
+ * The first line is only an optimisation: no grace period is longer than RESTART_GRACE_MS_MAX.
+ */
 const isExpected = sql`(worker.gone_at is null or worker.gone_at > baton.clock() - ${RESTART_GRACE_MS_MAX}::integer * interval '1 ms')
   and (${isRunning} or least(worker.gone_at, manifest.idle_since, baton.clock()) > ${graceStart})`;
 
@@ -65,7 +71,12 @@ export interface UnservedLane {
   readonly isWorkerExpected: boolean;
 }
 
-/** Those of these lanes that have ready jobs, while no worker with the schemas that they require takes jobs. */
+/**
+ * Those of these lanes that have ready jobs, while no worker with the schemas that they require takes jobs.
+ *
+ * A paused worker takes no jobs, but is expected back. Its lane is returned, so that deployments/dispatch/schema-release.ts moves the jobs
+ * that another version accepts instead of leaving them to wait. `isWorkerExpected` keeps the other jobs in the lane.
+ */
 export function lanesWithoutSchemas(
   db: Db,
   laneIds: readonly number[],

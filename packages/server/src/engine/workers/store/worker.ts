@@ -64,6 +64,9 @@ export interface WorkerKey {
  * A connection without a number takes the next one. A late statement can then displace a newer connection, whose server finds
  * that by {@link workerReplaced} and makes the worker reconnect within its lease.
  *
+ * Without the comparison of numbers, a late statement would make the server of the live connection drop it as replaced. Without `isRepeat`,
+ * a retry would be refused because of the row that its own first try has written.
+ *
  * @param workers no two with the same `instance`
  * @param isRepeat the response to an earlier try was lost, so the rows may have these very connections already
  * @returns a key for each worker, or undefined when its row has the same or a higher number, or belongs to another identity
@@ -202,8 +205,9 @@ export function workerReplaced(
 /**
  * Columns of a worker that has no connection from now on. `lease_ms` becomes what is left of its lease.
  *
- * A worker that was silent on its stream may have renewed its lease at another server, and then keeps all of it. The extra minute
- * covers a step of the database's clock.
+ * The silence is subtracted, or the jobs of a dead worker would wait for a second full lease. But a worker that was silent on its stream
+ * may have renewed its lease at another server, and then keeps all of it. Otherwise its jobs would start on another worker while it still
+ * runs them and trusts its lease. The extra minute covers a step of the database's clock.
  *
  * @param silentMs how long nothing had been heard of it, as an expression of type bigint
  */
