@@ -68,6 +68,8 @@ export class Journal {
   put(head: EntryHead, payloads: Partial<Record<Side, string>> = {}): void {
     const { number } = head;
     this.#heads.set(number, head);
+    // Removed entries are deleted after the others are written, so an entry that this decision has removed earlier would be lost.
+    this.#removed.delete(number);
     this.#changed.set(number, { ...this.#changed.get(number), ...payloads });
     if (payloads.input !== undefined) this.#know("input", number, payloads.input);
     if (payloads.output !== undefined) this.#know("output", number, payloads.output);
