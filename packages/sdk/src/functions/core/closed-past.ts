@@ -11,7 +11,10 @@ import { offerToAccept, shiftedLoop, type KeptEffects } from "./kept-effects.ts"
 import type { Replay } from "./replay.ts";
 import type { Step } from "./step.ts";
 
-/** These keep the reason of a pause within its limit of 1,000 characters. */
+/**
+ * These shorten the table in the reason of a pause. The server cuts a reason at 1,000 characters, and the advice comes after the table.
+ * They do not bound the whole reason: its other lines have the names in full, so very long names can still push the advice out.
+ */
 const ROWS_MAX = 3;
 const NAME_CHARACTERS_MAX = 40;
 
@@ -54,7 +57,11 @@ export class ClosedPast {
       ({ name, cancellation }) => cancellation === undefined && !history.resets.has(name),
     );
     if (isBehind) return explain([...cursor.missed()].slice(0, ROWS_MAX), added, ending);
-    // The scheduler records all older open steps before a later one. So an unrecorded step in the past is new, and not cut off by a crash.
+    // No step is missed here. A new step that the code awaits before a recorded one leaves that one missed, and was caught above. Only this
+    // check catches a new step that runs beside the recorded ones. Suppose that a run has recorded `reserve` and then `charge`, and that a
+    // deployment starts `check` beside `reserve`, without awaiting it before `charge`. The replay reaches both records. Without a pause,
+    // `check` would start after the charge, although the code starts it before.
+    // A crash cannot leave such a step without a record, because the scheduler records all older open steps before a later one.
     const early = added.find((step) => step.turn < this.#closedTick && !this.#replaces(step));
     const closing = history.steps.get(this.#closing ?? "");
     if (early !== undefined && closing !== undefined) return explain([closing], [early], "passed");
@@ -68,7 +75,10 @@ export class ClosedPast {
     );
   }
 
-  /** Whether a step is created where a removed step was. It may then have followed that step, and only looks early without it. */
+  /**
+   * Whether a step is created where a removed step was. It may then have followed that step, and only looks early without it. Without this
+   * exception, a run in which another branch has gone on would pause, although the code declares the removal.
+   */
   #replaces({ after }: Step): boolean {
     const { cursor } = this.#replay;
     return cursor.unused.some((one) => one.after === after && cursor.isRemoved(one.name));

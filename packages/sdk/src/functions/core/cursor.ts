@@ -72,6 +72,9 @@ export class Cursor {
   /**
    * A recorded patch that the code has not asked for, although the run has taken the other path than this code. Code without the
    * `ctx.patched` call takes the old path, or the new path if it lists the patch in `removed`.
+   *
+   * If a step of the run's path is recorded, such code misses it, and pauses anyway. Only this check covers the time before that record: a
+   * lost worker may have run the step, and the other path would repeat its effect under another key.
    */
   get ignoredPatch(): string | undefined {
     if (this.#unasked.size === 0) return undefined;
@@ -165,6 +168,7 @@ export class Cursor {
   /**
    * The answer of `ctx.patched`. The first answer is stored as a marker, so every replay takes the same path. It is false if older code may
    * have passed this point: a recorded step lies ahead, or a repair has left an effect that the code has not reached.
+   * With true, such a run would take the new path and miss the steps of the old one. It would pause, and the marker would keep it there.
    *
    * @param after the number of the latest delivered record
    * @param isPast the run is known to have gone on from here

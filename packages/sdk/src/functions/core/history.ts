@@ -99,7 +99,7 @@ export class History {
       this.#repaired.from = Math.min(this.#repaired.from, before?.number ?? Infinity);
       this.#repaired.to = record.number;
       // A step can run, be discarded, be cancelled before it begins again, and be discarded again. The entry of the time when it ran must
-      // stay, or the step would count as new.
+      // stay. Otherwise kept-effects.ts could take the step for one that a deployment has added, and pause a run of unchanged code.
       if (before !== undefined && (hasBegun(before) || !this.discarded.has(name)))
         this.discarded.set(name, { ...before, output: undefined });
       // A loop can also run over a list inside an object, so any `[` in the JSON counts. A false match can only pause a run.
@@ -216,6 +216,7 @@ export class History {
     if (codeVersion !== undefined) {
       this.codeVersions.add(codeVersion);
       // Code that does not fit the history can still set markers and undo a step, so those records do not prove that it knows the steps.
+      // If they counted, code that has renamed and moved a discarded step could pass as unchanged, and repeat the effect under a new key.
       if (!isMarker(name) && compensates === "") this.codeVersion = codeVersion;
     }
     if (this.codeVersion !== undefined) this.#fittedTo.set(this.codeVersion, number);

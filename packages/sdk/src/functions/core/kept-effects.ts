@@ -33,7 +33,8 @@ export class KeptEffects {
     if (!this.#isNew(step)) return;
     const passed = this.#replay.history.passedAt(step.after);
     // If the step's branch has not gone past the point where the effect was created, the step may be that effect. Beyond that point, new
-    // results can have led unchanged code around it. But changed code may have moved a succeeded step further down.
+    // results can have led unchanged code around it, and that is no reason to pause. But changed code may have renamed a succeeded step
+    // and moved it further down. Only the second test catches that step, which would otherwise charge again under its new key.
     for (const one of this.#unreached())
       if (one.after >= passed || (one.state === "succeeded" && this.#isCodeChanged(one.name)))
         yield one;
@@ -51,7 +52,8 @@ export class KeptEffects {
     let found: readonly [Effect, Step] | undefined;
     for (const step of open.values()) {
       const { state } = history.discarded.get(step.name) ?? {};
-      // This open step repeats a step that had ended before the repair. Its result may still lead the code to the effect.
+      // This open step repeats a step that had ended before the repair. Its result may still lead the code to the effect. Without this
+      // return, a retry of parallel branches could pause just because one branch is slower than another.
       if (state === "succeeded" || state === "failed") return undefined;
       const [effect] = found ? [] : this.displacedBy(step);
       found ??= effect && [effect, step];
@@ -113,6 +115,8 @@ export function shiftedLoop(replay: Replay): string | undefined {
   if (behindOtherList.size === 0 || steps.has(STOP) || steps.has(FAILURE)) return undefined;
   for (const [name, list] of behindOtherList) {
     const [base, second] = [baseOf(name), `${baseOf(name)}~2`];
+    // Only a second step of the name shows a loop. Without this test, a retry would also pause for a single step behind a changed list. So
+    // a loop that has failed at its first item is noticed only when the code creates the second step, and the first may have run by then.
     const isLoop = cursor.hasReached(second) || steps.has(second) || discarded.has(second);
     const { kind = "" } = steps.get(name) ?? discarded.get(name) ?? {};
     if (isLoop && isAction(kind) && !steps.has(ACCEPTED + name))

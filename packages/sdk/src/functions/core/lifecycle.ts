@@ -131,7 +131,8 @@ export class Lifecycle<Own extends Step> {
     this.#moved(step);
     const doubt = kind === "signal" ? this.#signals.doubt(name) : undefined;
     if (doubt !== undefined) this.misused(misuse(doubt, "doubt"));
-    // An unwanted step that has a record was started by an earlier execution. It must be opened, so that its real end is delivered.
+    // An unwanted step that has a record was started by an earlier execution, so it is opened, and its real end is delivered. If it were
+    // refused, the code would get `Cancelled` for a step that may have succeeded, and would not release what that step has acquired.
     if (step.cancellation && !history.steps.has(step.name)) return void this.#refused.push(step);
     if (!isWait(kind) || step.isCleanUp) this.#work.add(step);
     this.#past.created(step);
@@ -202,13 +203,15 @@ export class Lifecycle<Own extends Step> {
     const missed = replay.cursor.firstMissed;
     // Once the function has succeeded, the waits that it has left open get no record. Their signals stay unread.
     const isOver = missed === undefined && this.#hasSucceeded();
-    // In the first execution, a missed step existed before any later record was delivered. If the code has not created the step by now, it
-    // has changed, and further results could lead it to effects that the run never had.
+    // No record is delivered that is later than the first record of a missed step: unchanged code would have created that step by now.
+    // Only this catches reordered steps. Suppose that a run has recorded `charge` and then `check`, and that a deployment swaps them. Given
+    // the result of `check`, the code would create `charge`. Nothing would be missed, and the run would go on as if it had checked first.
     if (!isOver && upcoming && upcoming.number < (missed?.firstNumber ?? Infinity))
       return this.#deliver(upcoming);
     if ((missed || replay.history.steps.has(FAILURE)) && this.#refuseUnrecorded())
       return this.#refuse();
-    // The code awaits something that is no step, such as an import, and may still create the missed step. It is too early to judge.
+    // The code awaits something that is no step, such as an import, and may still create the missed step or throw its recorded failure. To
+    // judge it already could pause a run whose code has not changed, or give up an operator's undo before its step is reached.
     if (this.awaitsOther && (missed || this.isEnding)) return undefined;
     const { undo } = this.#circumstances;
     // For an operator's undo, the replay only had to find the step's compensation. The function itself must not go on.
@@ -230,6 +233,7 @@ export class Lifecycle<Own extends Step> {
     // could be a recorded one under another name, and would repeat its effect under a new key.
     if (isOver || this.departure !== undefined || cursor.firstMissed !== undefined) return "hold";
     if (this.#effects.mustWait(step)) return "hold";
+    // While a signal may be on its way back from the loser of a race, no step starts. A new wait could otherwise get a later signal first.
     if (cancellation === undefined)
       return this.#signals.isReturning && state === "ready" ? "hold" : "start";
     // When another branch has thrown, begun work may finish, so that it has a result for its compensation. A stop from outside aborts it.
@@ -327,7 +331,8 @@ export class Lifecycle<Own extends Step> {
     // losers of races and cancelled waits give none.
     if (isDone && (cancellation === undefined || (cancellation !== "race" && !isWait(kind))))
       return { kind: "resolve", step, recorded };
-    // A cancelled child run whose compensations have failed has left effects behind. That must fail this run, not pass as a cancellation.
+    // A cancelled child run whose compensations have failed has left effects behind, so it fails this run. Otherwise a run whose child has
+    // lost a race could succeed, although the child's charge was never refunded.
     const isLeftover = kind === "workflow" && LEFTOVER_CODES.has(error?.code ?? "");
     if (cancellation !== undefined && !isLeftover) return { kind: "cancel", steps: [step] };
     const failure = failureOf(errorOf(recorded));
@@ -378,7 +383,8 @@ export class Lifecycle<Own extends Step> {
     const pause = failure && this.#reasonToPause(failure);
     if (pause !== undefined) return this.replay.reject(pause, { isSteady: true });
     // Open steps must end before the compensations are planned, or an effect could arrive after them. Unless a stop has cancelled those
-    // steps, the marker `(unwind)` does, at the same point in every replay.
+    // steps, the marker `(unwind)` does, at the same point in every replay. Once `(failure)` is recorded, no open step is started or
+    // cancelled any more (see `intentOf`), so waiting for one would block the remaining compensations.
     if (open.size > 0 && !hasFailed) return void (this.stopReason ?? cursor.mark(UNWIND));
     // Code that only rethrows the `Cancelled` of a stop has no failure of its own. The run ends with the reason of the stop.
     const own = failure?.kind === "stop" && history.steps.has(STOP) ? undefined : failure;
@@ -403,6 +409,8 @@ export class Lifecycle<Own extends Step> {
     const given = kind === "bug" ? correctableSteps(this.replay) : [];
     if (given.length > 0)
       return `The code fails after the result that was given for ${given.join(", ")}. Retry with the right result, or deploy a fix: ${message}`;
+    // A signal that may be lost (`doubt`) is a reason to pause in any code. A programming error (`bug`) is one only in changed code, which
+    // a rollback can mend. Either pauses the run only if a step with a compensation has succeeded, so that failing would undo real work.
     const mustNotCompensate =
       kind === "doubt" || (kind === "bug" && this.#circumstances.isCodeChanged());
     const hasSucceeded = (name: string) => history.steps.get(name)?.state === "succeeded";
@@ -418,10 +426,12 @@ export class Lifecycle<Own extends Step> {
     const hasLosers = undoable.some(({ cancellation }) => cancellation === "race");
     // A step can be marked as undoable without a compensation in this code, as the tools of chats are.
     const marked = [...history.steps.values()].filter(({ isUndoable }) => isUndoable);
-    // This makes the server read the history and list the unresolved steps, which it otherwise skips for a run that succeeds.
+    // This makes the server read the history and list the unresolved steps, which it usually skips for a run that succeeds. Without it, no
+    // operator would learn of a charge that is in doubt, or of a loser whose compensation has failed.
     const isUnsettled =
       hasLosers || [...undoable, ...marked].some(({ name }) => history.isInDoubt(name));
-    // A deployment may have removed a wait that has received a signal. `unread` lacks that wait, so the server must check for itself.
+    // `unread` lacks a wait to whose signal the code has not reacted, and a wait that a deployment has removed. This flag makes the server
+    // look for such waits in the history. Without it, their messages would be dropped without a warning.
     const isUnsure =
       this.#signals.doubt() !== undefined || cursor.unused.some(({ kind }) => kind === "signal");
     const [late] = this.#late.keys();

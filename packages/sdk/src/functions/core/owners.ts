@@ -67,7 +67,8 @@ export class Owners {
       return `The code has two steps for the record ${name}. Remove its entry from renamed.`;
     const vouched = this.#vouched.get(name);
     // An earlier step was given a record because this step followed that record. But the code creates this step before the record is
-    // delivered, so the evidence was wrong.
+    // delivered, so the evidence was wrong. No step is missed in that case, so without this pause the remaining `pay` could return the
+    // result of the removed one, and never pay.
     if (vouched !== undefined && after < vouched.number) return explainOwner(vouched.name);
     const recorded = this.#history.steps.get(name);
     // This step is refused, so it uses no record and no key.
@@ -125,13 +126,19 @@ export class Owners {
   #mayBeRolledBack({ name, after, spec }: Step, recorded: RecordedStep | undefined): boolean {
     const { steps } = this.#history;
     if (this.#isMarked(name)) {
-      // This step would run its code under the key of the marked step.
+      // This step would run its code under the key of the marked step, so a provider could answer it with the result of the other payment.
       if (recorded === undefined || (spec.kind === "step" && !isFinal(recorded))) return true;
-      // The code creates this step earlier than the marked one was created. Only the removal of the step in between explains that.
+      // The marked step followed the step `cause`, but the code creates this one before `cause` has ended, so it may be the removed step.
+      // If the code awaits it before it creates `cause`, then `cause` is missed, and the run pauses anyway. Only this check catches older
+      // code that starts the removed `pay` beside `cause`. That `pay` would get the result of the other payment, and the code could send a
+      // receipt for a payment that was never made. The check below comes too late for that, because it acts only at `pay~2`.
+      // Newer code that declares `cause` as removed rightly creates the marked step earlier, and does not pause.
       const cause = after < recorded.after && this.#links.byNumber.get(recorded.after);
       return cause ? !this.#cursor.isRemoved(cause.name) : false;
     }
-    // What is left to check is a new, numbered step directly after a marked one. Without a witness, it may be that step a second time.
+    // What is left to check is a new, numbered step directly after a marked one. Suppose that the older code has two `pay` steps in a row.
+    // The first has taken the marked record, and `pay~2` would make that same payment again under a new key. So the run pauses, unless a
+    // witness shows that the run has gone on from the marked record to other steps.
     if (recorded !== undefined || name === spec.name || isPost(spec.kind)) return false;
     const previous = steps.get(this.#cursor.nameOf(spec.name, -1));
     const marker = previous && steps.get(REUSED + previous.name);

@@ -4,6 +4,7 @@
  * A step settles only through a committed record, live and in replay alike. Records are delivered one at a time, always the earliest one
  * that an open step has, and the function runs until it waits again before the next one. So concurrent branches interleave in every replay
  * as they did the first time. Otherwise a replay could pick another winner of a race, and run the steps of both outcomes.
+ * The exception is a refused step, which never starts, and settles without a record.
  */
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
 import { Cursor, type Changes } from "./cursor.ts";
@@ -68,7 +69,8 @@ export class Replay<Own extends Step = Step> {
     const names = new Set<string>();
     for (const record of records) {
       if (record.state === "reset") names.delete(record.name);
-      // A record for a step that has already ended changes nothing, and must not queue the step's result a second time.
+      // A record for a step that has already ended changes nothing. If its result still waits for delivery, ending the step a second time
+      // would make `Step.move` throw.
       else if (!isFinal(this.history.steps.get(record.name))) names.add(record.name);
       this.history.add(record);
     }
@@ -145,7 +147,8 @@ export class Replay<Own extends Step = Step> {
         `Step ${step.name} is recorded as "${was}", but the code makes it "${is}".`,
       );
     if (recorded.isUndoable !== (step.spec.undo !== undefined)) this.changedUndos.add(step.name);
-    // The attached signals and warnings went out with the step's record, and must not be sent twice. A `due` record carries no signals.
+    // The attached signals and warnings went out with the step's record, so later records do not repeat them. But a `due` record carries no
+    // signals. If they were dropped after it, a signal that the loser of a race has received would never go back to the buffer.
     if (recorded.state !== "due") step.attached = undefined;
     step.move(isFinal(recorded) ? "end" : recorded.state === "waiting" ? "wait" : "resume");
     if (isFinal(recorded)) this.makeReady(recorded);

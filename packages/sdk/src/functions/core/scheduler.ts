@@ -97,7 +97,8 @@ export class Scheduler {
     if (this.#noteMarkers() || changed.size + this.#queued.size === 0) return [];
     const commands: StepCommand[] = [];
     for (const step of changed) {
-      // A step that is recording may have its result in the outbox. A cancellation must wait, so that it does not replace that result.
+      // A step that is recording has a record in the outbox, and `Step.move` throws at a second one. So the step stays in `changed`, and a
+      // cancellation takes effect once that record is sent.
       const intent = step.state === "recording" ? "hold" : this.#rules.intentOf(step);
       if (intent === "hold") continue;
       if (owners.begin(step)) this.#noteMarkers();
@@ -144,7 +145,8 @@ export class Scheduler {
     const { rules, codeVersion: version } = this.#rules;
     const count = batchSize(this.#outbox);
     const notes = rules === "durable" ? this.#overtaken(this.#outbox.slice(0, count)) : [];
-    // The `due` records must not come after the records that pass them. If both do not fit, the `due` records go alone.
+    // If both do not fit into one checkpoint, the `due` records go first, alone. In the other order, a crash between the two checkpoints
+    // would leave an unrecorded step in the past, and pause a run whose code has not changed.
     const own = notes.length + count > CHECKPOINT_RECORDS_MAX ? [] : this.#outbox.splice(0, count);
     this.#sent = [...notes.slice(0, CHECKPOINT_RECORDS_MAX), ...own];
     return this.#sent.map(({ record: sent, step }) => {
@@ -152,7 +154,7 @@ export class Scheduler {
       step?.move("send");
       if (record && version && history.codeVersion !== version) record.codeVersion = version;
       // A run with recorded rules counts as begun, and its input is not validated again. A marker can be committed before the input is, so
-      // only the records of steps carry the rules.
+      // only the records of steps carry the rules. Otherwise a crash after that marker would let the function run with an invalid input.
       if (record && history.rules !== rules && (step ?? !isMarker(record.name)))
         record.rules = rules;
       return sent;
@@ -306,7 +308,9 @@ export class Scheduler {
     // A renamed step is announced too. After a crash and a rollback, older code would otherwise see no record, and would run the step again
     // under its old name and key. With the record, it pauses.
     const isRenamed = this.#replay.cursor.hasNewName(step.name);
-    // A later attempt needs no announcement while the records already leave the step in doubt.
+    // A later attempt needs no announcement while the records already leave the step in doubt. It needs one if they say that the earlier
+    // attempts had no effect, or a crash would leave a charge that no compensation undoes. A recovery and a step that is not idempotent
+    // announce every attempt, because the next worker decides from that record whether they may run again.
     const isFirst =
       (isRenamed || (undo ?? compensates) !== undefined) && (attempts === 0 || isInDoubt === false);
     if (!isFirst && !isRecovery && isIdempotent !== false) return false;

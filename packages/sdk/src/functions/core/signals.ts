@@ -107,7 +107,9 @@ export class Signals {
     if (race !== undefined) return this.#giveBack(step, race);
     if (awaitedTick === undefined || step.cancellation !== undefined) return;
     this.#unread.delete(step);
-    // The signal is doubtful only if the code has gone on in a later tick than the one in which it awaited this wait.
+    // The signal is doubtful only if the code has gone on in a later tick than the one in which it awaited this wait. Code that has not
+    // gone on is still waiting here. Suppose that a `Promise.all` has a wait and a slow step, and that the signal comes first. Without this
+    // test, the signal would count as lost, and the next wait of that name would fail or pause the run.
     if (awaitedTick >= this.#movedTick || this.#history.steps.get(step.name)?.state !== "succeeded")
       return;
     this.#latest = step;

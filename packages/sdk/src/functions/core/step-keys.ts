@@ -78,6 +78,7 @@ export class StepKeys {
   /**
    * Whether a job that ends with this kind of result has left no step unrecorded. The next job may then set the marker. A job that ends as
    * `held` qualifies only if it has got past the records after which an earlier job may have run a step. See `isClean` in docs/protocol.md.
+   * After a wrong true, the next job could give a short key to a step that has run under its long one, and it could take effect twice.
    */
   isCleanAfter(kind: string): boolean {
     if (!this.#rules.mayMark || this.#hasLongKey) return false;

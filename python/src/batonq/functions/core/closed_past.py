@@ -17,7 +17,9 @@ from .kept_effects import KeptEffects, offer_to_accept, shifted_loop
 from .replay import Replay
 from .step import Step
 
-#: These keep the reason of a pause within its limit of 1,000 characters.
+#: These shorten the table in the reason of a pause. The server cuts a reason at 1,000 characters,
+#: and the advice comes after the table. They do not bound the whole reason: its other lines have
+#: the names in full, so very long names can still push the advice out.
 _ROWS_MAX = 3
 _NAME_CHARACTERS_MAX = 40
 
@@ -62,8 +64,14 @@ class ClosedPast:
         if is_behind:
             missed = [one.first for one in self._cursor.missed()]
             return _explain(missed, added, instead, may_be_removed=not has_raised)
-        # The scheduler records all older open steps before a later one. So an unrecorded step in
-        # the past is new, and not cut off by a crash.
+        # No step is missed here. A new step that the code awaits before a recorded one leaves that
+        # one missed, and was caught above. Only this check catches a new step that runs beside the
+        # recorded ones. Suppose that a run has recorded `reserve` and then `charge`, and that a
+        # deployment starts `check` beside `reserve`, without awaiting it before `charge`. The
+        # replay reaches both records. Without a pause, `check` would start after the charge,
+        # although the code starts it before.
+        # A crash cannot leave such a step without a record, because the scheduler records all older
+        # open steps before a later one.
         for step in added:
             if step.turn < self._closed_turn and not self._replaces(step):
                 return _explain([history.of(self._closing).first], [step], may_be_renamed=False)
@@ -77,7 +85,9 @@ class ClosedPast:
     def _replaces(self, step: Step) -> bool:
         """Whether a step is created where a removed step was.
 
-        It may then have followed that step, and only looks early without it.
+        It may then have followed that step, and only looks early without it. Without this
+        exception, a run in which another branch has gone on would pause, although the code declares
+        the removal.
         """
         cursor = self._cursor
         return any(

@@ -64,6 +64,10 @@ class Cursor:
 
         Code without the `ctx.patched` call takes the old path, or the new path if it lists the
         patch in `removed`.
+
+        If a step of the run's path is recorded, such code misses it, and pauses anyway. Only this
+        check covers the time before that record: a lost worker may have run the step, and the other
+        path would repeat its effect under another key.
         """
         for name in self._unasked:
             patch = self._history.steps.get(name)
@@ -99,6 +103,7 @@ class Cursor:
         """Notes a recorded step or patch, which the code is expected to reach."""
         if name not in self.reached and not is_marker(name):
             self._ahead[name] = None
+        # `SHORT_KEYS` only has the form of a patch. No code asks for it.
         elif name.startswith(PATCH) and name != SHORT_KEYS and name not in self._asked:
             self._unasked[name] = None
 
@@ -144,7 +149,8 @@ class Cursor:
 
         The first answer is stored as a marker, so every replay takes the same path. It is false if
         older code may have passed this point: a recorded step lies ahead, or a repair has left an
-        effect that the code has not reached.
+        effect that the code has not reached. With true, such a run would take the new path and miss
+        the steps of the old one. It would pause, and the marker would keep it there.
 
         `after` is the latest delivered record. `is_past`: the run is known to have gone on from it.
         """

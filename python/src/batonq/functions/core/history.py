@@ -218,8 +218,9 @@ class History:
             if before:
                 del self.steps[name]
                 # A step can run, be discarded, be cancelled before it begins again, and be
-                # discarded again. The entry of the time when it ran must stay, or the step would
-                # count as new.
+                # discarded again. The entry of the time when it ran must stay. Otherwise
+                # kept_effects.py could take the step for one that a deployment has added, and pause
+                # a run of unchanged code.
                 if before.has_begun or name not in self.discarded:
                     self.discarded[name] = before
                 # A loop can also run over a list inside an object, so any `[` in the JSON counts. A
@@ -280,7 +281,9 @@ class History:
         if record.code_version:
             self.code_versions.add(record.code_version)
             # Code that does not fit the history can still set markers and undo a step, so those
-            # records do not prove that it knows the steps.
+            # records do not prove that it knows the steps. If they counted, code that has renamed
+            # and moved a discarded step could pass as unchanged, and repeat the effect under a new
+            # key.
             if not is_marker(record.name) and not record.compensates:
                 self.code_version = record.code_version
         if self.code_version:

@@ -36,7 +36,9 @@ class KeptEffects:
         for one in self._unreached() if self._is_new(step) else ():
             # If the step's branch has not gone past the point where the effect was created, the
             # step may be that effect. Beyond that point, new results can have led unchanged code
-            # around it. But changed code may have moved a succeeded step further down.
+            # around it, and that is no reason to pause. But changed code may have renamed a
+            # succeeded step and moved it further down. Only the second test catches that step,
+            # which would otherwise charge again under its new key.
             if one.after >= passed or (
                 one.state == "succeeded" and self._is_code_changed(one.name)
             ):
@@ -56,7 +58,8 @@ class KeptEffects:
         steps = self._replay.open.values()
         earlier = (self._history.discarded.get(step.name) for step in steps)
         # An open step that repeats a step which had ended before the repair may still lead the code
-        # to the effect.
+        # to the effect. Without this return, a retry of parallel branches could pause just because
+        # one branch is slower than another.
         if any(one and one.state in ("succeeded", "failed") for one in earlier):
             return None
         return next(((one, step) for step in steps for one in self.displaced_by(step)), None)
@@ -120,6 +123,9 @@ def shifted_loop(replay: Replay[Any]) -> str | None:
         return None
     for name, source in history.behind_other_list.items():
         second = f"{base_of(name)}~2"
+        # Only a second step of the name shows a loop. Without this test, a retry would also pause
+        # for a single step behind a changed list. So a loop that has failed at its first item is
+        # noticed only when the code creates the second step, and the first may have run by then.
         is_loop = second in replay.cursor.reached or second in steps or second in history.discarded
         kind = (steps.get(name) or history.discarded[name]).kind
         if is_loop and kind in ACTIONS and ACCEPTED + name not in steps:

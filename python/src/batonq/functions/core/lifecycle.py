@@ -163,8 +163,9 @@ class Lifecycle(Generic[Own]):
         self._moved(step)
         if step.spec.kind == "signal" and (doubt := self._signals.doubt(step.given)):
             self.misused(misuse(doubt, "doubt"))
-        # An unwanted step that has a record was started by an earlier execution. It must be opened,
-        # so that its real end is delivered.
+        # An unwanted step that has a record was started by an earlier execution, so it is opened,
+        # and its real end is delivered. If it were refused, the code would get `Cancelled` for a
+        # step that may have succeeded, and would not release what that step has acquired.
         if step.cancellation and step.name not in self._history.steps:
             return self._refused.append(step)
         if step.is_work:
@@ -223,6 +224,9 @@ class Lifecycle(Generic[Own]):
                 is_steady=True,
             )
             return
+        # A signal that may be lost (`doubt`) is a reason to pause in any code. A programming error
+        # (`bug`) is one only in changed code, which a rollback can mend. Either pauses the run only
+        # if a step with a compensation has succeeded, so that failing would undo real work.
         is_suspect = failure.kind == "doubt" or (
             failure.kind == "bug" and bool(self._is_code_changed())
         )
@@ -255,9 +259,11 @@ class Lifecycle(Generic[Own]):
         if self._refused:
             return self._refuse()
         upcoming, missed = replay.upcoming, replay.cursor.first_missed()
-        # In the first execution, a missed step existed before any later record was delivered. If
-        # the code has not created the step by now, it has changed, and further results could lead
-        # it to effects that the run never had.
+        # No record is delivered that is later than the first record of a missed step: unchanged
+        # code would have created that step by now. Only this catches reordered steps. Suppose that
+        # a run has recorded `charge` and then `check`, and that a deployment swaps them. Given the
+        # result of `check`, the code would create `charge`. Nothing would be missed, and the run
+        # would go on as if it had checked first.
         # Once the function has succeeded, the waits that it has left open get no record. Their
         # signals stay unread.
         if upcoming and (upcoming.number < missed.first.number if missed else not self._is_done()):
@@ -286,6 +292,8 @@ class Lifecycle(Generic[Own]):
             return "hold"
         if self._effects.must_wait(step):
             return "hold"
+        # While a signal may be on its way back from the loser of a race, no step starts. A new wait
+        # could otherwise get a later signal first.
         if not step.cancellation:
             return "hold" if self._signals.losing and step.state == "ready" else "start"
         # When another branch has raised, begun work may finish, so that it has a result for its
@@ -310,6 +318,8 @@ class Lifecycle(Generic[Own]):
         self.misused(misuse(f"Two steps named {earlier.given} run at the same time. {advice}"))
 
     def _cancel(self, step: Own, why: Literal["stop", "raise", "race"]) -> None:
+        # A lost race overrides other reasons: the loser's result must not reach the code, and its
+        # effect must be undone.
         if why == "race" or not step.cancellation:
             step.cancellation = why
         if step.state != "settled":
@@ -374,6 +384,8 @@ class Lifecycle(Generic[Own]):
             return Settle(step, recorded, has_result=True)
         # The code cannot handle two kinds of failure, so they fail the run: that of a reply or a
         # published value, and that of a cancelled child run whose compensations have failed.
+        # Otherwise a run whose child has lost a race could succeed, although the child's charge was
+        # never refunded.
         is_leftover = recorded.kind == "workflow" and error.code in LEFTOVER_CODES
         if is_leftover if why else recorded.kind in POSTS:
             self.misused(failure_of_step(step.name, error))
@@ -415,7 +427,8 @@ class Lifecycle(Generic[Own]):
             return None
         # Open steps must end before the compensations are planned, or an effect could arrive after
         # them. Unless a stop has cancelled those steps, the marker `(unwind)` does, at the same
-        # point in every replay.
+        # point in every replay. Once `(failure)` is recorded, no open step is started or cancelled
+        # any more (see `intent_of`), so waiting for one would block the remaining compensations.
         if has_failed or not replay.open:
             return self._fail(failure)
         if not self.stop_reason:
@@ -427,13 +440,15 @@ class Lifecycle(Generic[Own]):
         end = {"kind": ending.kind, "value": value, "unread": list(self._signals.unread)}
         if self._late:
             end["warning"] = LEFT_BEHIND.format(next(iter(self._late)).name)
-        # A deployment may have removed a wait that has received a signal. `unread` lacks that wait,
-        # so the server must check for itself.
+        # `unread` lacks a wait to whose signal the code has not reacted, and a wait that a
+        # deployment has removed. This flag makes the server look for such waits in the history.
+        # Without it, their messages would be dropped without a warning.
         if self._signals.doubt() or any(s.kind == "signal" for s in self.replay.cursor.unused()):
             end["isUnsure"] = True
         has_losers = any(step.cancellation == "race" for step in self._undoable.values())
-        # This makes the server read the history and list the unresolved steps, which it otherwise
-        # skips for a run that succeeds.
+        # This makes the server read the history and list the unresolved steps, which it usually
+        # skips for a run that succeeds. Without it, no operator would learn of a charge that is in
+        # doubt, or of a loser whose compensation has failed.
         if has_losers or any(map(self._history.is_in_doubt, self._undoable)):
             end["isUnsettled"] = True
         return self._close(Closing(end, PlanRequest(is_kept=True) if has_losers else None))

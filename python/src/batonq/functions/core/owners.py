@@ -73,7 +73,9 @@ class Owners:
         if name in cursor.reached or cursor.has_both_names(step.given):
             return f"The code has two steps for the record {name}. Remove its entry from renamed."
         # An earlier step was given a record because this step followed that record. But the code
-        # creates this step before the record is delivered, so the evidence was wrong.
+        # creates this step before the record is delivered, so the evidence was wrong. No step is
+        # missed in that case, so without this pause the remaining `pay` could return the result of
+        # the removed one, and never pay.
         if (vouched := self._vouched.get(name)) and step.after < vouched.number:
             return explain_owner(vouched.name)
         recorded = self._history.steps.get(name)
@@ -149,15 +151,25 @@ class Owners:
         """
         steps, kind = self._history.steps, step.spec.kind
         if self._is_marked(step.name):
-            # This step would run its code under the key of the marked step.
+            # This step would run its code under the key of the marked step, so a provider could
+            # answer it with the result of the other payment.
             if recorded is None or (kind == "step" and not recorded.is_final):
                 return True
-            # The code creates this step earlier than the marked one was created. Only the removal
-            # of the step in between explains that.
+            # The marked step followed the step `cause`, but the code creates this one before
+            # `cause` has ended, so it may be the removed step. If the code awaits it before it
+            # creates `cause`, then `cause` is missed, and the run pauses anyway. Only this check
+            # catches older code that starts the removed `pay` beside `cause`. That `pay` would get
+            # the result of the other payment, and the code could send a receipt for a payment that
+            # was never made. The check below comes too late for that, because it acts only at
+            # `pay~2`.
+            # Newer code that declares `cause` as removed rightly creates the marked step earlier,
+            # and does not pause.
             cause = step.after < recorded.after and self._links.by_number.get(recorded.after)
             return not self._cursor.is_removed(cause.name) if cause else False
-        # What is left to check is a new, numbered step directly after a marked one. Without a
-        # witness, it may be that step a second time.
+        # What is left to check is a new, numbered step directly after a marked one. Suppose that
+        # the older code has two `pay` steps in a row. The first has taken the marked record, and
+        # `pay~2` would make that same payment again under a new key. So the run pauses, unless a
+        # witness shows that the run has gone on from the marked record to other steps.
         if recorded or step.name == step.given or kind in POSTS or kind == "race":
             return False
         previous = steps.get(self._cursor.name_of(step.given, -1))

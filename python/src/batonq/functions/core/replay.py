@@ -3,6 +3,8 @@
 A step settles only through a committed record, live and in replay alike. Records are delivered one
 at a time, always the earliest one that an open step has, and the function runs until it waits again
 before the next one. So concurrent tasks interleave in every replay as they did the first time.
+Otherwise a replay could pick another winner of a race, and run the steps of both outcomes.
+The exception is a refused step, which never starts, and settles without a record.
 """
 
 import heapq
@@ -79,6 +81,8 @@ class Replay(Generic[Own]):
         """Appends committed records to the history."""
         names: dict[str, None] = {}
         for record in records:
+            # A record for a step that has already ended changes nothing. If its result still waits
+            # for delivery, ending the step a second time would make `Step.move` raise.
             if self.history.add(record):
                 names[record.name] = None
             elif record.state == "reset":
@@ -178,8 +182,9 @@ class Replay(Generic[Own]):
             return
         if self.history.is_undoable(name) != (spec.undo is not None):
             self.changed_undos[name] = None
-        # The attached signals and warnings went out with the step's record, and must not be sent
-        # twice. A `due` record carries no signals.
+        # The attached signals and warnings went out with the step's record, so later records do not
+        # repeat them. But a `due` record carries no signals. If they were dropped after it, a
+        # signal that the loser of a race has received would never go back to the buffer.
         if recorded.state != "due":
             step.attached = {}
         if recorded.is_final:

@@ -118,8 +118,9 @@ class Scheduler:
             return []
         commands: list[Run | Abort] = []
         for step in list(replay.changed.values()):
-            # A step that is recording may have its result in the outbox. A cancellation must wait,
-            # so that it does not replace that result.
+            # A step that is recording has a record in the outbox, and `Step.move` raises at a
+            # second one. So the step stays in `changed`, and a cancellation takes effect once that
+            # record is sent.
             intent = "hold" if step.state == "recording" else self._run.intent_of(step)
             if intent == "hold":
                 continue
@@ -168,8 +169,9 @@ class Scheduler:
         history, rules, version = self._history, self._run.rules, self._run.code_version
         count = _batch_size(self._outbox)
         notes = self._overtaken(self._outbox[:count]) if rules == "durable" else []
-        # The `due` records must not come after the records that pass them. If both do not fit, the
-        # `due` records go alone.
+        # If both do not fit into one checkpoint, the `due` records go first, alone. In the other
+        # order, a crash between the two checkpoints would leave an unrecorded step in the past, and
+        # pause a run whose code has not changed.
         count = count if len(notes) + count <= _CHECKPOINT_RECORDS_MAX else 0
         sent = notes[:_CHECKPOINT_RECORDS_MAX] + self._outbox[:count]
         del self._outbox[:count]
@@ -180,7 +182,8 @@ class Scheduler:
                 new.record.code_version = version
             # A run with recorded rules counts as begun, and its input is not validated again. A
             # marker can be committed before the input is, so only the records of steps carry the
-            # rules.
+            # rules. Otherwise a crash after that marker would let the function run with an invalid
+            # input.
             if history.rules != rules and (step or not is_marker(new.record.name)):
                 new.record.rules = rules
         self._starts = [one.start for one in sent if one.start]
@@ -276,6 +279,8 @@ class Scheduler:
             return Abort(step) if intent == "cancel" else None
         if step.state != "ended":
             record = step.record("cancelled")
+            # Only the server knows whether the job of a call has begun, so the record asks it to
+            # spare such a job.
             if intent == "finish" and step.spec.kind == "task":
                 record.spares_begun = True
             self._record(step, record)
@@ -349,6 +354,10 @@ class Scheduler:
         # it pauses.
         is_renamed = self._replay.cursor.has_new_name(step.name)
         # A later attempt needs no announcement while the records already leave the step in doubt.
+        # It needs one if they say that the earlier attempts had no effect, or a crash would leave a
+        # charge that no compensation undoes. A recovery and a step that is not idempotent announce
+        # every attempt, because the next worker decides from that record whether they may run
+        # again.
         is_first = (is_renamed or spec.undo or spec.compensates) and (
             not attempts or recorded.is_in_doubt is False
         )

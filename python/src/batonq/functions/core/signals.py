@@ -72,7 +72,8 @@ class Signals:
 
         The code has seen them and may have kept them, so they cannot go back to the buffer.
         """
-        # A branch that acts on a signal, or waits for the next one, has used it.
+        # A branch that has acted after a signal, or has waited for the next one, has used that
+        # signal. It needs no warning.
         later: set[str] = set()
         for step in reversed(steps):
             if step.spec.kind in ACTIONS:
@@ -106,7 +107,10 @@ class Signals:
         elif awaited_turn is not None and not step.cancellation:
             self.unread.pop(step.name, None)
             # The signal is doubtful only if the code has gone on in a later tick than the one in
-            # which it awaited this wait.
+            # which it awaited this wait. Code that has not gone on is still waiting here. Suppose
+            # that a `gather` has a wait and a slow step, and that the signal comes first. Without
+            # this test, the signal would count as lost, and the next wait of that name would fail
+            # or pause the run.
             if awaited_turn < self._moved_turn and self._history.of(step.name).state == "succeeded":
                 self._latest = self._doubtful[step.given] = step
 

@@ -1,4 +1,8 @@
-"""One step of a running function, from its creation until its result is delivered."""
+"""One step of a running function, from its creation until its result is delivered.
+
+`Spec` is what the code has declared about it, and `TRANSITIONS` has its states in this worker. Such
+a state exists only in memory, and is not the `state` of the step's records.
+"""
 
 from __future__ import annotations
 

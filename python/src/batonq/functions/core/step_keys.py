@@ -83,7 +83,13 @@ class StepKeys:
         self._begun_count = 0
 
     def is_clean_after(self, kind: str) -> bool:
-        """Whether a job that ends so has left no step unrecorded: `isClean` in docs/protocol.md."""
+        """Whether a job that ends with this kind of result has left no step unrecorded.
+
+        The next job may then set the marker. A job that ends as `held` qualifies only if it has got
+        past the records after which an earlier job may have run a step. See `isClean` in
+        docs/protocol.md. After a wrong true, the next job could give a short key to a step that has
+        run under its long one, and it could take effect twice.
+        """
         if not self._may_mark or self._has_long_key:
             return False
         return kind == "suspended" or (kind == "held" and self._replay.after > self._doubted_to)
@@ -134,5 +140,9 @@ class StepKeys:
 
 
 def _is_kept_by_server(step: Step) -> bool:
-    """Whether no worker has to compute the key of this step again."""
+    """Whether the server keeps this step's key, so that no worker has to compute it again.
+
+    That holds for the call of a task, unless a compensation by key needs the key, or the call is
+    itself a recovery.
+    """
     return step.spec.kind == "task" and not (step.spec.is_undone_by_key or step.spec.is_recovery)
