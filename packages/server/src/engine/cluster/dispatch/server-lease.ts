@@ -106,7 +106,10 @@ export class ServerLease implements LeaseTerms {
     return this.#now() - this.#renewedAtMs;
   }
 
-  /** Whether the last renewal is recent enough that no other server can have declared this one dead. */
+  /**
+   * Whether the last renewal is recent enough that no other server can have declared this one dead. The exception is a forward jump of the
+   * database's clock, which can shorten a lease by half: see lease-watch.ts.
+   */
   get isValid(): boolean {
     return this.renewedAgoMs < this.trustedMs;
   }
@@ -121,8 +124,8 @@ export class ServerLease implements LeaseTerms {
   }
 
   /**
-   * Whether this server performs the cluster-wide duties. A leader that cannot renew its lease stops by itself, before another server can
-   * replace it. After a leader has died, there is none for some seconds.
+   * Whether this server performs the cluster-wide duties. A leader that cannot renew its lease stops by itself. Otherwise a server that is
+   * cut off would still report itself as the leader beside its successor. After a leader has died, there is none for some seconds.
    */
   get isLeader(): boolean {
     return typeof this.#renewal?.term === "number" && this.isValid;
@@ -184,7 +187,8 @@ export class ServerLease implements LeaseTerms {
   async retake(): Promise<void> {
     const sentAtMs = this.#now();
     this.#id = await serverStart(this.#db, this.#identity.name, this.#identity.version, this.#id);
-    // The new row is not the leader, and has no renewals. With the old count, `findRestore` would take the new row for a restored one.
+    // The new row is not the leader, and has no renewals. With the old count, `findRestore` would take the new row for a restored one, and
+    // all servers would stop for a restore that never happened.
     this.#renewal &&= { ...this.#renewal, term: null, renewal_count: 0 };
     this.#renewedAtMs = sentAtMs;
   }

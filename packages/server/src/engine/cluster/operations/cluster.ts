@@ -116,6 +116,7 @@ export const CLUSTER = {
       );
       const server = alive.find(({ id, name }) => id === wanted || name === wanted);
       if (server === undefined) throw serverNotFound(wanted);
+      // A drained server sends its workers away and accepts none. If the last undrained server were drained too, no job would start.
       if (isDraining && !alive.some((other) => other.id !== server.id && !other.isDraining)) {
         throw noOtherServer();
       }

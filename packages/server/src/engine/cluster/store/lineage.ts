@@ -45,7 +45,7 @@ export async function lineagePresent(db: Db, serverId = 0): Promise<PresentLinea
 
 /**
  * Marks the database as restored, so that the next server to start begins an epoch. Does nothing if an epoch after `epoch` has begun,
- * because another server has then handled this restore.
+ * because another server has then handled this restore. A second mark would stop the servers that have restarted since, for the same restore.
  */
 export async function lineageMarkRestored(db: Db, epoch: number): Promise<void> {
   await db.query(sql`
@@ -69,6 +69,10 @@ export async function originAdopt(db: Db): Promise<string> {
 /**
  * Begins an epoch, and fences the workers that know more about a run than the restored database does. The epoch is a time, and not a
  * counter, because a restore also takes a counter back.
+ *
+ * A Conductor task that seems never to have been polled may have been polled after the restore point. It gets a new id, so that the report
+ * of that lost attempt is not taken for the result of the next one. A task whose input contains a task's id (`<run id>_w…`) keeps its id,
+ * because its stored input could otherwise name an id that no longer exists.
  */
 export async function epochBegin(tx: Db, originId: string): Promise<void> {
   await tx.query(sql`

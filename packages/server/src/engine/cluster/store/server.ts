@@ -77,7 +77,15 @@ export async function serverStart(
 }
 
 /**
- * Renews a server's lease, and makes it the leader if there is none. @returns no row if it was declared dead, or the database was restored
+ * Renews a server's lease, and makes it the leader if there is none.
+ *
+ * A stopped row is not renewed. Its workers are detached already, so a server that went on would promise them leases on jobs that a reaper
+ * gives to others.
+ *
+ * A server with a namesake stops. So an older row of the same name counts only if it was renewed after this server had started. Otherwise a
+ * server that restarts after a crash would take its own former row for a namesake, and fail to come back.
+ *
+ * @returns no row if it was declared dead, or the database was restored
  */
 export function serverRenew(
   db: Db,

@@ -59,6 +59,10 @@ export async function followLineage(
   // Nothing is written, because the restore of the dump may still be running.
   if (present.isDump) return "dump";
   const isBranch = hasBranched(confirmed, present);
+  // Each test finds a loss that the others can miss. A server that missed it would go on with caches of rows that no longer exist.
+  // - Another origin: another server or an operator has marked the database as restored, although this server's row may look intact.
+  // - Fewer renewals: a disk snapshot was restored, which changes neither the origin nor the timeline.
+  // - A new timeline without synchronous commits: the last renewal may have reached the standby, while later commits have not.
   if (
     present.originId !== confirmed.originId ||
     present.renewalCount < confirmed.renewalCount ||
@@ -67,7 +71,8 @@ export async function followLineage(
     await store.lineageMarkRestored(db, confirmed.epoch);
     return "rewind";
   }
-  // The failover has lost nothing. Recording the timeline keeps the next starting server from taking it for a restore.
+  // The failover counts as lossless, although Baton cannot see whether the promoted standby was the synchronous one. Recording the timeline
+  // keeps the next starting server from taking it for a restore.
   if (isBranch) await store.lineageKeepTimeline(db, present.timeline);
   return present;
 }

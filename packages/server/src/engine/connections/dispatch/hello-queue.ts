@@ -57,7 +57,10 @@ export class HelloQueue<Hello extends QueuedHello, Result> {
   #startCohorts(): void {
     for (const [cohort, waiting] of [...this.#waiting].reverse()) {
       const [first, ...others] = waiting;
+      // While a cohort runs, further hellos with its key collect for the next one. Otherwise each would start a registration of its own.
       if (first === undefined || this.#running.has(cohort) || !this.#hasRoom(first.hello)) continue;
+      // A worker that has given up and connected again can wait here twice. Its second hello goes into a later cohort, because the shared
+      // statement could fail on the repeated row, and all workers of the cohort would be refused.
       const instances = new Set([first.hello.instance]);
       const { now = [], later = [] } = Object.groupBy(others, ({ hello: { instance } }) => {
         if (instances.has(instance) || instances.size >= COHORT_SIZE_MAX) return "later";

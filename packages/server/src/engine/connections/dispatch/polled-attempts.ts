@@ -43,6 +43,7 @@ export class PolledAttempts {
   /** Keeps the workers alive that were taken over, and takes over others. */
   async passOnce(): Promise<void> {
     const { db, workerEndpoint: endpoint } = this.#options;
+    // No client sends heartbeats on these connections. Without this, the endpoint would drop them as silent while their tasks still run.
     for (const connection of this.#connections.values()) connection.heartbeat();
     if (this.#connections.size > 0) await this.#closeFinished();
     if (!endpoint.isOpen) return;
@@ -93,7 +94,7 @@ export class PolledAttempts {
       this.#sink(id, connected.promise),
       () => undefined,
     );
-    // No client polls from this connection, so it must get no new jobs.
+    // No client polls from this connection, so it is drained. A job that was leased to it could only be given back, and would start later.
     connection.drain();
     this.#connections.set(id, connection);
     connected.resolve(connection);

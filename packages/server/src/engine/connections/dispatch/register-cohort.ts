@@ -101,6 +101,7 @@ export async function registerCohort(
   if (cohort.every(({ sink }) => sink.isOver)) throw streamEnded();
   const { db, lanes } = dependencies;
   const [{ scope, hello, row, isHolding: hasRunningJobs }] = cohort;
+  // A worker with `idempotent: false` tasks is refused while a server runs whose release lacks that option, and would repeat their jobs.
   // A worker that reconnects with running jobs is not checked, because a refusal would cost it those jobs.
   if (row.atMostOnceTasks.length > 0 && !hasRunningJobs) await lanes.requireAtMostOnce();
   const findNamesakes = (): Promise<readonly Namesake[]> =>
@@ -158,7 +159,8 @@ async function makeLanes(
 
 /**
  * Writes the workers' rows, and adds their keys to `keys`. A worker whose stream has ended is left out: it is connecting elsewhere, and
- * this server must not take its row.
+ * this server must not take its row. `workerAttach` refuses an outdated connection number, but an older SDK sends no numbers. Its late
+ * hello would displace its newer connection, and make it reconnect once more.
  */
 async function attach(
   { db }: RegisterDependencies,
@@ -191,7 +193,8 @@ async function refusalsOf(
 
 /**
  * Reloads the worker's at-most-once tasks on all servers. A task counts as at-most-once while a worker's row says so, even if another
- * manifest's definition is in force. So this must come after the rows are written.
+ * manifest's definition is in force. So this comes after the rows are written. Reloaded earlier, the caches would still show the task as
+ * safe to repeat, and new jobs would not be marked with `idempotent: false`.
  */
 async function announceAtMostOnce(
   { db, lanes, announce }: RegisterDependencies,

@@ -228,7 +228,8 @@ export class WorkerConnection {
     if (blockedMs > BLOCKED_MS_MIN) this.#noteRisk("worker_blocked", this.name);
     const { metrics, isLost } = this.#dependencies.session;
     if (metrics !== undefined) metrics[isLost ? "lateHeartbeats" : "heartbeats"] += 1;
-    // This server has given the worker up as silent, so a reaper may be taking its jobs. The worker must not be promised a lease.
+    // This server has given the worker up as silent, so a reaper may be taking its jobs. If the worker were promised a lease, it would keep
+    // running jobs that another worker has been given.
     if (isLost) return 0;
     return remainingLeaseMs(this.#dependencies.session.leaseMs, this.#dependencies.lease);
   }
@@ -327,7 +328,7 @@ export class WorkerConnection {
   /**
    * Checks the references to stored values in results. Whoever may read a job may read the values that its result refers to. So if the
    * worker may not read such a value itself, the attempt fails, or a handler could disclose any value. Otherwise the job becomes an owner
-   * of the value.
+   * of the value, so that retention does not delete the value while the result refers to it.
    */
   async #checked(outcomes: readonly AttemptOutcome[]): Promise<readonly AttemptOutcome[]> {
     const { db } = this.#dependencies;

@@ -365,7 +365,7 @@ export class WorkerEndpoint {
     if (silent.length === 0) return;
     for (const session of silent) {
       // Once the row is detached, a reaper may take the worker's jobs. So a heartbeat that arrives during the write must not be answered
-      // with a lease.
+      // with a lease, or the worker would keep running jobs that another worker has been given.
       session.isLost = true;
       session.group?.recount();
     }
@@ -402,6 +402,7 @@ export class WorkerEndpoint {
     if (keys.length === 0) return;
     for (const { id, connection } of await workerReplaced(leases, serverId(), keys)) {
       const session = workers.byId(id);
+      // The worker may have reconnected here during the query. The connection numbers are compared so that its new stream is not closed.
       // A silent worker is detached and closed by `dropSilentOnce`, which tells it the right reason.
       if (session?.key.connection === connection && !session.isLost)
         workers.close(session, "connection_replaced");
@@ -460,7 +461,7 @@ export class WorkerEndpoint {
         workers.leave(session);
         // The worker has drained and closed its stream, and any jobs that remain were sent after it began to drain. It has started none of
         // them, so they return at once, and do not count as lost. In any other case a handler may still be running, and the worker keeps
-        // its jobs until its lease ends.
+        // its jobs until its lease ends. If they returned at once, a job could run on two workers at the same time.
         const hasStartedNone = [...session.held.values()].every((leased) => leased.isAfterDrain);
         if (session.isDraining && inOrder && hasStartedNone) {
           await this.#options.prefetcher.emptied(session);

@@ -62,7 +62,8 @@ export class WorkerSecrets implements WorkerSink {
     const jobs = accepts ? leased.filter(accepts) : leased;
     if (jobs.length === 0) return;
     if (!jobs.some(needsFilling)) return sink.jobs(jobs);
-    // The items of a batch must arrive in one message, so items without secrets wait for those with secrets.
+    // A worker forms a batch only from the items of one message, so items without secrets wait for those with secrets. Otherwise one batch
+    // would become two calls of the handler, although the server has counted slots for one.
     const waits = (job: JobDelivery): boolean => needsFilling(job) || job.batch !== undefined;
     const plain = jobs.filter((job) => !waits(job));
     if (plain.length > 0) sink.jobs(plain);
@@ -91,7 +92,10 @@ export class WorkerSecrets implements WorkerSink {
     this.#options.sink.goodbye(reason);
   }
 
-  /** Rebuilds the redactors of attempts that an earlier connection has delivered, from the secrets that their inputs name. */
+  /**
+   * Rebuilds the redactors of attempts that an earlier connection has delivered, from the secrets that their inputs name. It reads the
+   * present values. So if a secret was replaced or deleted since the delivery, the value that the handler has is not redacted here.
+   */
   async resume(leased: readonly (AttemptRef & { readonly input: string })[]): Promise<void> {
     const names = new Set(leased.flatMap(({ input }) => secretNames(input)));
     const values = await this.#options.read([...names]).catch((error: unknown) => {
@@ -177,6 +181,8 @@ export class WorkerSecrets implements WorkerSink {
 
   #redactorOf({ jobId, attempt }: AttemptRef): Redactor | undefined {
     const given = this.#given.get(jobId);
+    // The attempts are compared because `outcomes` drops the redactor that it finds. Otherwise the late outcome of an earlier attempt would
+    // drop the redactor of the running one, and this server would store that attempt's logs and result without redacting them.
     return given?.attempt === attempt ? given.redactor : undefined;
   }
 

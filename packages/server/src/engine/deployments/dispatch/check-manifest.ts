@@ -122,6 +122,7 @@ export async function checkManifest(
         continue;
       try {
         // A subscription's id follows from its event and target, so two entries for one event have the same name, and are neighbours.
+        // Only one subscription can be stored under that id, so the events that only the other entry's filter accepts would start nothing.
         if (
           declaration.kind === "subscription" &&
           items[at - 1]?.declaration.name === declaration.name

@@ -191,8 +191,9 @@ export class Manifests {
     const { db, serverId } = this.#options;
     for (let polls = 0; ; polls += 1) {
       const { isDue, notes } = await withRetry(db, () => stateRead(db, namespaceId));
-      // While a declaration is refused, the namespace is reconciled even if nothing is due. Each arriving worker must learn of the refusal,
-      // and its cause may be gone.
+      // While a declaration is refused, the namespace is reconciled even if nothing is due. A welcome takes its failed writes from the result
+      // of a reconciliation, so a second worker with the same code would otherwise get only a warning in place of the error. And if the cause
+      // is gone, the arrival of another such worker writes the declaration.
       if (!isDue && !notes.some(({ risk }) => risk === "declaration_refused")) return { notes };
       const claimantId = serverId();
       const claim = await withRetry(db, () => stateClaim(db, namespaceId, claimantId));
@@ -238,7 +239,7 @@ export class Manifests {
 
 /**
  * Whether a write for a live manifest has failed with `unavailable`, as during a rolling upgrade. The namespace must then stay due, because
- * the cause can end without any change of its workers.
+ * the cause can end without any change of its workers. Otherwise the declaration would stay unwritten until something else causes an election.
  */
 function mustRetry({ inForce, manifests }: ElectionInput): boolean {
   return inForce.some(

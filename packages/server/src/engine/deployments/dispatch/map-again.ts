@@ -61,6 +61,8 @@ export async function mapAgain(
   const message = `The input was made again, with this worker's template for ${show(mapping.name)}.`;
   const save = (on: Db): Promise<void> =>
     jobInputSet(on, { jobId: id, attempt }, { input, mapping, message });
+  // The lease has taken the permits for the old input. If the new input has another key, such as another customer, and the job started
+  // anyway, it could exceed that key's limit.
   if (!lacksPermits(lanes, mapped)) {
     await save(db);
     return mapped;

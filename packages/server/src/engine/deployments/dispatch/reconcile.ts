@@ -106,6 +106,7 @@ export async function reconcile(
     const handler = handlers[section];
     if (handler === undefined) continue;
     const elections = elect(rollout, section).filter(({ target }) => !failed.has(target));
+    // The signature does not cover overrides. Without the test of `ended`, `baton deployments reset` would leave the operator's value stored.
     const due = elections.filter(
       ({ before, signature, ended }) => before?.signature !== signature || ended.length > 0,
     );
@@ -226,7 +227,7 @@ async function record(
     ({ part: section, target, manifest, signature, hashes, before }): InForce => ({
       ...{ part: section, target, manifestId: manifest.id },
       // An unfinished target gets no signature, so the next reconciliation writes it again. It keeps its former hashes too, because those
-      // declarations may still be stored.
+      // declarations may still be stored. With empty hashes, a pruned task that still has jobs would count as deleted, and stay for good.
       ...(unfinished.has(target)
         ? { hashes: { ...before?.hashes, ...hashes } }
         : { signature, hashes }),

@@ -67,6 +67,8 @@ export async function registerWorker(
     return { registration, end: () => Promise.resolve() };
   };
   await requireTaskRoom(dependencies, namespaceId, hello.tasks);
+  // These workers run tasks whose definitions belong to someone else. If their hello became a manifest and won an election, it would
+  // replace the stored options of those tasks with its own, which may be no more than a name.
   if (hello.isPolling === true || (hello.keepsDefinitions === true && hello.manifest === undefined))
     return standAside();
   const sent = { ...manifestOf(hello, disputed), isAfter04: !SDK_OF_04.test(hello.sdk) };
@@ -108,7 +110,8 @@ export async function registerWorker(
     const failures = (settled.rollout?.inForce ?? [])
       .flatMap((one) => (one.manifestId === id ? one.problems : []))
       .filter(({ code }) => code !== undefined);
-    // If a task of the manifest could not be written, the hello fails. Failures in other sections are reported in the welcome.
+    // If a task of the manifest could not be written, the hello fails. Otherwise the worker would run jobs without the limits and options
+    // that its code declares. Failures in other sections are reported in the welcome.
     const { code, message } = failures.find(({ kind }) => kind === "task") ?? {};
     if (isErrorCode(code)) throw new AppError(code, message ?? code);
     await createMissingTasks(dependencies, scope, hello.tasks);

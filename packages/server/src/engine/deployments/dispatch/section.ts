@@ -103,7 +103,8 @@ export type AuditSection = (
 
 /**
  * Whether a manifest may replace a stored subscription or schedule. It may replace its application's own, and those of unnamed programs, so
- * that an application that gets a name keeps what it has declared without one.
+ * that an application that gets a name keeps what it has declared without one. Without this test, a deployment would deactivate the
+ * triggers that a person or another application has made for the same task, because its code lacks them.
  *
  * @param source the owner of what is stored; absent: it was made by hand
  */

@@ -67,6 +67,8 @@ export function taskSection(
       for (const { target, before } of changes) {
         // Only a pruned task is deleted: the manifest lacks it, and its declarations were in force until this election. The task of a function
         // is never deleted, because sleeping runs have no job, but will need the task when they wake.
+        // Empty hashes mean that an earlier election has deleted the task already. If the task exists again, as when an operator has created
+        // it by hand, only that test keeps a later deployment from deleting it.
         if (
           targets.includes(target) ||
           workflowOfTarget(target) !== undefined ||

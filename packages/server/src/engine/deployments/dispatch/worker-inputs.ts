@@ -164,6 +164,7 @@ export class WorkerInputs implements WorkerSink {
         : await this.#prepare(job).catch(onError);
       if (result && "lane" in result) {
         // The batch was formed from the former inputs. An item whose new input has another batch key is snoozed, and joins another batch.
+        // Otherwise a handler that expects one key, such as one customer, would get the items of several in one call.
         const batchKey = this.#batchKeyOf(result);
         firstKey ??= batchKey;
         if (batchKey === firstKey) {
@@ -207,6 +208,7 @@ export class WorkerInputs implements WorkerSink {
       this.#templates.known(task, mapping) ??
       (await withRetry(db, () => this.#templates.read(db, this.#session(), task, mapping)));
     if (fit === "fits") return this.#checkSchema(job);
+    // The worker's templates may still be on their way. The job is only snoozed, so `baton doctor` reports no mismatch for a starting worker.
     if (fit === "unknown") return undefined;
     let reason = "This worker has no template for it.";
     try {

@@ -136,6 +136,8 @@ export function labelsBesideVersion({ wants: selector }: Lane): Labels {
 export function versionsFor(lane: Lane, all: readonly RunningSchema[]): readonly Version[] {
   const requires = labelsBesideVersion(lane);
   return all.flatMap(({ schema, workers }) => {
+    // A version counts only if one of its workers could lease from this lane. Otherwise a job could be sent to a version that accepts its
+    // input but lacks a required label, and would wait there although another version could run it.
     const fitting = workers.filter(
       ({ labels, queues, slots }) =>
         SCHEMAS_LABEL in labels &&

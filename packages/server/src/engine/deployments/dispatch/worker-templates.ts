@@ -60,7 +60,7 @@ export class WorkerTemplates {
     if (found !== undefined && found.untilMs > this.#now()) return found.fit;
     const own = this.#own(task, mapping);
     // The worker has schedules for this task, but not the one that has made the input. Only the stored manifests show whether one of the
-    // worker's schedules has replaced that one.
+    // worker's schedules has replaced that one. `fitOf` alone would answer `fits`, so after a rename the handler would get the old input.
     const mayBeReplaced =
       mapping.kind === "schedule" &&
       own?.length !== 0 &&
@@ -96,6 +96,8 @@ export class WorkerTemplates {
     // Shortly after the hello, the worker's calls may still be on their way. The job is then snoozed, and tried again.
     const fit =
       linked.length === 0 && isEarly ? "unknown" : fitAmong(mapping, linked.map(templatesOf));
+    // A further call of the worker can change any answer that is early, guessed from unlinked calls, or `lacking`. If such an answer were
+    // cached for good, a worker whose call was merely slow would be denied these jobs until it reconnects.
     const isFinal = !isEarly && linked.length > 0 && fit !== "lacking";
     return this.#remember(task, mapping, fit, isFinal ? Infinity : REREAD_MS);
   }

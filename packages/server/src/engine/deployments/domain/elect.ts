@@ -240,6 +240,7 @@ function prunedTargets(
       ]);
       const isLeft = (target: string): boolean => {
         const winner = winners.get(target);
+        // No manifest can win this target, so the pruner's word counts, even if the target's workers are only scaled to zero.
         if (winner === undefined) return true;
         // Older workers still run this target, and need its task. But its subscriptions and schedules end at once. Otherwise a renamed task
         // would run under both names for each event or tick.
@@ -279,6 +280,8 @@ function undoneRenames(
     const events = new Set(
       pruner.declarations.flatMap((one) => (one.target === target ? (one.event ?? []) : [])),
     );
+    // Only older code that subscribes to the same event under a name that the pruner lacks shows an undone rename. If any older worker
+    // counted, it would end the subscriptions of a newer task whose workers are only stopped, and events would start no jobs for that task.
     const older = running.find(
       (one) =>
         one.source === pruner.source &&

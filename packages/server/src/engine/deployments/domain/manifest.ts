@@ -252,7 +252,10 @@ export function isNamed({ source }: Pick<ManifestHead, "source">): boolean {
   return source !== UNNAMED && source !== "";
 }
 
-/** Whether two manifests are known to be of one deployment, such as two pools of workers with different tasks. */
+/**
+ * Whether two manifests are known to be of one deployment, such as two pools of workers with different tasks. Manifests without a `version`
+ * are never siblings. Otherwise two unversioned deployments could count as one, and a task that the later one has removed would not be reported.
+ */
 export function isSibling(one: ManifestHead, other: ManifestHead): boolean {
   return (
     one.version !== "" && one.version === other.version && one.codeVersion === other.codeVersion

@@ -1,7 +1,10 @@
 /**
  * Finds where the declarations in force differ from the running code, and words each difference as a note for people. Workers log these
- * notes, and `baton doctor` lists them. A note changes nothing, but many suggest a command that deletes something, so a note must not call
- * a declaration a leftover only because its workers are scaled to zero.
+ * notes, and `baton doctor` lists them. A note changes nothing, but many suggest a command that deletes something.
+ *
+ * A pool of workers that is scaled to zero looks like removed code. Its declarations are not called leftovers while no related code runs, or
+ * only siblings do. But siblings need a `version`. So if a pool of the same application runs without one, or with another version or code
+ * version, the stopped pool can be reported. That is why the repair begins with "If the running code is current".
  */
 import { commandText } from "../../../base/shell/command-line.ts";
 import { show } from "../../../base/names.ts";
@@ -152,7 +155,8 @@ function leftOver({ manifests, inForce, owned }: ElectionInput, live: Live): rea
     return running.find((one) => {
       if (source !== "" && one.source !== source) return false;
       if (live.has(target)) return one.targets.includes(target);
-      // Another pool of the same deployment never had this target, so it does not show that the target was removed.
+      // Another pool of the same deployment never had this target, so it does not show that the target was removed. Without this test, an
+      // operator would be advised to delete the tasks of a pool that is only scaled to zero. Pools without a `version` are not recognised.
       if (last !== undefined && isSibling(last, one)) return false;
       return (
         // Unrelated programs share the default source. Such a manifest counts as a successor only if it has a target or an event in common
@@ -193,6 +197,8 @@ function leftOver({ manifests, inForce, owned }: ElectionInput, live: Live): rea
   const triggers = owned.flatMap((one): Note[] => {
     const { name, target, event } = one;
     const source = isNamed(one) ? one.source : lastOf.get(target)?.source || one.source;
+    // A paused trigger starts nothing, so it is not reported. Neither is one that any live manifest declares: the repair would delete a
+    // trigger that running code still wants.
     if (one.isPaused === true || declared.has(keyOf(one))) return [];
     const targets = successorOf(target, source)?.targets;
     if (targets === undefined) return [];

@@ -88,6 +88,9 @@ function workflowHashOf({ declarations }: Manifest, target: string): string | un
  *
  * An ordered limit is replaced only if the winner states `ordered` for the same name, or has a new ordered limit. Any other declaration is
  * replaced as soon as the winner has a declaration that `theirs` lacks, as after a rename.
+ *
+ * An ordered limit has the stricter rule because old handlers rely on its order. Under the general rule, a deployment that drops the order
+ * and adds an unrelated rate limit would end the order at once, and old workers would run the jobs of one key side by side.
  */
 function onlyRemoved(
   theirs: readonly Declaration[],

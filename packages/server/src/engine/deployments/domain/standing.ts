@@ -80,7 +80,8 @@ export function isOverruled(manifest: Versioned, choices: readonly Choice[]): bo
 
 /**
  * Returns the manifests of chosen versions that count as `open` although none of their workers takes jobs. If a version has had several
- * manifests for a target, one with such workers counts, or else the one that started last.
+ * manifests for a target, one with such workers counts, or else the one that started last. If all counted, the election would take the
+ * newest, and the declarations of an abandoned build could apply to the workers that really run.
  */
 function chosenWithoutWorkers(
   stored: readonly StoredManifest[],
@@ -113,7 +114,7 @@ function isRival(manifest: StoredManifest, other: StoredManifest): boolean {
 /**
  * Whether a rival ends the grace period of a manifest at once. A higher version does. Other code does only if it was started to take over:
  * after the manifest's own workers, and at most `HANDOVER_MS_MAX` before they stopped. An old worker that has been running all along is no
- * sign of a rollback.
+ * sign of a rollback. If it counted as one, each restart of the only new worker would bring the old limits and triggers back for a moment.
  */
 function replaces(rival: StoredManifest, manifest: StoredManifest): boolean {
   if (compareVersions(rival.version, manifest.version) > 0) return true;

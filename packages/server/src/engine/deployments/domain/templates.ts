@@ -91,6 +91,9 @@ export function fitOf({ kind, name, hash }: Omit<Mapping, "from">, own: readonly
 /**
  * Whether the worker has another schedule with another template in place of the one that has made an input, as after a rename.
  *
+ * If so, this worker does not get the job, because its handler would read the wrong fields. The job waits with `template_mismatch` for a
+ * worker that fits, and the check of a deployment warns of that. If not, `fitOf` alone decides.
+ *
  * @param known the schedules of that task in each stored manifest
  */
 export function isScheduleReplaced(
@@ -103,6 +106,8 @@ export function isScheduleReplaced(
   const beside = known
     .filter((all) => all.some((one) => one.name === name && one.hash === hash))
     .flat();
+  // Only a schedule that is new in the worker's code can be a replacement. If no stored manifest has the input's schedule, none is known to
+  // be new. Without these tests, a schedule that was merely removed, or is declared elsewhere, would leave its jobs waiting for no reason.
   return beside.length > 0 && own.some((one) => !beside.some((other) => other.name === one.name));
 }
 

@@ -15,8 +15,10 @@ export function choiceList(db: Db, namespaceId: number): Promise<readonly Choice
 }
 
 /**
- * Stores a choice, and raises the namespace's revision so that an election follows. @returns false if no stored manifest has this source
- * and version
+ * Stores a choice, and raises the namespace's revision so that an election follows. An unknown version is not stored: a mistyped one would
+ * overrule every manifest of the application, and none of its deployments would apply any more.
+ *
+ * @returns false if no stored manifest has this source and version
  */
 export async function choicePut(
   db: Db,

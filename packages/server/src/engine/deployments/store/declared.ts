@@ -50,7 +50,8 @@ export interface Declared {
    * - `whole`: it is the manifest of a current SDK.
    * - `linked`: it is linked to the worker.
    * - `later`: it was sent after the worker connected, with the worker's version. A call that names no tasks is linked to no worker, so
-   *   such a manifest can be the worker's too.
+   *   such a manifest can be the worker's too. Without it, the worker would seem to have no templates, and the input of another version
+   *   could not be made again for it.
    */
   readonly relation: "whole" | "linked" | "later" | "other";
   readonly definitions: readonly string[];

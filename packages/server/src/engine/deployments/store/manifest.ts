@@ -127,7 +127,8 @@ export async function manifestArrive(
 
 /**
  * Ends an arrival, and links the manifest to its workers. A restarted process can have the id of its predecessor and other code, so the
- * manifest of a hello replaces the worker's link to an earlier one. The calls of a released SDK add links, and replace none.
+ * manifest of a hello replaces the worker's link to an earlier one. Otherwise the predecessor's code would seem to run on, and after a
+ * rollback its declarations would stay in force. The calls of a released SDK add links, and replace none.
  */
 export async function manifestLink(
   db: Db,
@@ -154,7 +155,12 @@ const isChosen = sql`exists (
   select from baton.manifest_choice as choice
    where choice.namespace_id = manifest.namespace_id and ${hasVersion(sql`choice.source`, sql`choice.version`)})`;
 
-/** Records which manifests have lost their last worker that takes jobs, and which have one again. Grace periods count from that record. */
+/**
+ * Records which manifests have lost their last worker that takes jobs, and which have one again. Grace periods count from that record.
+ *
+ * The statement flips `idle_since` only where it is out of date: set although a worker takes jobs, or null although none does. If each
+ * reconciliation set it anew, the grace period would keep starting again, and a rollback would not come into force.
+ */
 export async function manifestNoteIdle(db: Db, namespaceId: number): Promise<void> {
   const isWorking = sql`id in (select manifest_id from ${liveManifests(sql`${namespaceId}`)} as live where workers = 'taking_jobs')`;
   await db.query(sql`

@@ -17,6 +17,9 @@ function revise(namespaceId: number): Statement {
 /**
  * Records a change, if code declares that name. A change back to what it declares ends the override.
  *
+ * The deletion of a leftover copies its `successor` from the note that has reported the leftover. Without it, the deletion would outlast a
+ * rollback like any other override, and the old code would return without its subscription or schedule.
+ *
  * @param change `hash` is absent for a deletion
  */
 export async function overridePut(
@@ -30,7 +33,8 @@ export async function overridePut(
   const { kind, name, hash = null, by = null, fields } = change;
   const key = keyOf(change);
   // The revision is raised only if code declares the name, or a note mentions it. Applications can put schedules of their own at any rate,
-  // and those calls must not each cause an election.
+  // and those calls must not each cause an election. Without the test of the notes, `baton doctor` would keep listing a deleted leftover
+  // that no manifest has declared.
   await db.query(sql`
     with declared as (
       select target, hashes ->> ${key}::text as hash

@@ -12,7 +12,10 @@ import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { isAsked, namespaceName } from "../../risks/store/risk.ts";
 import { liveManifests, type ListedManifest } from "./manifest.ts";
 
-/** See `Rollout.epoch`. The servers without `has_at_most_once` are those of earlier releases. */
+/**
+ * See `ElectionInput.epoch`. The servers without `has_at_most_once` are those of earlier releases. The highest id reveals one that has
+ * started and stopped between two reconciliations. Without it, the declarations that such a server has overwritten would stay as it left them.
+ */
 const epoch = sql`array(select id from baton.server where stopped_at is null and not has_at_most_once order by id)::text
                   || coalesce((select max(id) from baton.server where not has_at_most_once), 0)`;
 /**

@@ -31,7 +31,8 @@ export function secretGet(
 }
 
 /**
- * Creates or replaces a secret. Without `tasks`, an existing one keeps its tasks.
+ * Creates or replaces a secret. Without `tasks`, an existing one keeps its tasks, or a new password would be open to all tasks. The count
+ * leaves out the secret's own name, so that a value can still be replaced when the namespace is full.
  *
  * @param countMax secrets of a namespace
  * @returns undefined when there is no room for another one

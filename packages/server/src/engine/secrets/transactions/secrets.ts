@@ -107,7 +107,8 @@ export async function resealSecrets(db: Db, readKeys: SecretKeys): Promise<void>
     if (batch.length === 0) return;
     for (const secret of batch) {
       const value = openSecret(keys, secret, secret);
-      // Skipping this secret is not an option: a success tells the operator that the old keys are no longer needed.
+      // The rotation fails, and names the missing key. If this secret were skipped, each batch would find it again, and the loop would never
+      // end. Nor may the rotation succeed without it: a success tells the operator that the old keys can be thrown away.
       if (value === undefined) throw keyMissing(secret.name, secret.keyId);
       const nonce = randomBytes(NONCE_BYTES);
       await secretReseal(db, secret, sealSecret(newest, secret, value, nonce));
