@@ -7,7 +7,7 @@ import { FUNCTION_LANES, isInErrorGroup } from "./error-fingerprint.ts";
 
 /** @param isLive whether the row is of the table of live jobs */
 export function rarerConditions(filter: JobFilter, isLive: boolean): Statement {
-  return sql`${idCondition(filter, isLive)} ${errorCondition(filter, isLive)} ${finishedConditions(filter, isLive)}
+  return sql`${prefixCondition(filter)} ${idCondition(filter, isLive)} ${errorCondition(filter, isLive)} ${finishedConditions(filter, isLive)}
     ${filter.hideEndedFunctions && !isLive ? NO_ENDED_FUNCTION : sql``}`;
 }
 
@@ -16,11 +16,13 @@ const NO_ENDED_FUNCTION = sql`and (job.run_id is null or job.state = 'dead' or j
 /** The assumed upper bound of the difference between the clock of a server, which ids carry, and that of the database. */
 const CLOCK_DIFFERENCE_MS_MAX = 24 * 60 * 60 * 1_000;
 
-function idCondition({ jobIds, idPrefix }: JobFilter, isLive: boolean): Statement {
-  if (idPrefix !== undefined) {
-    const [lowest, highest] = jobIdsFrom(idPrefix) ?? [];
-    return sql`and job.id between ${lowest ?? null} and ${highest ?? null}`;
-  }
+function prefixCondition({ idPrefix }: JobFilter): Statement {
+  if (idPrefix === undefined) return sql``;
+  const [lowest, highest] = jobIdsFrom(idPrefix) ?? [];
+  return sql`and job.id between ${lowest ?? null} and ${highest ?? null}`;
+}
+
+function idCondition({ jobIds }: JobFilter, isLive: boolean): Statement {
   if (jobIds === undefined) return sql``;
   const isOneOf = sql`and job.id = any(${jobIds}::uuid[])`;
   const [first] = [...jobIds].sort();
