@@ -23,7 +23,7 @@ export const DANGER_TEXTS: Readonly<
   outdated: {
     fact: "It was not undone, but an earlier step runs again.",
     advice:
-      "If its effect and result still hold, it happened. Running it again repeats its effect.",
+      "If its effect and result still hold, it happened. Running it again repeats its effect. If it returns the items of a loop whose steps share one name, another list can give an item the idempotency key of another item: start a new run for the work that is left instead.",
   },
   numbered: {
     fact: "Only its position identifies it, and an earlier step runs again.",

@@ -75,8 +75,16 @@ describe("a child run whose work its parent has repeated or skipped", () => {
     const { id, childId } = await aFailedRun("graph", "renewed");
     await runs.skip(id, "pay");
     await runs.wait(id);
-    await baton.pool.query("update baton.run_finished set finished_at = '2020-01-01Z' where id = $1", [childId]);
-    const db = openDatabase({ connection: { connectionString: baton.server.databaseUrl }, connectionsMax: 1, applicationName: "test", onError: assert.ifError });
+    await baton.pool.query(
+      "update baton.run_finished set finished_at = '2020-01-01Z' where id = $1",
+      [childId],
+    );
+    const db = openDatabase({
+      connection: { connectionString: baton.server.databaseUrl },
+      connectionsMax: 1,
+      applicationName: "test",
+      onError: assert.ifError,
+    });
     t.after(() => db.close());
 
     await runChildrenRenew(db, 7, 100);

@@ -37,7 +37,12 @@ export function runChildrenRenew(db: Db, daysKept: number, limit: number): Promi
  *
  * @param isNeeded a condition on a row called `expiring`
  */
-async function renew(db: Db, daysKept: number, limit: number, isNeeded: Statement): Promise<number> {
+async function renew(
+  db: Db,
+  daysKept: number,
+  limit: number,
+  isNeeded: Statement,
+): Promise<number> {
   const expiry = expiryOf(daysKept);
   const rows = await db.query(sql`
     with old as materialized (
