@@ -163,7 +163,7 @@ export const GRANTED_NAMES_MAX = 100;
 export const AUDIT_DAYS_DEFAULT = 90;
 /** A namespace's quota of waiting jobs, or of jobs per second. */
 export const QUOTA_MAX = 10_000_000;
-/** Jobs of one queue that are counted for a quota. */
+/** A recount for a quota stops at this many jobs in each lane, among the scheduled jobs, and among the jobs that wait for limits. */
 export const QUOTA_COUNT_MAX = 1_000_000;
 /** Records of the audit log that wait in one server; beyond it nothing can be changed. */
 export const AUDIT_PENDING_MAX = 100_000;
