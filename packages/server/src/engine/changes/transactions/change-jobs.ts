@@ -6,6 +6,9 @@
  *
  * A redrive moves a dead job's row back to `baton.job`. The job's unique key was free while it was dead, so another job may have taken
  * it. The job then stays dead.
+ *
+ * The engine cancels jobs here too (`cancelJobsIn`): those of a run that ends, those that a newer tick replaces, and those that a limit
+ * drops or replaces. A dead step is not redriven here: its run repeats it (`JobOwner.redrive`).
  */
 import { isolate } from "../../../db/isolate.ts";
 import { AppError, jobNotFound } from "../../../base/errors.ts";

@@ -4,6 +4,9 @@
  *
  * Each transaction first locks the namespace. Otherwise two concurrent changes would each compute the flags without the other's pause,
  * and a lane could stay paused after its pauses have ended.
+ *
+ * This is for pauses of namespaces, queues, tasks, limit keys, workers and workflows. A schedule or a single run is paused by its own
+ * operation (app/operations/holds.ts).
  */
 import { AppError } from "../../../base/errors.ts";
 import { PAUSES_MAX } from "../../../base/limits.ts";

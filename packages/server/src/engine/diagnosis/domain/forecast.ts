@@ -1,7 +1,7 @@
 /**
- * Forecasts when a waiting job will start, or a queue will be empty, from the recent rate of starts. The recent window is cut into equal
- * buckets. Their mean gives the estimate, and their variance gives its range. With too few starts or too much variance there is no
- * forecast, because none is better than a wrong one.
+ * Forecasts when a waiting job will start, or a queue will be empty, from the recent rate of starts. Only `baton explain` and its API show
+ * forecasts; no decision of the engine depends on them. The recent window is cut into equal buckets. Their mean gives the estimate, and
+ * their variance gives its range. With too few starts or too much variance there is no forecast, because none is better than a wrong one.
  */
 
 /** Jobs of a queue that started, and that came to wait in it, in one moment. */

@@ -1,7 +1,8 @@
 /**
  * Decides why a job does not run, and words each wait reason with its remedy. It has no I/O: dispatch/wait-reason-reader.ts collects the
- * facts. A queued or parked job gets a reason for each pause and each blocker, so that an operator sees them all at once. Of the limits
- * that are merely full, only the one that the job is parked for is shown. At most one reason comes from `workerReason`.
+ * facts. The reasons are shown with jobs, in `baton explain`, and as the warning of a submit. A queued or parked job gets a reason for each
+ * pause and each blocker, so that an operator sees them all at once. Of the limits that are merely full, only the one that the job is
+ * parked for is shown. At most one reason comes from `workerReason`.
  *
  * A new kind of wait reason needs a member of `WAIT_REASON_KINDS`, a fact, and a case here.
  */

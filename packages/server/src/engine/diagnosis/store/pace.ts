@@ -53,7 +53,7 @@ export async function queueMoments(
   }));
 }
 
-/** Jobs that wait in a queue, by task; of each task counted up to `most`. */
+/** Jobs that wait in a queue, by lane; of each lane counted up to `most`. */
 export function queueWaiting(
   db: Db,
   namespaceId: number,
@@ -83,7 +83,7 @@ export function queueWaiting(
      order by ready.count desc, lane.task`);
 }
 
-/** How many jobs of its queue start before a job that waits, counted up to `most` for each task. */
+/** How many jobs of its queue start before a job that waits, counted up to `most` for each lane. */
 export async function jobsAhead(db: Db, jobId: string, most: number): Promise<number> {
   const [row] = await db.query<{ readonly count: number }>(sql`
     select coalesce(sum(ready.count), 0)::bigint as count

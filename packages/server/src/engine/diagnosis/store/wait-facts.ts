@@ -2,6 +2,8 @@
  * Statements that read the facts behind wait reasons: a lane's workers, free slots and pauses, and the limit keys that a job waits for.
  * They read the tables and not this server's memory, because a job's workers may be connected to any server. domain/wait-reasons.ts
  * explains each fact and decides what follows.
+ *
+ * dispatch/job-risks.ts reads `laneFacts` too, to decide whether a lane is a risk.
  */
 import { textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";

@@ -2,6 +2,8 @@
  * Scans the finished jobs for those that match a filter, newest first, one stretch (a range of ids) at a time. Most filters have no index
  * there. If few of millions of jobs match, a single query would read for minutes and then time out. This search returns what it has found
  * when its time is up, and the id at which the next page continues.
+ *
+ * The list of jobs uses it, and so does the general search (app/operations/search.ts), which alone sets `foundMs` and `stretchMs`.
  */
 import { AppError } from "../../../base/errors.ts";
 import { jobIdTimeMs } from "../../../base/job-id.ts";

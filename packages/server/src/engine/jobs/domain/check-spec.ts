@@ -1,6 +1,6 @@
 /**
- * Validates what callers send: job specs, task definitions, reasons and filters. It also picks the options that are stored with a job's
- * row. Checks return the first problem instead of throwing.
+ * Validates what callers send: job specs, options of runs, task definitions, tags, reasons and filters. It also picks the options that are
+ * stored with a job's row. Checks return the first problem instead of throwing.
  */
 import {
   JOB_OPTIONS,

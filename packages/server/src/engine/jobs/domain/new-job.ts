@@ -18,7 +18,7 @@ import type { Cap } from "../../limits/domain/when-full.ts";
 /** Where jobs go that name no queue. */
 export const DEFAULT_QUEUE = "default";
 export { SYSTEM_QUEUE };
-/** Jobs of that queue that a server runs itself: events that workflows publish. */
+/** Jobs of that queue that a server runs itself: events that Conductor workflows publish. */
 export const EVENT_TASK = "conductor-event";
 /** The built-in tasks that the servers' own workers run in the system queue. */
 export const SYSTEM_TASKS: ReadonlySet<string> = new Set(["script", "jq", "http"]);
@@ -210,7 +210,7 @@ export function fingerprintOf(spec: JobSpec): Fingerprints {
   return fingerprintsOf(around, isJson ? spec.input : undefined);
 }
 
-/** Whether a task has only the default options that a compatibility API gives to undefined tasks. */
+/** Whether a task has only the default options that the Conductor API gives to undefined tasks. */
 export function isWithoutDefinition({ origin, retry }: TaskDefinition): boolean {
   return origin === undefined && retry?.isTimeoutFatal === true;
 }

@@ -94,7 +94,7 @@ export const JOB_LISTS = {
         : countExactly(context, filter);
     },
   }),
-  /** Totals by state, each exact up to 10,000, for compatibility APIs. */
+  /** Totals by state, each exact up to 10,000, for the compatibility API in compat/master. */
   jobCounts: operation({
     ...READS,
     ...IN_NAMESPACE,

@@ -50,9 +50,9 @@ export function withoutRunPayloads(job: JobView): JobView {
 }
 
 /**
- * Removes a payload from an error, for callers who may not read payloads. When a polling worker fails or postpones an attempt, its output
- * is stored as a JSON object in the error's `stack`. Workers still get the output of a postponed attempt (`IN_PROGRESS`), because they
- * continue from it.
+ * Removes a payload from an error, for callers who may not read payloads. When a worker of the Conductor API fails or postpones an attempt,
+ * its output is stored as a JSON object in the error's `stack`. Workers still get the output of a postponed attempt (`IN_PROGRESS`),
+ * because they continue from it.
  */
 export function withoutOutput(error: JobError, caller: Caller): JobError {
   const isNeeded = error.code === "IN_PROGRESS" && isPermitted(caller, "workers:connect");

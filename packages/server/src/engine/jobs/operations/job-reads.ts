@@ -46,7 +46,10 @@ export const JOB_READS = {
       return { ...job, step: step && { name: step.name, branch: step.branch ?? undefined } };
     },
   }),
-  /** The spec with which the job can be submitted again: all that was asked for, except its start time and its idempotency key. */
+  /**
+   * The spec with which the job can be submitted again: all that was asked for, except its start time, its idempotency key, `debounce` and
+   * `onConflict`.
+   */
   jobSpecGet: operation({
     ...OF_JOB,
     permission: "payloads:read",

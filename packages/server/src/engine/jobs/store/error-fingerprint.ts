@@ -4,6 +4,8 @@
  * failure of another job. Otherwise one failure would be listed twice, or stay listed after its repair.
  *
  * Conditions are on a row called `job`.
+ *
+ * `errorMember`, `errorText` and `hasCode` are general: statements of other features read errors with them, also those of live jobs.
  */
 import { RUN_REPAIRS, STEP_REPAIRS } from "@baton/sdk/internal";
 

@@ -1,6 +1,7 @@
 /**
  * Statements that change jobs outside of attempts: cancel, redrive, queueing scheduled jobs that are due, and finding jobs that have
- * waited too long. Their transactions are in `changes` and `outcomes`.
+ * waited too long. Most of their transactions are in `changes` and `outcomes`. The admission, limits and runs use some too, and
+ * `filterConditions` also serves lists, counts and error groups.
  *
  * Jobs that may end are found and locked by separate statements. The caller locks their owners in between, as the lock order demands
  * (transactions/job-owner.ts). So each locking statement checks its condition again.

@@ -38,7 +38,10 @@ export async function hasServerWithoutOrder(db: Db): Promise<boolean> {
   return (await db.query(old)).length > 0;
 }
 
-/** Such a server retries jobs with `idempotent: false`. */
+/**
+ * Such a server retries jobs with `idempotent: false`. It also lacks shared orders, options of subscriptions and notifications of risks,
+ * which have no flags of their own and use this test.
+ */
 export async function hasServerWithoutAtMostOnce(db: Db): Promise<boolean> {
   const old = sql`select from baton.server where stopped_at is null and not has_at_most_once`;
   return (await db.query(old)).length > 0;

@@ -8,6 +8,8 @@
  * The receipt of an id that starts with `ffffffff` is deferred: it does not expire until its caller releases it. An outbox's relay uses
  * such ids, because it may be down for any time before it sends a request again. If the outbox is in this database, a trigger deletes the
  * entry with the insert of its receipt (ADR 23).
+ *
+ * Signals, messages and emits of app events have receipts too, besides submits and starts of runs.
  */
 import { uuidOf, type RequestId } from "../../../base/job-id.ts";
 import { NAMED_RECEIPT_KEPT_MS, RECEIPT_KEPT_MS, TOMBSTONE_KEPT_MS } from "../../../base/limits.ts";

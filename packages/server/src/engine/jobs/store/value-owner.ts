@@ -1,6 +1,7 @@
 /**
  * A large payload is stored apart, as a stored value, and jobs and runs only refer to it. A row of `baton.value_owner` records each such
- * reference. It keeps the value from being deleted while that job or run exists, and decides which callers may read the value.
+ * reference. It keeps the value from being deleted while that job or run exists, and decides which callers may read the value. An app event
+ * can be an owner too.
  */
 import { hasOpaque, opaqueValuesIn, PART_BYTES } from "@baton/sdk/internal";
 

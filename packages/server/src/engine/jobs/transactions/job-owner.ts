@@ -31,7 +31,7 @@ export interface OwnedJob {
   readonly hasStreams?: true | undefined;
   /** A finished job with this id continues with its next attempt. If that job is still live, this one gets a new id and the same key. */
   readonly isAgain?: boolean | undefined;
-  /** Defaults for a task without a definition. */
+  /** Defaults for a task without a definition. Only steps of translated Conductor workflows have them. */
   readonly taskDefaults?: Pick<JobSpec, "maxAttempts"> | undefined;
   /** The options of the run, if the task names a workflow. */
   readonly run?: RunOptions | undefined;
@@ -78,7 +78,7 @@ export type Reaction = (tx: Transaction, ended: readonly EndedJob[]) => Promise<
 
 /** What a capability does when jobs of its own end. */
 export interface JobOwner {
-  /** Absent: the inputs of its jobs have no links. */
+  /** Only runs have links, those of approvals. Absent: the inputs of its jobs have none. */
   readonly links?: OwnerLinks;
   /**
    * Locks the rows of these owners, in ascending order of their ids. The statement is sent before this returns its promise:
@@ -102,12 +102,12 @@ export interface JobOwner {
    */
   fail(tx: Transaction, ended: readonly EndedJob[], failure: JobError): Promise<Effects>;
   /**
-   * Locks the owners of redriven work, and counts it as running again.
+   * Locks the owners of redriven work, and counts it as running again. Only schedules have this.
    *
    * @returns the ids of the work that must wait until its owner wakes it
    */
   readonly readmit?: (tx: Transaction, work: readonly RedrivenWork[]) => Promise<readonly string[]>;
-  /** Repeats the work of a dead job, in a transaction of its own. Absent: the job goes back to its queue. */
+  /** Repeats the work of a dead job, in a transaction of its own. Only runs have this. Absent: the job goes back to its queue. */
   readonly redrive?: (
     db: Database,
     namespaceId: number,

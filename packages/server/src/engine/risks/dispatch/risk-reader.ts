@@ -2,6 +2,8 @@
  * Reads the one list of what needs a person (ADR 27), by asking the sources of all modules. Each source has its own transaction and time
  * limit, so a slow or broken one does not hide the others. Its kinds are then reported as `check_failed`, because leaving them out would
  * look like an all-clear.
+ *
+ * Its readers are the list of risks, `baton doctor`, `baton explain` (with `of`), the metrics, and the notifications about risks.
  */
 import { reasonOf } from "../../../base/error-reason.ts";
 import { LOCAL_ADMINISTRATOR, type Scope } from "../../../base/scope.ts";

@@ -1,6 +1,6 @@
 /**
- * Converts a caller's checked jobs to candidates for the admission, and the admission's verdicts to the results and errors that the
- * caller gets.
+ * Converts a caller's checked jobs to candidates for the admission, and the admission's verdicts to the results and errors that the caller
+ * gets. The jobs that app events start pass through here too (app-events/dispatch/create-starts.ts).
  */
 import assert from "node:assert/strict";
 

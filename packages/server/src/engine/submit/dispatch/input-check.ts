@@ -7,6 +7,10 @@
  * - Other checks, and compiling, get one time slice on the main thread. Each namespace has a credit of such time. If that is used up, it
  *   gets a minimal slice.
  * - What is left goes to a thread, with a time limit for each input and one for the call. An input that exceeds a limit is refused.
+ *
+ * Submits and starts of runs use it to refuse inputs (`checkJobs`, `checkRuns`). Deployments use it on jobs and runs that exist already: to
+ * route a job to a version whose schema accepts it, and to find the inputs that a new schema would refuse (`fitsNow`, `accepts`,
+ * `accepted`, `refused`).
  */
 import { hasOpaque } from "@baton/sdk/internal";
 

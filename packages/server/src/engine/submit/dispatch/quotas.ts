@@ -4,6 +4,9 @@
  * Each server counts for itself, so a submit below the quota costs no statement, and several servers together can exceed it. A server
  * estimates the waiting jobs as its last count plus the jobs that it has accepted since. It counts again every two seconds, and before it
  * refuses a submit. The rate is a token bucket.
+ *
+ * The quotas apply to submits from every API, and to the jobs that an emit of an app event starts. An upload of a stored value only needs
+ * room for one more waiting job. Ticks of schedules and steps of runs are never refused here, but their jobs count as waiting.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -66,7 +69,7 @@ export class Quotas {
   /**
    * Submits jobs if the quotas of their namespace allow it.
    *
-   * @param resentAfter the error after which the sender sends the same jobs again: a relay in order, or the submits of a group one by one
+   * @param resentAfter the error that refunds the tokens, because the same jobs are then sent again
    * @throws AppError resource_exhausted
    */
   async submit<Result>(
@@ -87,7 +90,13 @@ export class Quotas {
     try {
       return await submit();
     } catch (error) {
-      // These jobs are about to be sent again. Without a refund they would pay twice, and the second send might never find tokens.
+      // Three senders send the same jobs again after this error:
+      // - gRPC `SubmitStream` sends each batch with ordered jobs twice. It learns from `order_required` that the batch must wait for the
+      //   earlier ones (api/grpc/jobs/submit-stream.ts).
+      // - An outbox's relay sends an entry again after `order_required`, once the earlier entries are through.
+      // - The SDK sends the submits of a group one by one after `bulk_rejected`.
+      // Without a refund, the jobs would pay twice. The first send of a large ordered batch would leave a debt that gets the second one
+      // refused, so a stream might never get it accepted.
       if (error instanceof AppError && error.code === resentAfter) use.tokens += jobCount;
       throw error;
     } finally {

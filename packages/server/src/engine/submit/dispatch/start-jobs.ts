@@ -1,7 +1,7 @@
 /**
  * Every source of jobs hands them to this file: submits, app events, schedules and runs. It runs the admission, and adds what needs this
  * server's memory: free slots of workers. A job whose lane has a free slot and no backlog is inserted as already leased to that worker,
- * which saves the statement that would lease it (ADR 4). Other jobs are queued.
+ * which saves the statement that would lease it (ADR 4). Other jobs wait for a later lease.
  *
  * A slot is reserved before the insert, so that nothing else takes it. The job is delivered only after the commit, so that no worker runs
  * a job that is rolled back.

@@ -5,6 +5,9 @@
  *
  * This is only an optimisation. Bulks wait only where workers are so fast that PostgreSQL is the bottleneck, and not behind a long
  * backlog.
+ *
+ * Groups of submits are delayed in the same way (`roomFor`). A single submit never waits before its insert, but its answer may be sent
+ * before its delivery (`answersFirst`).
  */
 import { canPrefetch } from "../../workers/dispatch/prefetch-buffer.ts";
 import type { WorkerGroup } from "../../workers/dispatch/worker-group.ts";

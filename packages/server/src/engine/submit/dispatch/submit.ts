@@ -5,6 +5,9 @@
  * A call is accepted whole or not at all, and is answered only after the commit. If a batch fails, it is halved until the bad call is
  * alone, so that the others succeed. If the response of the database is lost, the write is repeated with the same job ids, and the
  * admission finds out whether the first try was committed (transactions/repeats.ts).
+ *
+ * Only the operations `submit` and `submitGroup` come here. Besides the APIs, outboxes, webhooks and brokers call them. App events,
+ * schedules and runs insert their jobs in their own transactions, through start-jobs.ts.
  */
 import { setImmediate } from "node:timers/promises";
 

@@ -2,6 +2,8 @@
  * Statements about the ids, idempotency keys and unique keys of new jobs. A key's holder is the job that has taken it. An idempotency key
  * is a row of `baton.idempotency`, which lasts until it expires, whatever becomes of its job. A unique key is a column of `baton.job`, so
  * it is free as soon as the job ends. transactions/job-keys.ts combines these statements.
+ *
+ * Starts of runs use the same table of idempotency keys (workflows/starts). Their keys begin with `run `, and `job_id` then has a run's id.
  */
 import type { Fingerprints } from "../../../base/json/fingerprints.ts";
 import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";

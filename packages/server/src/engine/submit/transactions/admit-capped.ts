@@ -4,6 +4,9 @@
  *
  * `decideCapped` runs before the insert, and `settleCapped` after it. They are apart because a unique key can still keep a job out, and a
  * job that is not inserted must not cancel another. The decision itself is in limits/domain/when-full.ts.
+ *
+ * Jobs of schedules and runs skip the decision, and wait at a full cap. So does a candidate with `alwaysWaits`: the job of an app event
+ * whose delivery is retried, or whose subscription lacks `applyWhenFull`.
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import { limitIdOf } from "../../limits/domain/job-limit.ts";

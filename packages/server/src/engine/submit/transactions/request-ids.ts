@@ -1,6 +1,9 @@
 /**
  * Lets a client recover the lost response of a call that had a request id, and refuses a second call with the same id. The protocol of
  * receipts and tombstones is in jobs/store/receipt.ts.
+ *
+ * It serves submits, and also starts of runs, signals, messages and emits of app events. Outbox relays send their entries with request ids
+ * too.
  */
 import { AppError } from "../../../base/errors.ts";
 import { isUuid, uuidOf, type RequestId } from "../../../base/job-id.ts";
