@@ -4,6 +4,9 @@
  *
  * A lease reserves slots in memory, commits the jobs as running, and only then sends them. If it finds too few jobs, the lane is marked
  * empty, and is not searched until the next wake-up or poll. So a wrong mark leaves jobs waiting beside idle workers.
+ *
+ * The jobs of batch handlers are passed to the `BatchLeaser`, and poison jobs are chosen by the `PoisonJobLeaser`. A new job that finds a
+ * free slot and no backlog can bypass this file: its insert leases it (`Workers.reserveFor`).
  */
 import { setTimeout as sleep } from "node:timers/promises";
 

@@ -4,6 +4,8 @@
  * The jobs wait in this server, not in the worker (ADR 14). No worker has seen their fences, so their leases can be undone without
  * using an attempt, even while the worker is blocked or after it has crashed. That happens when one has waited too long, and whenever
  * the queue might decide otherwise now: after a pause, a cancel, a changed limit or a more urgent job.
+ *
+ * This applies only to workers whose hello has `isPrefetchAutomatic`. The TypeScript SDK sets it unless `prefetch` is a number.
  */
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { undoLeases } from "../../outcomes/transactions/undo-leases.ts";

@@ -1,7 +1,12 @@
 /**
  * Keeps a leased job from a worker whose SDK cannot read its opaque (large or encrypted) values. The handler would take the reference for
- * the input itself. Such a job is snoozed, and waits for a worker with a current SDK. A job that a limit has marked with a `refusal` fails
- * here too.
+ * the input itself. Such a job is snoozed, and waits for a worker with a current SDK. This happens in two places: `admits` checks the input
+ * of each job before it is sent, and api/grpc/workers/checkpoint-stream.ts calls `referToNewerWorker` (through `WorkerConnection.refer`)
+ * when the answer to a running function's checkpoint has an opaque output.
+ *
+ * `admits` also fails a job whose options have a `refusal`, on any worker. Only the jobs of runs and schedules get one
+ * (submit/dispatch/owned-jobs.ts), when a limit cannot read its key from their opaque input. They have no caller who could be given that
+ * error. A caller's job with the same problem is refused at its submit, and never gets here.
  */
 import { hasOpaque, unreadableDelayMs } from "@baton/sdk/internal";
 

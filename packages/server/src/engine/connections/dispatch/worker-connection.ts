@@ -2,7 +2,9 @@
  * Handles what a connected worker sends: outcomes, progress, logs and heartbeats. The API adapters call it for each message of a stream.
  *
  * Everything that a handler reports passes the worker's redactor before it is stored, so that no secret reaches the database. A report
- * about an attempt that is no longer leased to this worker changes nothing.
+ * about an attempt that is not leased to this worker changes nothing, with two exceptions. A polling worker, which only the compatibility
+ * APIs have, may report on the attempts of other sessions. And a late report of a blocked event loop is added to the lost attempt as its
+ * cause.
  */
 import { hasOpaque } from "@baton/sdk/internal";
 
@@ -267,13 +269,16 @@ export class WorkerConnection {
     this.#dependencies.session.wakePrefetcher?.();
   }
 
-  /** Leases one waiting job to this worker, without sending it. @returns its attempt; undefined if the job is not waiting */
+  /**
+   * For Conductor's API only: leases one waiting job to this worker, without sending it, so that an outcome can be recorded for it.
+   * @returns its attempt; undefined if the job is not waiting
+   */
   take(jobId: string): Promise<number | undefined> {
     this.#heard();
     return this.#dependencies.take(jobId);
   }
 
-  /** Ends an attempt whose opaque values this worker cannot read. */
+  /** Snoozes the attempt of a function whose checkpoint answer has opaque values that this worker's SDK cannot read. */
   refer(ref: AttemptRef): Promise<void> {
     return this.#dependencies.refer(ref);
   }

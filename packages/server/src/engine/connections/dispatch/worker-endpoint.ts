@@ -4,6 +4,9 @@
  * A worker's row says to which server it is connected. While the row is attached to a running server, no reaper looks at the worker. So
  * every session that ends must detach or release its row, or the worker's jobs would stay `running` for ever. Detaching starts the worker's
  * lease, within which it can reconnect to any server and keep its jobs.
+ *
+ * Every kind of worker connects here: SDKs over a stream, the server's own workers, and the polling and pushed workers with which `compat`
+ * represents the clients of other schedulers.
  */
 import { AppError } from "../../../base/errors.ts";
 import {

@@ -1,6 +1,8 @@
 /**
  * The last step between a worker's session and its stream. It fills secrets and approval links into the inputs that go to the worker, and
  * redacts their values from what the worker reports. So a value is not stored when a handler returns, throws or logs it.
+ *
+ * Every job of every worker passes here, with or without secrets, and is first checked by `admits` (opaque-jobs.ts).
  */
 import { redactJson, Redactor } from "@baton/sdk/contract";
 

@@ -8,6 +8,8 @@
  *
  * While searches from the head are slow, a look-back decides whether the lane is empty. It starts where leases ended a few seconds ago,
  * because a job can commit after jobs with later positions have been leased.
+ *
+ * The leaser does not use this position for lanes with limits or for poison jobs, which it always searches from the head.
  */
 import { LANE_HEAD, type LanePosition } from "../store/job-lease.ts";
 

@@ -220,7 +220,8 @@ export async function jobLease(
 }
 
 /**
- * Leases one job that is not running, whatever its queue position, because an outcome for it has arrived already.
+ * Leases one job that is not running, whatever its queue position, so that an outcome can be recorded for it. Only Conductor's API does
+ * that: when a client reports on a task that waits, and when the callbacks of an execution are reset.
  *
  * @returns undefined if the job has started or ended meanwhile
  */
@@ -335,7 +336,8 @@ export function openLane(quotas: readonly LaneQuota[]): Statement {
  * The condition that a row called `job` can be leased from {@link openLane}.
  *
  * Without `crashes`, poison jobs are left out. They keep their queue positions, so they would otherwise be leased together with the same
- * healthy jobs after every crash, until those die with `lost_too_often`.
+ * healthy jobs after every crash, until those die with `lost_too_often`. A number selects only the poison jobs with that crash count, for
+ * the poison job leaser. "any" is for polling workers, on which poison jobs cannot be isolated, and for the search for bad jobs.
  */
 export function isReadyIn(quotas: readonly LaneQuota[]): Statement {
   const { crashes, among, fit } = quotas[0] ?? {};

@@ -1,6 +1,8 @@
 /**
  * Statements about the time that jobs need. A worker with a deadline must get only jobs whose timeout fits into its remaining time, or it
  * would be stopped in the middle of an attempt.
+ *
+ * Leases for other workers do not test the time. `jobNeeds` serves only the explanations of why a job waits or is at risk.
  */
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";

@@ -4,6 +4,9 @@
  *
  * Usually the session knows the attempt, and nothing is read. Otherwise the job's row decides, so that a repeated or late outcome cannot
  * end another worker's attempt.
+ *
+ * The server's own ends of delivered attempts come here too (`end`): after an ignored stop, or when a job cannot go to its worker. The jobs
+ * of lost workers do not: see transactions/sweep.ts.
  */
 import type { BatchMeasure } from "../../../base/batch-measure.ts";
 import { asUnavailable, isDatabaseTrouble } from "../../../db/errors.ts";
@@ -40,7 +43,10 @@ export interface AttemptOutcome extends AttemptRef, ReportedOutcome {
   readonly isAbandoned?: boolean | undefined;
   /** For a snooze: the job's limit keys let no other job start until the snooze ends. */
   readonly closesLimits?: boolean | undefined;
-  /** For a snooze: the name of the task's limit in which the job keeps a reservation until it runs again. */
+  /**
+   * For a snooze by a Conductor worker (`IN_PROGRESS`): the name of the task's limit in which the job keeps a reservation until it runs
+   * again.
+   */
   readonly keptLimit?: string | undefined;
   /** Set on a failed outcome if the worker's validator has refused the input, so that the handler was never called. */
   readonly isInputRefused?: boolean | undefined;
@@ -218,7 +224,10 @@ export class Outcomes {
   }
 
   /**
-   * Decides from the jobs' rows about outcomes that the session does not know: repeated, late or invalid ones. @returns the refused ones
+   * Decides from the jobs' rows about outcomes that the session does not know: repeated, late or invalid ones, and those of polling clients
+   * whose job this session has not delivered. A loss with the code `BLOCKED` always comes here too.
+   *
+   * @returns the refused ones
    */
   async #reportUnknown(
     session: WorkerSession,

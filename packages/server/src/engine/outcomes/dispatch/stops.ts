@@ -64,7 +64,8 @@ export class Stops {
   }
 
   /**
-   * Tells a worker to stop an attempt because its job was cancelled.
+   * Tells a worker to stop an attempt because its job was cancelled. It is also called when a polling client has reported the attempt's
+   * outcome through another session, so that the session that delivered the job lets go of it.
    *
    * @returns false when that worker is not connected here
    */

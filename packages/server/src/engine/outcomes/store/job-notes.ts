@@ -1,4 +1,9 @@
-/** Statements that keep what handlers say while they run: progress, heartbeats and log lines. */
+/**
+ * Statements that keep what handlers say while they run: progress, heartbeats and log lines.
+ *
+ * `jobHear`, `jobHeard` and `logCount` serve only polling clients, which can report to any server. For other workers, the session keeps
+ * heartbeats and the count of lines in memory.
+ */
 import { storableText } from "../../../base/cut-text.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";

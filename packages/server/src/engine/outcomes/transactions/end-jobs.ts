@@ -131,7 +131,8 @@ export async function endAttemptsIn(
 }
 
 /**
- * Ends jobs that are not running, lets their owners react, and passes on their tickets.
+ * Ends jobs that are not running, lets their owners react, and passes on their tickets. They end as `dead` when they have expired
+ * (sweep.ts). They end as `cancelled` after a cancel, also of a job whose lease is undone, or when a debounce replaces them.
  *
  * @param jobIds locked by this transaction, after the owners of these jobs
  * @returns the ids of those that ended

@@ -59,6 +59,7 @@ export const TASKS = {
         // Only a worker's manifest declares a batch, so a caller cannot change or remove it.
         batch: known?.batch,
       };
+      // `isNewOnly` is for compatibility APIs whose clients define no tasks, and must not replace a definition (compat/submit-defining.ts).
       const isNewOnly = options?.isNewOnly === true;
       if (!isNewOnly) await defineLimits(context, context, [definition]);
       await withRetry(db, () => laneStore.taskPut(db, namespaceId, [definition], isNewOnly));

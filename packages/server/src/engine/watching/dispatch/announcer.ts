@@ -91,6 +91,7 @@ export class Announcer {
         leaser.wakeLanes(lanes);
       });
     }
+    // `isHoldChanged` means that a pause has begun or ended, that a limit key was closed, or that jobs may have become poison jobs.
     // Prefetched jobs are leased already, and would start in spite of a new pause or a lower limit.
     if (effects.isHoldChanged === true || effects.isLimitChanged === true) prefetcher.recallAll();
     if (effects.isHoldChanged === true) leaser.pollPauses().catch(this.#onError);

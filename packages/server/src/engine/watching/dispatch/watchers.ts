@@ -5,6 +5,8 @@
  * follows the event table for all watchers, and so sees the writes of other servers. Hints can be lost or late, so every watch also polls.
  *
  * A watch of a filter reads the event table with its own cursor, from which a client can resume without a gap (ADR 7).
+ *
+ * A call that waits for a run's reply to a message uses the hints too (`hints`), and counts against the same limit of watches.
  */
 import { AppError, jobNotFound } from "../../../base/errors.ts";
 import { WATCHERS_PER_SERVER_MAX } from "../../../base/limits.ts";

@@ -1,6 +1,8 @@
 /**
  * The prefetch buffer of one worker: jobs that are leased to it ahead of its free slots, and wait in this server. The buffer also decides
  * how many jobs it should have (its window). See assignment/dispatch/prefetcher.ts.
+ *
+ * Only a worker with automatic prefetch has a buffer. The jobs of an explicit `prefetch` are sent at once, and wait in the worker.
  */
 import { BATCH_BYTES_MAX } from "../../../base/limits.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";

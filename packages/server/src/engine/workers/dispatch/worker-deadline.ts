@@ -1,6 +1,7 @@
 /**
- * The time that a worker with a deadline has left. Such a worker is a group of its own, with its own views of lanes. It gets jobs only from
- * leases, which skip the jobs whose timeouts do not fit. These jobs keep their queue positions, and other workers notice nothing.
+ * The time that a worker with a deadline has left: one whose hello says that it will end at a known time, as in a serverless function. Such
+ * a worker is a group of its own, with its own views of lanes. It gets jobs only from leases, which skip the jobs whose timeouts do not
+ * fit. These jobs keep their queue positions, and other workers notice nothing.
  */
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";

@@ -3,6 +3,8 @@
  *
  * The group counts its free slots and its lanes with a backlog, and wakes the leaser when it has both. It chooses the worker for each job,
  * reserves slots for the next lease, and keeps slots free for multi-slot jobs, which would otherwise starve.
+ *
+ * It also counts ended attempts and lets callers wait for room (`until`). With these, submit/dispatch/submit-pace.ts paces submits.
  */
 import { NO_DECLARATIONS, type Declarations } from "../domain/batch-declaration.ts";
 import { URGENT_PRIORITY_MIN, type SchedulingPolicy } from "../domain/scheduling-policy.ts";

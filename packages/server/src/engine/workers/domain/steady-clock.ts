@@ -4,6 +4,9 @@
  * While the database stalls, no lease can be renewed. While this server is frozen, it hears nothing. Silence during such a time says
  * nothing about the others, so this clock runs only while the server's own renewals succeed. With a slow database, each renewal advances
  * it by little more than one renewal interval, so leases stretch with the round trips.
+ *
+ * Only the reaper reads its time. The silence on a worker's stream is measured by the ordinary clock, but is acted on only while this clock
+ * `isRunning`.
  */
 
 /** How many renewal intervals the clock may advance after a renewal. The clock then stops until the next renewal. */

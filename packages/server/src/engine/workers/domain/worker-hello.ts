@@ -1,6 +1,9 @@
 /**
  * The hello, which is the first message of a worker's connection, and its validation. The file also has the request with which a worker
  * renews its lease, and the rule for how much of that lease is left.
+ *
+ * Not every hello comes from a worker's stream. The compatibility APIs write one for the clients that they represent, and the check of a
+ * deployment validates one without connecting a worker.
  */
 import { isUuid } from "../../../base/job-id.ts";
 import {
@@ -61,14 +64,17 @@ export interface WorkerHello {
   readonly leaseMs: number;
   /** The attempts that the worker still has from earlier connections. */
   readonly held: readonly PresentedAttempt[];
-  /** The worker asks for each job. It has only the free slots that it opens, and knows only the names of its tasks. */
+  /**
+   * Set only for the workers of compatibility APIs. The worker asks for each job. It has only the free slots that it opens, and knows only
+   * the names of its tasks.
+   */
   readonly isPolling?: boolean | undefined;
   /**
    * Another server takes over the worker's attempts when this server is gone. Do not set it for jobs that a server runs or watches itself:
    * after a takeover, nothing would end them.
    */
   readonly outlivesServer?: boolean | undefined;
-  /** It cannot be sent to another server. */
+  /** It cannot be sent to another server, because this server calls it (compat/master/pushed-worker.ts). Unrelated to pinned runs. */
   readonly isPinned?: boolean | undefined;
   /** It leaves definitions of tasks that exist as they are. */
   readonly keepsDefinitions?: boolean | undefined;

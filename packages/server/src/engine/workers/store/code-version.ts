@@ -1,4 +1,9 @@
-/** Statements about the code versions of workers, and the runs that are pinned to them. */
+/**
+ * Statements about the code versions of workers, and the runs that are pinned to them.
+ *
+ * Only runs of durable functions are pinned. These statements serve the views of runs, the list of risks and the move of runs to another
+ * version. Leases do not use them: a pinned run's job requires its version as a label.
+ */
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
 import { GROUPS_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { CODE_LABEL_PREFIX, CODE_VALUE_PREFIX } from "../../jobs/domain/code-versions.ts";

@@ -305,7 +305,10 @@ export const detachedWorker = sql`gone_at is null and detached_at is not null`;
 
 export type DetachedWorker = WorkerKey & Omit<NewWorker, "serverId" | "leaseMs">;
 
-/** Polling workers that have lost their server. Another server takes them over, with their attempts. */
+/**
+ * Polling workers that have lost their server. Another server takes them over, with their attempts.
+ * The column `is_polling` is set only for polling workers with `outlivesServer`.
+ */
 export function workerDetachedPolling(db: Db, limit: number): Promise<readonly DetachedWorker[]> {
   return db.query(
     sql`
