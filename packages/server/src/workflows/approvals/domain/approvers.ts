@@ -1,4 +1,7 @@
-/** Checks who may decide about an approval step, and reads the decision from the payload of the approval's signal. */
+/**
+ * Checks who may decide about an approval step, and reads the decision from the payload of the approval's signal. Graphs and durable
+ * functions both use it. So do repairs: an operator must be an approver of each approval that a repair affects.
+ */
 import { cutText } from "../../../base/cut-text.ts";
 import { isJsonObject } from "../../../base/json/exact-json.ts";
 import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";

@@ -92,7 +92,10 @@ export const APPROVALS = {
   }),
 };
 
-/** One page of the waiting approvals of a namespace, with their total count. It reads them from the states of live runs. */
+/**
+ * One page of the waiting approvals of a namespace, read from the states of live runs. The count stops at `COUNT_MAX` (10,000), which then
+ * means "at least". The pages go on beyond that. The risk list (runs/operations/run-risks.ts) calls this too.
+ */
 export async function waitingApprovals(
   {
     reads,
@@ -107,7 +110,7 @@ export async function waitingApprovals(
   const steps = [...programs].flatMap(([programId, program]) =>
     program.steps.flatMap((one, step) => (approvalOf(one) ? { programId, step } : [])),
   );
-  // The count covers all pages, so this query starts from the beginning. It also serves as the first page.
+  // The count includes earlier pages, so this query starts from the beginning and stops at `COUNT_MAX`. It also serves as the first page.
   const all = await approvalAddresses(reads, namespaceId, steps, {
     after: undefined,
     limit: COUNT_MAX,

@@ -49,7 +49,10 @@ export class ApprovalLinks implements OwnerLinks {
     return openApproval(this.#key, token);
   }
 
-  /** For each genuine placeholder in a text, its link and its signature. It does not check which run may receive them. */
+  /**
+   * For each genuine placeholder in a text, its link and its signature. It does not check which run may receive them. `fill` does that. The
+   * worker endpoint also calls this, to know which texts it must redact.
+   */
   valuesIn(input: string): readonly (GivenSecret & { reference: string; runId: string })[] {
     const tokens = new Set(Array.from(input.matchAll(PLACEHOLDER), ([, token = ""]) => token));
     return [...tokens].flatMap((token) => {

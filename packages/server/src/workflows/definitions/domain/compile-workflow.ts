@@ -1,5 +1,6 @@
 /**
- * Compiles a definition into a program, or returns all problems with its meaning, such as unknown names and cycles.
+ * Compiles a definition into a program, or returns all problems with its meaning, such as unknown names and cycles. Graphs, durable
+ * functions and translated Conductor definitions all pass through it. The CLI also calls it, to draw a workflow.
  *
  * The compiler numbers the steps, turns each into an action, records which steps its templates read, appends the compensations, and
  * checks the order. The `steps` of an `each` are compiled into a program of their own, a part. The compiler goes on after a problem, so

@@ -2,7 +2,9 @@
  * Dialects: the rules in which a workflow that was translated from another system differs from Baton's own.
  *
  * Workflows must not import the compatibility APIs, so those implement these interfaces. The decider of graphs asks the dialect wherever
- * the behaviour differs. Executions of Conductor that schema 0075 started depend on it; newer ones have an interpreter instead.
+ * the behaviour differs. Only Conductor's executions that run as translated steps get other answers than `NATIVE_RULES`: those that schema
+ * 0075 (release 0.1.0) started, and the new ones for which `chooseDecider` picks the translated steps. All other executions have an
+ * interpreter instead.
  */
 import type { SpecProblem } from "../../../base/names.ts";
 import type { JobSpec } from "../../../engine/jobs/domain/job-spec.ts";

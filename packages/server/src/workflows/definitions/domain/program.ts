@@ -129,7 +129,7 @@ export interface Step {
 export const KEY_ON_FAILURE = ["release", "keep"] as const;
 export type KeyOnFailure = (typeof KEY_ON_FAILURE)[number];
 
-/** How often a step that is no job is tried, and for how long. */
+/** How often a step that is no job is tried, and for how long. It comes from `attempts`, a field for translated Conductor workflows. */
 export interface StepAttempts {
   readonly count: number;
   readonly retry: RetryPolicy;

@@ -38,7 +38,10 @@ export interface PutOptions extends Precondition {
    * does not bring it back.
    */
   readonly isNewOnly?: boolean | undefined;
-  /** Saves the definition under this version number instead of the next one, and replaces a definition that has that number. */
+  /**
+   * Saves the definition under this version number instead of the next one, and replaces a definition that has that number. Only
+   * Conductor's API sets it.
+   */
   readonly version?: number | undefined;
   /** Of a function: the steps that its code has dropped. */
   readonly removedSteps?: readonly string[] | undefined;

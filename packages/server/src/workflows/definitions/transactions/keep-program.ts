@@ -1,6 +1,9 @@
 /**
- * Compiles a definition and stores its program. During a rolling upgrade, it refuses definitions that a server which is still running
- * would execute wrongly.
+ * Compiles a definition and stores its program. During a rolling upgrade, it refuses definitions that a server which is still running would
+ * execute wrongly.
+ *
+ * `keepNewProgram` serves a saved version, and a run that is started with an inline definition. A child whose Conductor definition is
+ * translated while its parent runs calls `storeProgram` directly, and is not refused for an older server.
  */
 import { AppError, invalidWorkflow } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";

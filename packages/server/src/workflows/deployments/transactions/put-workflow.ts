@@ -1,5 +1,6 @@
 /**
- * Saves a definition as a version of a workflow, for elections and for direct calls.
+ * Saves a definition as a version of a workflow, for elections, for direct calls (`workflowPut`), and for an operator who deletes a
+ * `cancelOn` or `signalOn` rule, which saves the definition without it.
  *
  * Programs send their definitions at every start. So most of this file decides when not to add a version: new runs start with the latest
  * version, and the restart of an old program must not make its definition the latest again.
@@ -30,7 +31,7 @@ export interface PutWorkflowOptions extends Precondition {
   readonly isNewOnly?: boolean | undefined;
   /** Keeps the `cancelOn` and `signalOn` that the definition lacks. @default isNewOnly */
   readonly keepsRules?: boolean | undefined;
-  /** The version to write, instead of the next one. An existing definition with that number is replaced. */
+  /** The version to write, instead of the next one. An existing definition with that number is replaced. Only Conductor's API sets it. */
   readonly version?: number | undefined;
 }
 

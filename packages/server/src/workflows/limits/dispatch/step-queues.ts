@@ -1,5 +1,5 @@
 /**
- * The sweep over the queues of limited steps.
+ * The sweep over the queues of limited steps. Only the steps of durable functions wait in these queues.
  *
  * Usually a checkpoint frees permits, and wakes the next steps. No checkpoint arrives when a worker is lost, or a run is paused, resumed or
  * ended. Without this sweep, the steps behind it would wait although permits are free.

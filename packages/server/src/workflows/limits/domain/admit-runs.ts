@@ -1,5 +1,7 @@
 /**
- * Decides which new runs start under a limit of runs, which wait, and which are refused or cancelled. The caller has locked the keys.
+ * Decides which new runs start under a limit of runs, which wait, and which are refused or cancelled. The caller has locked the keys. Child
+ * runs and the successors that take over a mailbox do not pass `admitRuns`: they always wait for room, whatever `whenFull` says, and only
+ * `runsWithRoom` applies to them.
  *
  * Each run brings its own count, so runs with one key can have different counts.
  */

@@ -1,5 +1,6 @@
 /**
- * Decides which limited steps start, and when each of the others is due. The caller has locked the claims of the namespace.
+ * Decides which limited steps of durable functions start, and when each of the others is due. The caller has locked the claims of the
+ * namespace.
  *
  * Steps are served in their order of arrival. A step that must wait blocks the key of its queue for all later steps, so that steps which
  * need one permit cannot starve a step that needs several of that key. Later steps can still use its other keys.

@@ -1,5 +1,6 @@
 /**
- * Statements about claims, the rows of `baton.step_claim`, and about the times of the keys that steps use.
+ * Statements about claims, the rows of `baton.step_claim`, and about the times of the keys that steps use. Only the steps of durable
+ * functions have claims.
  *
  * A claim is one step's request for the permits of all its limits. Its id is its position in the order of arrival. Its columns give its
  * state. With `line`, it waits in the queue of that key. With only `due_ms`, its run was woken, and its worker is expected to ask again.

@@ -1,5 +1,6 @@
 /**
- * Limits of runs: at most `count` runs with one key run at the same time, and the others wait.
+ * Limits of runs: at most `count` runs with one key run at the same time, and the others wait. The limit comes from the workflow's
+ * definition or from the call that starts the run. It applies to child runs too.
  *
  * Locks are taken in this order: runs, their schedules, the keys of their limits, jobs that start. A run that ends has locked its key, so
  * locking a waiting run then could deadlock. Instead it gives the next waiting runs a timer ({@link wakeWaiting}). Each of them checks for

@@ -1,6 +1,7 @@
 /**
  * Hands the unread messages of a locked run to its waits, as signals. A message is marked as read only for a step that waits for it, and
- * becomes unread again if that step does not keep it. So no message is lost when a wait loses a race or is abandoned.
+ * becomes unread again if that step does not keep it. So no message is lost when a wait loses a race or is abandoned. This applies to
+ * graphs and to durable functions, and also to the signals of `signalOn`, which are stored as messages.
  */
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Db } from "../../../db/sql.ts";

@@ -1,6 +1,7 @@
 /**
  * The operations by which clients send a message, ask (send and wait for the reply), and read the published state of a run. A reply is
- * stored with its message, so an ask can be repeated on any server with the same id.
+ * stored with its message, so an ask can be repeated on any server with the same id. Besides the gRPC and REST APIs, the holders of run
+ * tokens, webhooks and the outbox reach these operations.
  */
 import { randomUUID } from "node:crypto";
 

@@ -1,5 +1,7 @@
 /**
- * Gives a message to the run at an address, and starts that run if need be, in one transaction.
+ * Gives a message to the run at an address, and starts that run if need be, in one transaction. It has three callers: the operations
+ * `messageSend` and `messageAsk`, the relay of a function's `ctx.send` and `ctx.ask`, and the delivery of an app event under a `signalOn`
+ * rule.
  *
  * The run's lock orders its messages, and orders each of them against the run's end. The search for an earlier message with the same id
  * comes after that lock, or after the lock of the key if there is no live run. So a repeat always finds the first message, even if that
@@ -97,8 +99,8 @@ export async function sendMessage(
   // A run that has a mailbox has passed this check before, so the statement is saved.
   if (row?.state.mailbox === undefined) await requireNewServers(tx);
   if (first !== undefined) {
-    // A step or a delivery that is repeated may compute another payload under its derived id. That is no conflict: the first payload
-    // counts.
+    // A function's step or a webhook's delivery that is repeated may compute another payload under its derived id. That is no conflict:
+    // the first payload counts.
     const sent = isIdDerived === true ? payload : await messagePayload(tx, first);
     // The first message has moved to a successor between the two reads.
     if (sent === undefined) throw new AddressChanged();

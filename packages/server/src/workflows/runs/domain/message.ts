@@ -42,7 +42,10 @@ export interface Message {
   readonly payload: string;
   /** An address takes one message of each id. @default a new one */
   readonly id?: string | undefined;
-  /** The id is derived from a step or a delivery, whose repeat can compute another payload. Such a repeat is no `idempotency_conflict`. */
+  /**
+   * The id is derived from a function's step or a webhook's delivery, whose repeat can compute another payload. Such a repeat is no
+   * `idempotency_conflict`.
+   */
   readonly isIdDerived?: boolean | undefined;
 }
 
@@ -74,7 +77,7 @@ export interface AskOptions {
   readonly signal?: AbortSignal | undefined;
   /** The id of a receipt to commit with the message. */
   readonly requestId?: string | undefined;
-  /** Only waits for the reply to an earlier message with this id. */
+  /** Only waits for the reply to an earlier message with this id. Webhooks set it, which send first and wait in a second call. */
   readonly isSent?: boolean | undefined;
 }
 

@@ -339,7 +339,10 @@ export interface RunState extends Inherited, RunNotices {
   /** Commands that wait until the run, or an `each`, has stopped its work. */
   deferred?: Repair[];
   isRestarting?: boolean;
-  /** Of steps with `attempts`: how many have failed, and whether the next one is still to start. */
+  /**
+   * Of steps with `attempts`: how many have failed, and whether the next one is still to start. `attempts` is a field for translated
+   * Conductor workflows.
+   */
   retries?: Record<number, { readonly count: number; isDelayed: boolean }>;
   /** Why steps failed. */
   errors: Record<number, JobError>;

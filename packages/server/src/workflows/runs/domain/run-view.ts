@@ -52,7 +52,7 @@ export interface StepWorkView {
   readonly branch: number | undefined;
 }
 
-/** Where the job of a step belongs. */
+/** Where the job of a step belongs. Only the workers that poll through Conductor's API get it. */
 export interface StepContext {
   readonly runId: string;
   readonly workflow: string;

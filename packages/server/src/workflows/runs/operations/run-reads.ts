@@ -95,7 +95,7 @@ export const RUN_READS = {
       );
     },
   }),
-  /** The jobs and child runs of all its steps, up to 20,000, in the order in which they were made. */
+  /** The jobs and child runs of all its steps, up to 20,000, in the order in which they were made. Only Conductor's API calls it. */
   runWorkList: operation({
     ...READS_RUN,
     payloads: "none",
@@ -143,7 +143,12 @@ export const RUN_READS = {
       return { ...found, items };
     },
   }),
-  /** For each running job, in order: its run, workflow and step; undefined if its run has ended. @param jobs at most 10,000 */
+  /**
+   * For each running job, in order: its run, workflow and step; undefined if its run has ended. Only compatibility APIs call it, when a
+   * worker polls through Conductor's API or to check a caller's namespace.
+   *
+   * @param jobs at most 10,000
+   */
   polledSteps: operation({
     // Asked only for jobs that the caller's worker has.
     ...OF_WORKER,
@@ -199,8 +204,8 @@ export async function openRun(context: WorkflowContext, runId: string): Promise<
 }
 
 /**
- * Opens a run and calls `show`. Every read of a whole history must go through here: large histories are read one at a time, because
- * several at once could exhaust the server's heap.
+ * Opens a run and calls `show`. Every read of a whole history for display must go through here: large histories are read one at a time,
+ * because several at once could exhaust the server's heap.
  *
  * @throws AppError run_not_found, unavailable
  */

@@ -1,6 +1,7 @@
 /**
  * The sources of risks about runs: entries in the list of work that needs a person (ADR 27), each with the commands that resolve it. They
- * cover unresolved steps, missing code versions, paused, failed and deadlocked runs, and waiting approvals.
+ * cover unresolved steps, missing code versions, paused, failed and deadlocked runs, unread messages, repairs that went ahead with a
+ * warning, and waiting approvals.
  */
 import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
 import { incidentSource } from "../../../engine/risks/dispatch/incident-source.ts";

@@ -1,5 +1,6 @@
 /**
- * Statements about `baton.run_command`: the log of pauses, cancels and repairs that a run's history shows.
+ * Statements about `baton.run_command`: the log of commands (`RUN_COMMAND_KINDS`), such as pauses, cancels, repairs and moves, that a run's
+ * history shows.
  *
  * The log also marks child runs as superseded: a run above has repeated or skipped their work. Repairs check that mark, because
  * continuing such a child would do the same work a second time.

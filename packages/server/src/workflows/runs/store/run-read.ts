@@ -1,6 +1,7 @@
 /**
- * Statements that read a run, live or finished, for display: its row, history, jobs, children and logs. They take no locks. The
- * statements for decisions are in run.ts.
+ * Statements that read a run, live or finished, for display: its row, history, jobs, children and logs. They take no locks. The statements
+ * that lock and change runs are in run.ts. But `runFull` is not only for display: repairs, approvals, webhooks and deciders use it to read
+ * a run that may have ended. And `runStepWork` also finds the work to stop when deciding about a run has thrown.
  */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { uuidArray } from "../../../db/array-parameter.ts";
@@ -214,7 +215,7 @@ export interface RunContextRow {
   readonly loops: Readonly<Record<number, { readonly iteration: number }>> | null;
 }
 
-/** The workflow, correlation id and loop iterations of live runs, which polling workers get with their jobs. */
+/** The workflow, correlation id and loop iterations of live runs, which workers that poll through Conductor's API get with their jobs. */
 export function runContexts(
   db: Db,
   namespaceId: number,

@@ -117,9 +117,10 @@ export async function orphanPrune(
 }
 
 /**
- * Deletes the histories of runs that are gone. Ids begin with the time, so only the runs from before `beforeMs` are read.
+ * Deletes what runs that are gone have left in `table`: the histories of functions, or messages, published state or unique keys. Ids begin
+ * with the time, so only the runs from before `beforeMs` are read.
  *
- * @returns how many records, of at most `limit`
+ * @returns how many rows, of at most `limit`
  */
 export function recordPrune(
   db: Db,

@@ -65,8 +65,8 @@ export function runsPausedByServer(
 
 /**
  * Records an incident for each of these failed runs that has no dead job and no failed child; those are in the risk list already. Finding
- * such runs later would need an index on all finished runs. Send it after the statements that end the runs and their jobs, because it
- * reads their results.
+ * such runs later would need an index on all finished runs. Send it after the statements that end the runs and their jobs, because it reads
+ * their results. The caller leaves out the runs that failed because an approval was rejected.
  */
 export async function runsFailedNote(tx: Db, ids: readonly string[]): Promise<void> {
   const rows = sql`

@@ -1,6 +1,6 @@
 /**
- * Statements about `baton.run_value`: the outputs, lists and undo entries that a run keeps outside its state. The whole state is written
- * at each decision, so large values have rows of their own, which are read only when a step needs them.
+ * Statements about `baton.run_value`: the outputs, lists and undo entries that a run keeps outside its state. The whole state is written at
+ * each decision, so large values have rows of their own, which are read only when a step needs them. Only graphs use the table.
  */
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";

@@ -375,7 +375,8 @@ export async function runResume(tx: Db, id: string): Promise<void> {
 }
 
 /**
- * Moves a finished run back to the live ones, for a repair. It does nothing if the run is not finished.
+ * Moves a finished run back to the live ones, for a repair or a restart, for an undo or a dismissal, or because its parent continues,
+ * repeats or undoes it. It does nothing if the run is not finished.
  *
  * A child reports its end to its parent through a timer. If that timer has not fired yet, it is deleted, and the parent goes on waiting
  * for the child's next end. Otherwise the parent would fail for a child that is running again. The run's own timers are deleted too, so

@@ -10,7 +10,10 @@ import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { TimerKind } from "../domain/decision.ts";
 
-/** Timers of the decider, and those that notify a run of another run or of the end of a pause. */
+/**
+ * Timers of the decider, and those that notify a run of another run or of the end of a pause. `start` begins a new child run or successor,
+ * or lets a run that waits for its limit check for room. `RESUME_KINDS` has the meanings of `resume`.
+ */
 export type TimerWhat = Exclude<TimerKind, "wake"> | "start" | "resume" | "cancel" | "child_ended";
 
 /** A `cancel` timer uses its column `step` as a flag. This value stops compensations and `finally` too. */

@@ -1,6 +1,6 @@
 /**
- * Reads the values that a decider asks for from the rows of a run. The reads are bounded: a step that refers to the outputs of very many
- * branches fails, instead of exhausting the server's memory.
+ * Reads the values that the decider of graphs asks for from the rows of a run. The reads are bounded: a step that refers to the outputs of
+ * very many branches fails, instead of exhausting the server's memory.
  */
 import { readJson } from "../../../base/json/exact-json.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";

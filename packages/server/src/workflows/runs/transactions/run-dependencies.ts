@@ -123,6 +123,7 @@ export interface Children {
   readonly timers: NewTimer[];
 }
 
+/** `withdrawn` is only for durable functions: the steps whose jobs are cancelled unless an attempt has begun. */
 export type Writes = Pick<
   Decided,
   "jobs" | "timers" | "values" | "stopped" | "changes" | "awaited"

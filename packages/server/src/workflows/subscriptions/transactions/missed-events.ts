@@ -2,6 +2,9 @@
  * Applies the app events that a run has missed while it had ended, when a repair continues it. Suppose that a run fails, the customer
  * cancels the order, and an operator retries the run: without this check, the cancelled order would ship.
  *
+ * It applies to an operator's repair or restart, which a missed cancel refuses. It also applies to a child run that its parent continues or
+ * repeats. That child is cancelled instead (decisions/transactions/advance-runs.ts).
+ *
  * An emit has a shared lock on its event's name, and the search here an exclusive one. So an emit either commits before the search, or
  * finds the continued run itself.
  */

@@ -1,6 +1,7 @@
 /**
  * Maintains the subscriptions by which app events find runs. Code that creates or revives a run, or changes its input, must call one of
- * these functions in the same transaction. Otherwise a cancel would miss the run, or reach it under the key of its earlier input.
+ * these functions, or `resumeEvents` of missed-events.ts, in the same transaction. Otherwise a cancel would miss the run, or reach it under
+ * the key of its earlier input.
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import { ruleId, keysOfRun, rulesOfRun } from "../../definitions/domain/event-rules.ts";

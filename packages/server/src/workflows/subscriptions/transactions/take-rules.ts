@@ -1,6 +1,7 @@
 /**
- * Gives the live runs of a function the event rules of newly deployed code. That code continues the runs, so it may wait for a signal
- * that only its own `signalOn` sends. With their old rules, the runs would wait for ever.
+ * Gives the live runs of a function the event rules of newly deployed code. That code continues the runs, so it may wait for a signal that
+ * only its own `signalOn` sends. With their old rules, the runs would wait for ever. A run also takes rules here when it was moved to
+ * another pinned version, or goes on after its end. The runs of graphs keep the rules of their programs.
  *
  * `publishRules` records the rules and queues a sweep. `spreadRules` then changes the runs in batches, without waking them. An event
  * between the two is not lost: it stores a delivery with its key for each rule in use, and the run's batch finds that.
