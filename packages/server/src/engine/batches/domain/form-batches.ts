@@ -1,6 +1,9 @@
 /**
  * Groups ready jobs into batches. Jobs share a batch only if they have the same batch key and the same maximum size, and fit into one
- * message together. The maximum size is lower for the items of a failed batch, so those are not mixed with new jobs.
+ * message together.
+ *
+ * The items of a failed batch are limited to half of its size, which usually keeps them apart from new jobs. But if a worker declares a
+ * size that is no larger than that half, both have the same maximum size, and can share a batch.
  */
 import { hash } from "node:crypto";
 

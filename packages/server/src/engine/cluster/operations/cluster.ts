@@ -69,7 +69,7 @@ export const CLUSTER = {
     run: (context: EngineContext, request: RenewalRequest) =>
       context.leaseRenewals.renew(context, request),
   }),
-  /** Notes that a worker was refused. */
+  /** Notes that a worker was refused. Only the compatibility API in compat/master calls this, for the workers that it pushes jobs to. */
   workerRefuse: operation({
     ...IN_NAMESPACE,
     permission: "workers:connect",

@@ -1,6 +1,9 @@
 /**
  * Validates a manifest that has arrived, and turns it into one that can be stored. Each declaration is checked alone. A bad one is marked
  * as refused and stays in the manifest, because an election would take a missing declaration for a removed one.
+ *
+ * The manifest comes from a worker's hello, from a separate call of a released SDK, or from the check of a deployment, which stores
+ * nothing.
  */
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";

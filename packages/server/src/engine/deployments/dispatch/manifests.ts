@@ -1,6 +1,7 @@
 /**
- * Keeps the declarations in force equal to those of the running code (ADR 26). This class is the entry point for arriving workers, for
- * operations that change a declaration, and for the loop `apply_manifests`.
+ * Keeps the declarations in force equal to those of the running code (ADR 26). This class is the entry point for arriving workers, for the
+ * separate calls of released SDKs, for operations that change a declaration or must wait for an election, and for the loop
+ * `apply_manifests`.
  *
  * It makes sure that one reconciliation at a time runs for a namespace: within this server by a chain of promises, and between servers by
  * the claim in `baton.manifest_state`. Two at once could write the declarations of different manifests over each other.

@@ -1,6 +1,7 @@
 /**
- * Makes the input of a leased job again from its event or tick, with the template of the worker that has leased it. Limits and orders take
- * their keys from the input, so the new input must not let the job bypass a limit or leave its order.
+ * Makes the input of a leased job again from its event or tick, with the template of the worker that has leased it. This happens only if a
+ * subscription or schedule has made the input with another version's template, as during a rollout. Limits and orders take their keys from
+ * the input, so the new input must not let the job bypass a limit or leave its order.
  */
 import { AppError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";

@@ -3,7 +3,8 @@
  * this, they would wait for ever after a rollout.
  *
  * Once the version has left and its grace period has ended, all its jobs are offered to all workers. While it may come back, only the jobs
- * that another version accepts are moved, so that a restart makes no job fail with `invalid_input`.
+ * that another version's JSON Schema accepts are moved. The others would fail there with `invalid_input`, merely because their own version
+ * restarts.
  */
 import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
@@ -67,7 +68,9 @@ async function moveAccepted({ db, lanes, announce }: Dependencies, lane: Lane): 
     jobs = await readyInputs(db, lane.id, { ...page, offset });
   }
   let left = jobs.flatMap((job) => {
-    // Suppose that a version's validator has refused a job that its JSON Schema accepts. If the job moved back to that version, it would be refused again and again.
+    // Suppose that a version's validator has refused a job that its JSON Schema accepts. If the job moved back to that version, it would be
+    // refused again, and `nextVersionFor` would look only at older versions. If none of those accepts it, as when the refusing version is
+    // the oldest, the job would die with `invalid_input`. Otherwise it could go back and forth between the lanes.
     const input = job.errorCode === VALIDATOR_MISMATCH ? undefined : checkedInputOf(lane, job);
     return input === undefined ? [] : { id: job.id, input };
   });

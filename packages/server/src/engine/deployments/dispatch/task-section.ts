@@ -1,6 +1,6 @@
 /**
  * The handler of the section `task`: writes the elected tasks with their limits, and deletes pruned tasks. It also creates the missing
- * tasks of workers whose manifests are not in force.
+ * tasks of workers whose manifests are not in force. An operator's deletion of a task uses {@link deleteTask} too.
  */
 import { AppError } from "../../../base/errors.ts";
 import { LIMITS_PER_JOB_MAX, TASKS_MAX } from "../../../base/limits.ts";

@@ -2,7 +2,8 @@
  * Compares the input templates of subscriptions and schedules between versions.
  *
  * A template makes a job's input from an event or a tick. A handler understands only the inputs that the templates of its own code make. So
- * a job stores a mapping, which names its template, and `fitOf` decides whether a worker can take the input as it is.
+ * a job stores a mapping, which names its template, and `fitOf` decides whether a worker can take the input as it is. A run that a
+ * subscription or schedule has started stores a mapping too: see {@link RunMapping}.
  */
 import { hashText } from "../../../base/hash-text.ts";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";

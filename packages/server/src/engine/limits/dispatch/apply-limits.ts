@@ -8,7 +8,8 @@
  * There are two scans. A server that has not yet learned of the change still submits jobs with the former limits. The second scan begins
  * when all servers know the change, and covers only the recent jobs.
  *
- * The file also updates jobs that a scan cannot reach in time: redriven jobs, jobs whose input changes, and scheduled jobs that become due.
+ * The file also updates jobs that a scan cannot reach in time: redriven jobs, jobs that move to or from the orchestrator's pull queue,
+ * leased jobs whose input is made again for another version, and scheduled jobs that become due.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -126,7 +127,10 @@ export async function applyLimitsOf(
   }
 }
 
-/** Gives redriven jobs the current limits. A backlog scan reads only unfinished jobs, so a dead job still has its former permits. */
+/**
+ * Gives redriven jobs the current limits. A backlog scan reads only unfinished jobs, so a dead job still has its former permits. It is also
+ * called for jobs that app/operations/pull-queue.ts has moved, which come under the limits of their new queue.
+ */
 export function limitRedrivenBy(lanes: Lanes): LimitRedriven {
   return async (tx, namespaceId, redriven) => {
     if (redriven.length === 0) return redriven;

@@ -1,5 +1,6 @@
 /**
- * This server's cache of the job limits of all namespaces, and the code that stores the limits which tasks declare.
+ * This server's cache of the job limits of all namespaces, and the code that stores the limits which tasks declare. Such limits come from a
+ * worker's code, or from a call that puts or deletes a task.
  *
  * Submits compute the permits of new jobs from the cache, without a query. The cache can be outdated for a moment, which the backlog scan
  * in apply-limits.ts makes up for. Leases do not use it: they read counts and rates from the database.
@@ -49,7 +50,10 @@ export interface Defining {
   readonly kept?: ReadonlySet<string>;
   /** The definitions come from code that could have declared an order. So if they omit one, that order ends. */
   readonly isComplete?: boolean;
-  /** The change comes from the election of a manifest, not from a command. Removed limits then save their state, in case of a rollback. */
+  /**
+   * The change comes from a worker's code, usually through an election, and not from a command. Removed limits then save their state, in
+   * case of a rollback.
+   */
   readonly isElected?: boolean;
   /** Called directly after the commit. Waking the jobs that wait for the limits can take seconds. */
   readonly announce?: (effects: Effects) => void;

@@ -2,7 +2,10 @@
  * Validates the definitions of job limits, and computes which permits a job needs.
  *
  * A limit says which jobs it covers, and has a template that gives each job a key. A job needs permits of one key in each limit that covers
- * it. The result is stored in the job's row, so a lease evaluates no template.
+ * it. The result is stored in the job's row, so a lease evaluates no template of a limit.
+ *
+ * Other features borrow from this file: batch keys and the keys of run limits are filled in by {@link textOf}, and the limits of a
+ * function's steps are validated by {@link checkTaskLimits}.
  */
 import { hasOpaque } from "@baton/sdk/internal";
 

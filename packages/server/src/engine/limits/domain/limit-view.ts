@@ -1,4 +1,4 @@
-/** Limits of jobs. job-limit.ts checks and applies them. */
+/** The API's schemas for limits of jobs, which job-limit.ts checks and applies, and for the keys of the limits of steps. */
 import { Type } from "typebox";
 
 import { instant, optional, resource, type View } from "../../../base/schema.ts";

@@ -1,5 +1,6 @@
 /**
- * Recognises the limits that a deployment renames.
+ * Recognises the limits that a deployment, or a call that puts a task, renames. A command that sets one limit can only rename a shared
+ * order.
  *
  * Tickets, used rates and paused keys belong to a limit's row. If a rename deleted one row and created another, that state would be lost.
  * So the row is renamed instead. Code does not say that it renames a limit, so these functions pair removed limits with added ones.

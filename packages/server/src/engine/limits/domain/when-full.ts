@@ -3,6 +3,9 @@
  *
  * A cap counts all unfinished jobs of the key, and not only the running ones. Otherwise the second submit of a double click would be
  * refused or accepted depending on how fast the workers are. The caller has locked the keys, and carries out the decision.
+ *
+ * Only submitted jobs and the jobs of app events are decided here. The jobs of steps and schedules always wait. The limits of runs use the
+ * same choices, but are decided in workflows/limits.
  */
 import { RUN_OPTIONS } from "@baton/sdk/internal";
 
@@ -24,7 +27,10 @@ export interface Submitter {
   readonly task?: string | undefined;
   /** The tasks that the caller is restricted to. Absent: all. */
   readonly callerTasks?: ReadonlySet<string> | undefined;
-  /** The job waits at a full limit, whatever `whenFull` says. It still counts against later jobs. */
+  /**
+   * The job waits at a full limit, whatever `whenFull` says. It still counts against later jobs. It is set for the job of an app event that
+   * is delivered late, or whose subscription does not have `applyWhenFull`.
+   */
   readonly alwaysWaits?: boolean | undefined;
 }
 

@@ -116,6 +116,8 @@ export async function limitChangeLock(
 /**
  * Keeps redrives apart from changes of limits and their scans. A scan cannot see a redriven job before the redrive commits, and the job
  * would keep the former limits. Redrives take the lock in shared mode, so they do not wait for each other.
+ *
+ * @param by `search`: a scan or a change of limits. `redrive`: also a move of jobs to another queue
  */
 export async function limitSearchLock(
   tx: Db,

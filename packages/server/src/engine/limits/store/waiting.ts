@@ -62,7 +62,7 @@ export function readyLock(
  * would stay unused. It skips locked jobs, so it is safe to call under the locks of keys.
  *
  * @param changes distinct keys
- * @param fit wakes only jobs that fit into this time
+ * @param fit for a worker with a deadline: wakes only jobs that fit into its remaining time
  * @returns the lanes of the woken jobs
  */
 export async function waitingWake(

@@ -1,5 +1,6 @@
 /**
- * Gives newly queued jobs their positions in lanes with a fair share. engine/limits/domain/fair-share.ts has the algorithm.
+ * Gives jobs their positions in lanes with a fair share: new jobs, and through dispatch/apply-limits.ts also those that are redriven, move
+ * to another queue, or were scheduled and become due. engine/limits/domain/fair-share.ts has the algorithm.
  *
  * It takes two calls in one transaction. {@link findPositions} locks the keys, so that concurrent submits do not hand out the same
  * positions. {@link takePositions} writes the positions after the insert, when the state of each job is known.

@@ -1,5 +1,6 @@
 /**
- * The lease of jobs that have limits.
+ * The lease of jobs that have limits. Batch tasks have their own lease, batches/transactions/lease-items.ts, which shares only
+ * `writeDecision` with this file.
  *
  * One transaction locks the first ready jobs, locks their keys, and lets domain/permits.ts decide. It leases the jobs that get their
  * permits, and parks the blocked ones. Parking takes a job out of the ready index, so a full key does not hide the jobs of other keys.

@@ -1,5 +1,6 @@
 /**
- * Statements about the tickets of dead jobs, which block their ordered keys.
+ * Statements about the tickets of dead jobs, which block their ordered keys. The quarantined delivery of an app event can have such a
+ * ticket too, for a job that does not exist yet: see app-events/store/held-turn.ts.
  *
  * If the dead job is a step, its run must be able to react, for example with a compensation under the same key. So the ticket records which
  * run has the failure (`holder_id`, `holder_step`), and which run's jobs may pass the dead job (`passed_by`). All other jobs wait until the

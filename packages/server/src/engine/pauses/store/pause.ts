@@ -1,9 +1,10 @@
 /**
  * Statements about pauses, the rows of `baton.pause`. Paused runs and schedules are marked in their own rows instead.
  *
- * Leases do not read this table. They read the flag `lane.is_held`, which {@link lanePausesRefresh} derives from it. A transaction that
- * begins or ends a pause must have locked the namespace, see engine/changes/transactions/change-pauses.ts. Otherwise a lane that is created
- * at the same moment could miss the pause, and its jobs would start.
+ * Leases do not read this table. For a paused namespace, queue or task they read the flag `lane.is_held`, which {@link lanePausesRefresh}
+ * derives from it. For a paused key they read `limit_key.is_held`. A transaction that begins or ends a pause must have locked the
+ * namespace, see engine/changes/transactions/change-pauses.ts. Otherwise a lane that is created at the same moment could miss the pause,
+ * and its jobs would start.
  */
 import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import type { Db } from "../../../db/db.ts";

@@ -1,4 +1,7 @@
-/** Encrypts values with AES-256-GCM. Rotation needs several keys: the first one encrypts, each of them decrypts. */
+/**
+ * Encrypts values with AES-256-GCM. Rotation needs several keys: the first one encrypts, each of them decrypts. Besides secrets, it
+ * encrypts the channels of notifications: see notifications/domain/sealed-channel.ts.
+ */
 import { createCipheriv, createDecipheriv, createHash } from "node:crypto";
 
 const ALGORITHM = "aes-256-gcm";

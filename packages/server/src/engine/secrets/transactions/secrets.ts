@@ -1,4 +1,9 @@
-/** Reads, writes and re-encrypts secrets, with the keys that this server has at the time of the call. */
+/**
+ * Reads, writes and re-encrypts secrets, with the keys that this server has at the time of the call.
+ *
+ * Values are read for the inputs of jobs on their way to a worker, for webhooks, and for notifications. {@link readSecrets} returns the
+ * tasks that a secret is restricted to, and does not enforce them.
+ */
 import { randomBytes } from "node:crypto";
 
 import { AppError } from "../../../base/errors.ts";
