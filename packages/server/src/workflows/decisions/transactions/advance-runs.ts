@@ -1,5 +1,6 @@
 /**
- * Advances runs: gives each run its run events, lets its decider decide what follows, and writes the result.
+ * Advances runs: gives each run its run events, lets its decider decide what follows, and writes the result. Graphs, durable functions and
+ * interpreted runs all pass through here, whatever the event is: the end of a job, a timer, a checkpoint, a message or a command.
  *
  * The event, the decision and the start of the next steps are one transaction, which has locked the run. So when two servers end the last
  * two branches of a fork at once, the second one sees the first one's change. And no crash can come between the end of a step and the start
@@ -40,7 +41,8 @@ import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.t
 import { passAwaitedTick } from "./awaited-tick.ts";
 
 /**
- * Inserts new runs, and starts their first steps in the same transaction. The caller has applied their keys and limits.
+ * Inserts new runs, and starts their first steps in the same transaction. The caller has applied their keys and limits. Child runs do not
+ * start here: see child-runs.ts.
  *
  * @param known the database's clock and the pauses of the workflows, if this transaction has read them already
  */

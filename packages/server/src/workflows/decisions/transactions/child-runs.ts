@@ -1,5 +1,6 @@
 /**
- * Starts the child runs that a decision asks for, and the `onFailure` run that follows a failed one.
+ * Starts the child runs that a decision asks for, and the `onFailure` run that follows a failed one. All three deciders use it: for the
+ * steps and items of a graph, the calls of a durable function, and the sub-workflows of an interpreted run.
  *
  * After a repair, a step may have an earlier child. The step then continues that child instead of starting a new one, because only the
  * earlier child knows which of its steps have had their effects. New children are only collected here. `writeRuns` inserts them, and a

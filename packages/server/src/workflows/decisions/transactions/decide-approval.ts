@@ -1,5 +1,6 @@
 /**
- * Makes approval links, shows what a link asks, and approves or rejects by a link. The decision reaches the run as a signal.
+ * Makes approval links, shows what a link asks, and approves or rejects by a link. The decision reaches the run as a signal. It serves the
+ * approvals of graphs and of durable functions. A decision without a link is sent with `runSignal`, and does not pass through here.
  *
  * A link is for one request. It names the run's generation and its count of step executions, so that an old link cannot approve a request
  * that the step makes later, such as the next iteration of a loop.

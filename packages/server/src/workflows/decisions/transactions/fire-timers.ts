@@ -57,7 +57,10 @@ export async function fireDueTimers(
   });
 }
 
-/** Fails a run whose decision keeps throwing. Its due timers are consumed too, so that the run still learns which children have ended. */
+/**
+ * Fails a run whose decision about its timers, or about a checkpoint of its function, keeps throwing. Its due timers are consumed too, so
+ * that the run still learns which children have ended.
+ */
 export function failWaking(
   database: Database,
   dependencies: RunDependencies,
@@ -133,6 +136,7 @@ function toEvent(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): RunEven
       return {
         kind: "cancelled",
         reason: timer.has_parent ? PARENT_ENDS : "Its limit has dropped or replaced the run.",
+        // `undefined` passes on a caller's second cancel of the parent, and `true` a forced one. `false` never counts as a second cancel.
         isForced: step === CANCELLED_AGAIN ? undefined : step === FORCED,
       };
     case "wait":

@@ -1,6 +1,7 @@
 /**
  * Writes the checkpoints of durable functions that cannot simply be appended to the history. Such a checkpoint asks for something, such as
- * a call, a wait or a permit, or its run has changed since the revision that its worker knows.
+ * a call, a wait or a permit, or its run has changed since the revision that its worker knows. The wake-ups that workers send for functions
+ * are written here too.
  */
 import type { Caller } from "../../../base/scope.ts";
 import type { Transaction } from "../../../db/transaction.ts";

@@ -1,6 +1,9 @@
 /**
- * Retries and time limits for steps that are not jobs, such as waits and child runs. The engine retries and times out jobs, but for these
- * steps the run does it itself, with timers. See `StepAttempts`.
+ * Retries and time limits for the waits and child runs of Conductor workflows that were translated into steps. The engine retries and times
+ * out jobs, but for these steps the run does it itself, with timers. They are set by the field `attempts` (`StepAttempts`), which is meant
+ * only for translations. Interpreted Conductor runs do not use this file.
+ *
+ * All graphs use `failAttempt`, also for a job that has failed. A step without `attempts`, as every job step is, fails there at once.
  */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { retryDelayMs } from "../../../engine/jobs/domain/retry.ts";
@@ -24,8 +27,9 @@ export function attemptTimedOut(run: RunDraft, step: number): void {
 }
 
 /**
- * Stops the whole run because a step or branch has timed out. That step or branch is marked as failed even if it is optional, so that a
- * retry of the run repeats it.
+ * Stops the whole run because a step or branch has timed out under Conductor's policy `TIME_OUT_WF` (`isTimeoutFatal`). That can also be a
+ * job which the engine has timed out. That step or branch is marked as failed even if it is optional, so that a retry of the run repeats
+ * it.
  */
 export function timeOut(run: RunDraft, step: number, error: JobError, branch = 0): void {
   const fork = run.state.forks[step];
@@ -47,8 +51,8 @@ export function failAttempt(run: RunDraft, step: number, error: JobError, output
   const { action, attempts } = run.stepAt(step);
   const count = (state.retries?.[step]?.count ?? 0) + 1;
   const isLast = attempts === undefined || count >= attempts.count;
-  // A stopped run starts no further attempt. If the step began a backoff all the same, the cancelled run could not end before that was
-  // over.
+  // Under Conductor's rules a cancellation is a final error, and so is `FAILED_WITH_TERMINAL_ERROR` unless it comes from a child run. A
+  // stopped run starts no further attempt. If the step began a backoff all the same, the cancelled run could not end before that was over.
   if (isLast || facts.dialect.isFinalError(error, action.kind === "run") || run.isStopped(step)) {
     return run.fail(step, error, output);
   }

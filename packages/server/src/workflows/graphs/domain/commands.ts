@@ -1,7 +1,7 @@
 /**
- * Carries out what operators do to the run of a graph: cancel, restart, and the repairs (retry, rerun, skip and redrive). The section
- * "Commands" of docs/workflow-reference.md is the specification. The questions that a repair may raise are in decided-repair.ts, which
- * calls `repair` here.
+ * Carries out the commands for the run of a graph: cancel, restart, and the repairs (retry, rerun, skip and redrive). Most come from
+ * operators, but a parent run also cancels, retries and repeats its children. The section "Commands" of docs/workflow-reference.md is the
+ * specification. The questions that a repair may raise are in decided-repair.ts, which calls `repair` here.
  */
 import { RefusedChange, UnchangedRun, type RunEvent } from "../../runs/domain/decision.ts";
 import { FINALLY, stepsFrom } from "../../runs/domain/program-graph.ts";
@@ -34,7 +34,17 @@ import { freeKey } from "./spent-keys.ts";
 /** Deferred repairs are stored in the run's state, so their number must be bounded. */
 const DEFERRED_MAX = 100;
 
-/** Stops the run's work, after which its compensations and `finally` steps run. A forced cancel stops those too. */
+/**
+ * Stops the run's work, after which its compensations and `finally` steps run. `isForced` has three values.
+ *
+ * `true` is a forced cancel or a restart, and stops the compensations and `finally` steps too.
+ *
+ * `undefined` is a caller's ordinary cancel of one run. If the run is stopping already, it counts as a second cancel (`isCancelledAgain`),
+ * which is passed on to the child runs. That ends a durable function which has caught the first cancel and gone on.
+ *
+ * `false` is a cancel that may arrive several times without anyone insisting, so it never counts as a second one. It comes from a bulk
+ * cancel, an app event, a limit, a schedule, or a parent that stops or repeats this run.
+ */
 export function cancel(
   run: RunDraft,
   { reason, isForced }: Extract<RunEvent, { readonly kind: "cancelled" }>,
@@ -49,6 +59,7 @@ export function cancel(
   }
   if (isForced === true) state.isForced = true;
   if (isForced === undefined && state.ending !== undefined) state.isCancelledAgain = true;
+  // A repeat that the parent has ordered (`due`) is put off (`cancelled`) until the parent retries this run.
   state.repeat &&= "cancelled";
   // A deferred repair or a pending restart would revive the run that the operator has just cancelled.
   delete state.deferred;
@@ -62,7 +73,9 @@ export function restart(run: RunDraft): void {
   const { state } = run;
   // The effects of a run that has succeeded are wanted, so its restart must not list them as not compensated.
   if (state.undo !== undefined && state.isClosed === true && willSucceed(run)) state.undo.count = 0;
-  // A restart with another version of the workflow keeps only the list.
+  // A restart with the latest version of the workflow has already replaced the state (see restart-run.ts). The undo log and the doubts are
+  // gone, and only the list of unresolved steps is left. `beginAgain` rebuilds that list, and would lose its steps unless they are stored
+  // as abandoned.
   if ((state.undo ?? state.doubts) === undefined) state.abandoned = state.unresolved ?? [];
   delete state.resolving;
   cancel(run, { kind: "cancelled", reason: "The run was restarted.", isForced: true });

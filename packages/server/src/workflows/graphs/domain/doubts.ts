@@ -4,6 +4,9 @@
  * step as unresolved at its end, and saves what an operator's `undo` needs to run the step again under the same key.
  *
  * Doubts are stored by idempotency key. A later success under that key ends the doubt.
+ *
+ * Two things also apply to steps without a compensation: the id of a job in doubt is kept for its retry, and a step is in doubt while its
+ * child run has steps in doubt.
  */
 import { cutText } from "../../../base/cut-text.ts";
 import { referenceProblems, type Reference } from "../../../base/expression/template-input.ts";
@@ -32,6 +35,7 @@ export function doubtEnded(run: RunDraft, step: number, ended: Ended): void {
     ended.isInDoubt === true ||
     ended.hasOnlyDoubts === true ||
     (state.doubts ?? state.jobIds) !== undefined;
+  // `isRepairPlain` marks a translated Conductor workflow, whose jobs have no derived keys by which to store doubts.
   if (!isConcerned || facts.dialect.isRepairPlain) return;
   const address = stepAddressOf(run, step, ended.branch);
   if (ended.childId !== undefined) return doubtChild(run, address, ended);

@@ -35,6 +35,7 @@ export function refusalOf(
     return `A child run of step ${run.stepAt(risky).name} has unfinished compensations. Retry that run, then rerun the step.`;
   }
   const { name, action } = run.stepAt(step);
+  // `isRepairPlain` marks a translated Conductor workflow. Conductor accepts more commands, so some refusals in this file leave it out.
   const hasInput = command.kind === "rerun" && command.input !== undefined;
   const takesInput = ["job", "run", "each"].includes(action.kind) && !isCompensation(run, command);
   if (hasInput && !takesInput && !facts.dialect.isRepairPlain)

@@ -87,6 +87,7 @@ export function resetSteps(
   const proceed = (step: number): void => {
     const { action } = run.stepAt(step);
     const fork = state.forks[step];
+    // Under Conductor's rules (`isRepairPlain`), a retry starts a new child run instead of continuing the failed one.
     const isAnew = (branch?: number): boolean =>
       facts.dialect.isRepairPlain && (kept?.step !== step || kept.branch !== branch);
     if (fork !== undefined)

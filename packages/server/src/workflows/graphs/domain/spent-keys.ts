@@ -3,7 +3,8 @@
  * retry could repeat a payment whose first job has timed out.
  *
  * Such a job spends its key when it starts, and no other job starts under a spent key. A rerun or a compensation brings a new key. An end
- * without an effect frees the key, as does a redrive of that job.
+ * without an effect frees the key, as do a redrive of that job and an operator's decision to run the step again under its key.
+ * Compensations spend no keys: see `retryCompensations` for their rule.
  */
 import { IN_DOUBT, isAtMostOnce, isDoubt } from "../../../engine/jobs/domain/at-most-once.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";

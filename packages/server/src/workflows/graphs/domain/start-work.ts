@@ -1,6 +1,7 @@
 /**
  * Starts the job or the child run of a step, or of one of its items: fills in the templates, adds the idempotency key, and puts the work
- * into the draft. Nothing is inserted before the decision is written.
+ * into the draft. Nothing is inserted before the decision is written. Compensations, and the repetition of a step in doubt, use `fillWork`
+ * and `sendWork` too: their work is filled in when its undo entry is saved, and sent later.
  */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson, rounded } from "../../../base/json/exact-json.ts";

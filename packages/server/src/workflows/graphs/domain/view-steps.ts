@@ -1,6 +1,9 @@
 /**
  * Builds the list of a run's steps that the API and the dashboard show. The program gives the steps, and the run's state gives their
  * current states. Times, iterations and decisions come from the history, because the state forgets them. No decision reads this view.
+ *
+ * Besides graphs, it shows the outline of an interpreted run. With `NO_HISTORY`, it shows a workflow's definition without a run, and the
+ * step that stands for a whole durable function.
  */
 import type { ApprovalDecision, StepChange } from "../../runs/domain/decision.ts";
 import { graphOf, shownState } from "../../runs/domain/program-graph.ts";

@@ -107,7 +107,7 @@ function dueOf(
   throw new StepProblem("not_an_instant", message);
 }
 
-/** The time of a wait is over. A sleep succeeds, and a wait for a signal fails. */
+/** The time of a wait is over. A sleep succeeds. A wait for a signal fails, except under Conductor's rules (`isTimeoutSuccess`). */
 export function waitOver(run: RunDraft, step: number): void {
   const { action } = run.stepAt(step);
   const signal = action.kind === "wait" ? action.signal : undefined;
@@ -157,7 +157,8 @@ export function signalled(
     );
   remember(run, id);
   if (waiting === undefined) {
-    // A signal with an error is meant to fail a step that waits at this moment. It is dropped, so that it cannot fail a later one.
+    // A signal with an error, which only Conductor's API sends, is meant to fail a step that waits at this moment. It is dropped, so that
+    // it cannot fail a later one.
     return error === undefined ? buffer(run, signal, payload) : undefined;
   }
   const step = run.stepAt(waiting);

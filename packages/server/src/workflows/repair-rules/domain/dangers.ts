@@ -1,6 +1,7 @@
 /**
- * The rule of all repairs: which steps need an operator's decision, and which decisions contradict each other. Graphs and functions each
- * describe their steps as {@link Effect}s, and carry the answers out in their own way. README.md in this folder explains the rule.
+ * The rule for the retry, rerun, skip and redrive of a run: which steps need an operator's decision, and which decisions contradict each
+ * other. Graphs and functions each describe their steps as {@link Effect}s, and carry the answers out in their own way. It does not apply
+ * to a restart, or to Conductor's workflows. README.md of this feature explains the rule.
  */
 import type { Answer, Danger } from "@baton/sdk/internal";
 
@@ -16,13 +17,13 @@ export interface Effect {
   readonly isReaction: boolean;
   /** The repair makes it run again. */
   readonly isDiscarded: boolean;
-  /** Only its position among steps of the same name identifies it, and an earlier step runs again. */
+  /** For functions: only its position among steps of the same name identifies it, and an earlier step runs again. */
   readonly isNumbered?: boolean;
   /** Baton itself prevents a second effect: it recognises a message by its key, and continues a child run. */
   readonly isDeduplicated?: boolean;
   /** As the step declares it. */
   readonly isIdempotent: boolean | undefined;
-  /** Another result, such as a shorter list, would give the keys of later effects to other work. */
+  /** For functions: another result, such as a shorter list, would give the keys of later effects to other work. */
   readonly feedsLaterEffect?: boolean;
 }
 

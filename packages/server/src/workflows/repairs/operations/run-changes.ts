@@ -1,6 +1,6 @@
 /**
  * The operations that steer and repair one run, and the dry runs of repairs. They check the arguments, and leave the work to one
- * transaction. All throw AppError run_not_found.
+ * transaction. Those that take a run id throw AppError run_not_found. Only Conductor's API calls `runCommand`, `runTell` and `runRemove`.
  */
 import { AppError } from "../../../base/errors.ts";
 import { isUuid, type RequestId } from "../../../base/job-id.ts";

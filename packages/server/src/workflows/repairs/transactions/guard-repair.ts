@@ -62,7 +62,9 @@ export async function guardRepair(guard: Guard, program: Program, repair: Repair
 }
 
 /**
- * A restart asks the run's own approvals again, but not those of the runs above it.
+ * A restart asks the run's own approvals again, but not those of the runs above it. With `isChanged`, this is the strictest guard, so
+ * repairs use it too: one with decisions, a rerun with another input, the rerun or skip of a function's step, and a command for an
+ * interpreter.
  *
  * @param isChanged it has another input or definition
  */

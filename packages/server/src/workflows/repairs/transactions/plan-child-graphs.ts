@@ -1,4 +1,8 @@
-/** The graphs below a retried run. The retry continues them later, when no operator can be asked, so their questions are part of its plan. */
+/**
+ * The graphs below a retried run. The retry continues them later, when no operator can be asked, so their questions are part of its plan. A
+ * skip or redrive in a durable function continues child graphs too, and plans them as a plain retry. `planOfGraph` also plans the graph
+ * above a repaired child.
+ */
 import type { Transaction } from "../../../db/transaction.ts";
 import { planGraphRepair, type GraphPlan } from "../../graphs/domain/decided-repair.ts";
 import { GraphRun } from "../../graphs/domain/graph-run.ts";

@@ -1,8 +1,8 @@
 /**
  * The runs above and below a repaired one. Their reactions to the failure can have reversed its effects, and the other way round.
  *
- * A repair continues the functions below its run much later. Their questions are part of its plan: otherwise it would repeat its own
- * steps, only to fail at a child that refuses. A child that is not found here still refuses by itself.
+ * A repair continues the functions and graphs below its run much later. Their questions are part of its plan: otherwise it would repeat its
+ * own steps, only to fail at a child that refuses. A child that is not found here still refuses by itself.
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";

@@ -2,6 +2,9 @@
  * The transaction of a repair. It locks the run, reviving it if it has ended, checks that the repair is allowed, plans the runs above and
  * below, records the command, and lets the run decide. Any refusal rolls all of that back, so a run that had ended stays ended. A dry run
  * takes the same steps, and is always rolled back.
+ *
+ * The commands of Conductor's API for interpreted runs (`commanded`) use the same transaction, without the plan of other runs. The file
+ * also undoes and dismisses unresolved steps.
  */
 import { stepOf } from "../../graphs/domain/refusals.ts";
 import {

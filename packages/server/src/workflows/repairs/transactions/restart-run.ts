@@ -1,6 +1,7 @@
 /**
  * Begins a run anew under the same id, with new idempotency keys, so all of its steps take effect again. A restart asks no questions. It
- * can change the run's input or version, and so move the run to another limit.
+ * can change the run's input or version, and so move the run to another limit. Only Conductor's API asks for the latest version or another
+ * correlation id.
  */
 import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
 import { runCommandInsert, runCommandSupersede } from "../../runs/store/run-command.ts";

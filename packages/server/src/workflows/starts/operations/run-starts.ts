@@ -1,6 +1,7 @@
 /**
  * The operations that start runs. Each first validates its requests and finds their programs without a transaction (`prepareRuns`), and
- * then starts the runs in one. A single run without a limit, unique key or debounce key shares that transaction with other calls.
+ * then starts the runs in one. A single run without a limit, unique key or debounce key shares that transaction with other calls, unless
+ * its idempotency key is one that is freed at the run's end.
  */
 import { setImmediate } from "node:timers/promises";
 

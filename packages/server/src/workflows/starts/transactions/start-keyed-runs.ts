@@ -6,6 +6,8 @@
  * 3. The unique key returns the unfinished run that has the same key.
  * 4. The limit key bounds how many runs run at the same time: see start-limited-runs.ts.
  *
+ * Calls of the API and app events start their runs here. Schedules and messages go directly to start-limited-runs.ts.
+ *
  * The transaction may be repeated after a lost response (`isRepeat`). The runs then have the same ids, by which it finds its earlier work.
  */
 import assert from "node:assert/strict";
@@ -272,7 +274,8 @@ async function claimKeys(
       assert(holder !== undefined, "the row of a key is locked since its claim");
       // The run has won its key, in this try or in an earlier one. It is no duplicate of itself.
       if (holder.job_id === jobId) continue;
-      // This kind of key counts only while its run is unfinished. Nothing frees it at the run's end, so the next start takes it over here.
+      // This kind of key, from Conductor's strategy `FAIL_ON_RUNNING`, counts only while its run is unfinished. Nothing frees it at the
+      // run's end, so the next start takes it over here.
       if (isFreedAtEnd && (await runOutcome(tx, namespaceId, holder.job_id)) !== "running") {
         await idempotencyRelease(tx, namespaceId, [{ key, jobId: holder.job_id }]);
         await idempotencyClaim(tx, namespaceId, [claim], keepMs);

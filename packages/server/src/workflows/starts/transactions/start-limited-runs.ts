@@ -1,6 +1,9 @@
 /**
  * Starts new runs under their limits. A limit lets at most `count` runs with one key run at the same time. The key is locked while its runs
  * are counted, so that two servers cannot both fill the last free permit.
+ *
+ * Calls of the API, app events, schedules and messages start runs here, also runs without a limit. The batched starts of `startSingleRuns`
+ * have no limits, and bypass this file. So do child runs: a child passes its limit when its start timer fires.
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";

@@ -1,6 +1,6 @@
 /**
  * Pins the locked run of a function to the code version of the worker that sends its first records. From then on only workers with that
- * version run it, so a deployment cannot replay its history with other code.
+ * version run it, so a deployment cannot replay its history with other code. Only the runs of a program with `isPinned` are pinned.
  */
 import type { Transaction } from "../../../../db/transaction.ts";
 import {
