@@ -37,7 +37,10 @@ export class Cursor {
   readonly #markers: Map<string, boolean>;
   readonly #unsent: Marker[] = [];
 
-  /** @param original the cursor of an earlier replay that this one repeats. Its markers are copied, so both take the same paths. */
+  /**
+   * @param original the cursor of an earlier replay that this one repeats, as only the older form does. Its markers are copied, so both
+   *   take the same paths.
+   */
   constructor(history: History, { renamed, removed }: Changes, original?: Cursor) {
     this.#history = history;
     this.#renamed = Object.entries(renamed);
@@ -146,7 +149,10 @@ export class Cursor {
     this.#ahead.delete(name);
   }
 
-  /** Leaves out the numbers of a name whose steps had ended before this record, as when a deployment has removed one of its uses. */
+  /**
+   * Leaves out the numbers of a name whose steps had ended before this record, as when a deployment has removed one of its uses. Only the
+   * older form does this, for published values.
+   */
   skipBefore(given: string, after: number): void {
     while ((this.#history.steps.get(this.nameOf(given))?.number ?? Infinity) < after)
       this.skip(given);

@@ -7,6 +7,9 @@
  *
  * The evidence is in the followers of a record: the steps that the code created when that record was delivered (their `after` is its
  * number). Where the followers do not show which step owns a record, the run pauses.
+ *
+ * Both `durable` and the older form use this file. It matters where code declares `removed` or `renamed`, where earlier code of the run has
+ * done so, and where the older form has inferred a removal.
  */
 import { baseOf, matchesAny, type Cursor } from "./cursor.ts";
 import { isFinal, isMarker } from "./fold-record.ts";
@@ -183,6 +186,8 @@ export class Owners {
 
   /** Whether the code creates a step after a later delivery than the one that created this record. */
   #isLate(recorded: RecordedStep, after: number): boolean {
+    // Only the older form records `isAdded`, for a step that a deployment has put before recorded ones. Its end is delivered before all
+    // other records, so its `after` is no evidence.
     return after > recorded.after && recorded.isAdded !== true && this.#history.isCertain(recorded);
   }
 

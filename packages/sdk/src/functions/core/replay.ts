@@ -5,6 +5,9 @@
  * that an open step has, and the function runs until it waits again before the next one. So concurrent branches interleave in every replay
  * as they did the first time. Otherwise a replay could pick another winner of a race, and run the steps of both outcomes.
  * The exception is a refused step, which never starts, and settles without a record.
+ *
+ * `durable` uses this class as it is, and the older form extends it. Besides workers, `testFunction` replays with it, and so does `baton
+ * workflows check`, which tries new code on the histories of live runs without starting a step.
  */
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
 import { Cursor, type Changes } from "./cursor.ts";

@@ -6,6 +6,8 @@
  *
  * An ordinary step runs first and is recorded afterwards. A step that must not be forgotten or repeated after a crash is announced: its
  * code runs only once the server has committed a `running` record.
+ *
+ * It serves both `durable` and the older form. The lifecycle of each form says what it wants of an open step.
  */
 import { StepRecord, type CheckpointAck, type NewStepRecord } from "../../gen/baton/v1/function.ts";
 import { wireError } from "../../worker/job-error.ts";
@@ -144,6 +146,7 @@ export class Scheduler {
     const { history } = this.#replay;
     const { rules, codeVersion: version } = this.#rules;
     const count = batchSize(this.#outbox);
+    // Only `durable` needs `due` records, because the older form does not use closed-past.ts.
     const notes = rules === "durable" ? this.#overtaken(this.#outbox.slice(0, count)) : [];
     // If both do not fit into one checkpoint, the `due` records go first, alone. In the other order, a crash between the two checkpoints
     // would leave an unrecorded step in the past, and pause a run whose code has not changed.

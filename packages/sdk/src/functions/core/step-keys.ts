@@ -6,9 +6,12 @@
  * no worker has used its long key, and none will:
  *
  * - A function with the original defaults never begins to use short keys, because a released program may read the name from its key.
+ *   Nor does one of the older form.
  * - Otherwise, keys are short after the marker {@link SHORT_KEYS}, at which an older worker pauses the run.
  * - The marker cannot be set if a lost worker may have run a step under its long key. A call can then still begin with a short key,
  *   because the server keeps the key of a call for retries, and no worker has to compute it again.
+ *
+ * The server imports `formatKey` and `isShortKey` too, to show operators the keys of steps and to keep the short keys of calls.
  */
 import { createHash } from "node:crypto";
 
@@ -54,7 +57,7 @@ export function keyOf(
 export interface KeyRules {
   /** `<run id>:<generation>` */
   readonly prefix: string;
-  /** The function's defaults allow {@link SHORT_KEYS}. */
+  /** The function follows the rules of `durable`, and its defaults allow {@link SHORT_KEYS}. */
   readonly mayMark: boolean;
   /** Whether the server knows short keys. */
   readonly isSupported: () => boolean;
@@ -104,6 +107,8 @@ export class StepKeys {
     if (isDoubted && this.#mayBeginShort(step)) return false;
     // The marker changes the keys of all steps of the run. If one of them may have used its long key, the marker would give it a second
     // key, and it could take effect twice.
+    // `history.hasShortKey` holds only the steps whose names fit no header, so false there means that such a step has a long key. Steps
+    // with ordinary names never prevent the marker, because it does not change their keys.
     this.#hasLongKey ||=
       isDoubted || !isSupported() || [...history.hasShortKey.values()].includes(false);
     return !this.#hasLongKey && cursor.mark(SHORT_KEYS);

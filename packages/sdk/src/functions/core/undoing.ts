@@ -2,6 +2,9 @@
  * What follows when the code of a function is over: it records the failure, asks the server for a plan, and runs the planned recoveries and
  * compensations one at a time. The server plans from the records. The code of each compensation comes from the replay, so only a step that
  * the code has reached can be undone.
+ *
+ * Only `durable` runs this code, and the older form shares just the type `FunctionEnd`. It runs after a success too, where only the losers
+ * of races are undone, and for an operator's undo of one step of a run that has ended.
  */
 import type { PlannedUndo, PlanRequest } from "../../gen/baton/v1/function.ts";
 import type { Failure } from "./failure.ts";
@@ -66,6 +69,7 @@ export class Undoing<Own extends Step> {
     const planned = new Set(plan.map(({ step }) => step));
     // The record of a race does not list a loser that had already ended and had no compensation. If a deployment has since added one, the
     // server cannot know that the step has lost. Such steps are undone after the server's plan.
+    // `isKept` says that the function has succeeded. In any other plan, it does not matter who has lost a race.
     const unlisted = [...(this.#closing.request?.isKept ? this.#undoable.values() : [])]
       .filter(({ name, cancellation }) => cancellation === "race" && !planned.has(name))
       .filter(({ name }) => steps.has(UNDOABLE + name) && steps.get(name)?.state === "succeeded")

@@ -126,7 +126,10 @@ class Cursor:
         self._ahead.pop(name, None)
 
     def skip_before(self, given: str, after: int) -> None:
-        """Skips the uses of a name that had ended before a record: a deployment removed them."""
+        """Skips the uses of a name that had ended before a record: a deployment removed them.
+
+        Only the older form does this, for published values.
+        """
         while 0 < self._history.of(self.name_of(given)).number < after:
             self.skip(given)
 

@@ -19,6 +19,8 @@ INPUT = "(input)"
 STOP = "(stop)"
 SECOND_STOP = "(stop)~2"
 UNWIND = "(unwind)"
+#: Only the older form sets it. A lenient run lets steps start after a stop, and this marker ends
+#: that.
 HALT = "(halt)"
 FAILURE = "(failure)"
 #: The prefix of a marker that says that a later deployment has given the named step a compensation.

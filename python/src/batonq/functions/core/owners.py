@@ -8,6 +8,10 @@ reverse shift can make it pay twice.
 The evidence is in the followers of a record: the steps that the code created when that record was
 delivered (their `after` is its number). Where the followers do not show which step owns a record,
 the run pauses.
+
+Both `@durable` and the older form use this file. It matters where code declares `removed` or
+`renamed`, where earlier code of the run has done so, and where the older form has inferred a
+removal.
 """
 
 import json
@@ -217,6 +221,9 @@ class Owners:
 
     def _is_late(self, recorded: Recorded, after: int) -> bool:
         """Whether the code creates a step after a later delivery than the one of its record."""
+        # Only the older form records `is_added`, for a step that a deployment has put before
+        # recorded ones. Its end is delivered before all other records, so its `after` is no
+        # evidence.
         is_later = after > recorded.after and not recorded.is_added
         return is_later and self._history.is_certain(recorded)
 

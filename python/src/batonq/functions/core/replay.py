@@ -5,6 +5,10 @@ at a time, always the earliest one that an open step has, and the function runs 
 before the next one. So concurrent tasks interleave in every replay as they did the first time.
 Otherwise a replay could pick another winner of a race, and run the steps of both outcomes.
 The exception is a refused step, which never starts, and settles without a record.
+
+`@durable` uses this class as it is, and the older form extends it. Besides workers,
+testing/memory_run.py replays with it, and so does check.py, which tries new code on the histories
+of live runs without starting a step.
 """
 
 import heapq

@@ -9,6 +9,9 @@ takes the records of the next checkpoint, `acknowledged` applies the server's an
 An ordinary step runs first and is recorded afterwards. A step that must not be forgotten or
 repeated after a crash is announced: its code runs only once the server has committed a `running`
 record.
+
+It serves both `@durable` and the older form. The lifecycle of each form says what it wants of an
+open step.
 """
 
 from collections import OrderedDict
@@ -168,6 +171,7 @@ class Scheduler:
         """The records of the next checkpoint."""
         history, rules, version = self._history, self._run.rules, self._run.code_version
         count = _batch_size(self._outbox)
+        # Only `@durable` needs `due` records, because the older form does not use closed_past.py.
         notes = self._overtaken(self._outbox[:count]) if rules == "durable" else []
         # If both do not fit into one checkpoint, the `due` records go first, alone. In the other
         # order, a crash between the two checkpoints would leave an unrecorded step in the past, and

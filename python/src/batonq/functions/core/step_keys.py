@@ -6,7 +6,7 @@ can take a run over at any time. So a step gets a short key only where no worker
 key, and none will:
 
 - A function with the original defaults never begins to use short keys, because a released program
-  may read the name from its key.
+  may read the name from its key. Nor does one of the older form.
 - Otherwise, keys are short after the marker `SHORT_KEYS`, at which an older worker pauses the run.
 - The marker cannot be set if a lost worker may have run a step under its long key. A call can then
   still begin with a short key, because the server keeps the key of a call for retries, and no
@@ -64,7 +64,8 @@ def key_owner(step: Step) -> str:
 class StepKeys:
     """Chooses the form of the keys in one execution.
 
-    `may_mark`: the function's defaults allow the marker. `is_supported`: the server has short keys.
+    `may_mark`: the function follows the rules of `@durable`, and its defaults allow the marker.
+    `is_supported`: the server has short keys.
     """
 
     def __init__(
@@ -111,6 +112,9 @@ class StepKeys:
             return False
         # The marker changes the keys of all steps of the run. If one of them may have used its long
         # key, the marker would give it a second key, and it could take effect twice.
+        # `history.has_short_key` holds only the steps whose names fit no header, so false there
+        # means that such a step has a long key. Steps with ordinary names never prevent the marker,
+        # because it does not change their keys.
         if (
             self._has_long_key
             or is_doubted

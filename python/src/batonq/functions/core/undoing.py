@@ -3,6 +3,10 @@
 It records the failure, asks the server for a plan, and runs the planned recoveries and
 compensations one at a time. The server plans from the records. The code of each compensation comes
 from the replay, so only a step that the code has reached can be undone.
+
+Only `@durable` runs this code, and the older form shares just the type `End`. It runs after a
+success too, where only the losers of races are undone, and for an operator's undo of one step of a
+run that has ended.
 """
 
 from collections.abc import Iterable, Mapping
@@ -80,6 +84,8 @@ class Undoing(Generic[Own]):
         # The record of a race does not list a loser that had already ended and had no compensation.
         # If a deployment has since added one, the server cannot know that the step has lost. Such
         # steps are undone after the server's plan.
+        # `is_kept` says that the function has succeeded. In any other plan, it does not matter who
+        # has lost a race.
         self._plan[:0] = [
             PlannedUndo(step=name)
             for name, step in (self._undoable.items() if request and request.is_kept else ())

@@ -71,7 +71,10 @@ function noteUndoProblem({ own }: FunctionDraft, problem: unknown): void {
     own.lastUndo = { step: own.undoing, problem: shortened(problem) };
 }
 
-/** Fails a run that cannot go on. One whose history is full can still clean up, because an ending run has extra room. */
+/**
+ * Fails a run that cannot go on, because a decision about it has thrown or its history is full. One whose history is full can still clean
+ * up, because an ending run has extra room.
+ */
 export function broken(run: FunctionDraft, error: JobError): void {
   if (error.code === TOO_LARGE.code) failAfterCleanUp(run, error);
   else fail(run, error);
@@ -142,7 +145,9 @@ function returned(run: FunctionDraft, given: unknown): void {
   own.isDurable ||= result["rules"] === "durable" || undefined;
   own.cleanJobId = result["isClean"] === true ? own.jobId : undefined;
   if (kind === "held") {
-    // The worker had no time for a step. The next job goes to one that has, unless there are unread records, which may cancel that step.
+    // `held`: the worker could not go on, as when the run is paused, the worker drains, or it had no time for a step. Only the last case
+    // has `revision` and `nextStep`. The next job then goes to a worker that has time, unless there are unread records, which may cancel
+    // that step.
     if (typeof revision === "number" && own.newsRevision <= revision)
       run.nextStep = nextStepOf(result["nextStep"]);
     return;

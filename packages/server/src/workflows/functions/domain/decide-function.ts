@@ -5,6 +5,8 @@
  * The function runs as a job, an activation, whenever its history has new records. A run has at most one at a time, because two would run
  * the same steps. An activation that ends reports the last revision that it has read. If records have arrived since, the next one starts at
  * once, so no signal or result is overlooked.
+ *
+ * The runs of `durable`, of the older form and of chats all come here. Graphs have their own decider.
  */
 import { readJson } from "../../../base/json/exact-json.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";

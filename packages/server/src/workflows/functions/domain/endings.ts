@@ -24,8 +24,9 @@ export function cancel(
   delete state.isRestarting;
   if (isForced === true || state.isClosed === true || run.own.undoing !== undefined)
     return abort(run, state.ending ?? { state: "cancelled", error });
-  // Ancestors and limits repeat their cancels, and send `isForced: false`. Only a second cancel from a caller asks for the second stop.
-  // Otherwise one cancel of a parent could cut off a child that has caught its stop in order to finish its work.
+  // `isForced` is false for cancels that can be repeated unintentionally: those of ancestors, limits, app events and bulk calls. It is
+  // undefined if a caller cancels this one run, or if the parent passes on such a second cancel. Only then does a repeat ask for the second
+  // stop. Otherwise one cancel of a parent could cut off a child that has caught its stop in order to finish its work.
   if (isForced === undefined && state.ending !== undefined) stopAgain(run);
   stop(run, { state: "cancelled", error });
 }
@@ -139,7 +140,7 @@ export function beginAgain(run: FunctionDraft, input: string | undefined, closin
   const { own } = run;
   abandonWaits(run);
   revive(run);
-  // These records belong to the old history, so they are not written. `account` still needs them to find the unresolved steps.
+  // These records belong to the old history, so they are not written. `listUnresolved` still needs them.
   const discarded = run.records.splice(0);
   run.closing = closing && { ...closing, discarded };
   run.timers.length = 0;

@@ -41,7 +41,7 @@ export interface FunctionFacts extends Pick<
   readonly isSameCode?: boolean;
 }
 
-/** What `account` needs to know when a run ends or its history is discarded. */
+/** What `listUnresolved` needs to know when a run ends or its history is discarded. */
 export interface Closing {
   /** The function has succeeded, so it wants the effects of its succeeded steps. */
   readonly isKept: boolean;
@@ -99,7 +99,7 @@ export class FunctionDraft {
   end: RunEnd | undefined;
   /** The run had already ended with this outcome, and was only reopened for an unresolved step. */
   isEndedAgain = false;
-  /** Effects may be left, so the caller must let `account` read the history. */
+  /** Effects may be left, so the caller must let `listUnresolved` read the history. */
   closing: Closing | undefined;
   /**
    * The generation to which the history belongs, for the keys of its steps. During a restart, `facts.generation` is already the next one.

@@ -3,6 +3,8 @@
  *
  * A move is checked by a probe on a worker of the target version. The probe is the run's only job, and the pin changes in the
  * transaction that ends it. So the old version cannot add records between the check and the move.
+ *
+ * Only the runs of a function with `pin: true` are pinned. The decider calls this file for all others too, and it changes nothing for them.
  */
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { cutText, storableText } from "../../../base/cut-text.ts";

@@ -1,6 +1,8 @@
 /**
- * Which dangers a retry without a list of decisions only warns of. Clients of 0.3 cannot send decisions, and their retries ran every
- * discarded step again under its old key. That stays so, unless the records show that it could give a wrong result.
+ * Which dangers a plain retry, one without a list of decisions, only warns of. It comes from a client of 0.3, or from a current script that
+ * cannot answer questions: `runs.retry(id)` with the original import, `baton runs retry RUN`, or REST without `decisions`. Such scripts
+ * expect every discarded step to run again under its old key. It does, unless the records show that this could give a wrong result. The
+ * dashboard and v2 clients always send a list, and get no such tolerance.
  *
  * The records cannot tell an alert in `catch` from a refund. So a reaction is tolerated only if it has followed no effect that is known
  * to remain. If the failed step itself is in doubt, the run goes on, but pauses before any work that would build on that step.
@@ -47,6 +49,8 @@ export function tolerate(plan: PlanFacts, retry: PlainRetry): Tolerance | undefi
   if (steps.some((one) => one.isIdempotent === false || plan.isNumbered(one))) return undefined;
   // A shorter list would give the keys of later steps to other items.
   if (steps.some((one) => mayBeList(one) && plan.hasLaterEffect(one))) return undefined;
+  // `outdated`: a succeeded step would run again. The first test has excluded `numbered` and `in_doubt`, so any other danger is `reaction`
+  // or `maybe_reversed`.
   if (plan.dangers.values().some((danger) => danger !== "outdated"))
     return tolerateReactions(plan, retry);
   return {

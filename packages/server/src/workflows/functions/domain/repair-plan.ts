@@ -2,6 +2,9 @@
  * Applies the rule of repairs (repair-rules/domain/dangers.ts) to the records of a function. A `RepairPlan` says which records a repair
  * discards, which steps get new idempotency keys, and about which steps an operator must decide. It changes nothing; reset-steps.ts
  * carries it out. A record that is wrongly kept loses an effect, and a key that is wrongly renewed repeats one.
+ *
+ * repairs.ts makes the plan that is carried out. Before that, function-summary.ts in the feature repairs plans the functions of the same
+ * tree of runs, child runs of graphs included, to find their questions and reactions.
  */
 import { baseOf, type Danger } from "@baton/sdk/internal";
 

@@ -3,6 +3,8 @@
  * repairs that the run's state does not allow. repair-plan.ts then decides which records to discard and which steps need decisions, and
  * reset-steps.ts writes that. The worker replays the function, and runs each step whose record is gone. docs/troubleshooting.md has the
  * rules.
+ *
+ * A child function is also repaired here without an operator's command of its own, when its parent is repaired (`retryForParent`).
  */
 import { AppError } from "../../../base/errors.ts";
 import { RefusedChange, UnchangedRun } from "../../runs/domain/decision.ts";
@@ -152,7 +154,12 @@ export function retryForParent(run: FunctionDraft, isAll: boolean): void {
   }
 }
 
-/** Undoes or dismisses an unresolved step. @throws RefusedChange; AppError step_not_found */
+/**
+ * Settles an unresolved step. `undo` reopens the run to run the step's compensation. `dismiss` says that the effect stays, and `skip` that
+ * the operator has undone it by hand.
+ *
+ * @throws RefusedChange; AppError step_not_found
+ */
 export function resolve(
   run: FunctionDraft,
   { name, action }: { readonly name: string; readonly action: "undo" | "dismiss" | "skip" },

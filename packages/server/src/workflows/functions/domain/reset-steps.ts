@@ -2,6 +2,8 @@
  * Carries out the plan of a function's repair. The history only grows, so a step is discarded by appending a `reset` record. That record
  * carries the step's round, from which its idempotency key is made: the same round gives the same key, and the next round a new one. A
  * step that keeps its key also keeps its job, child run, signal or approval, so that the replay does not ask for them twice.
+ *
+ * repairs.ts also uses `reset`, `accept` and `recordResult` without a plan: for skips, undos, unfinished compensations and paused runs.
  */
 import { ACCEPTED } from "@baton/sdk/internal";
 

@@ -4,6 +4,9 @@
  *
  * A signal can come back to the buffer: from the loser of a race, from a wait that a repair discards, or at `continueAsNew`. Its arrival
  * identifies it, so it gets its old position again, and is never buffered twice.
+ *
+ * Messages pass through the buffer too, but only during a decision: read-messages.ts adds one from the mailbox with `giveBack` for each new
+ * wait, and afterwards moves those that no wait has taken back to the mailbox.
  */
 import { readJson } from "../../../base/json/exact-json.ts";
 import { buffer, bufferOf, handed } from "../../graphs/domain/wait.ts";

@@ -1,4 +1,9 @@
-/** The limits of a step as its worker sends them, and the records that answer its request for permits. */
+/**
+ * The limits of a step as its worker sends them, and the records that answer its request for permits.
+ *
+ * They come from the options `limit` and `limits` of a step whose code runs in the function's worker. The call of a task is limited like
+ * any other job, and does not come here.
+ */
 import { z } from "zod";
 
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";

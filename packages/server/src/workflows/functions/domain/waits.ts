@@ -1,7 +1,9 @@
 /**
- * Opens and ends the waits of a durable function: calls, timers, signals and approvals. A worker's request opens a wait in the same commit
- * as its record, and each wait ends with one record that wakes the function. The order of those records decides the function's races, so
- * waits that end in one decision end in the order of their causes.
+ * Opens and ends the waits of a durable function: calls, sleeps, signals, approvals, and steps that send to, ask or join another run. A
+ * wait of the kind `step` is a step of the worker's own code that waits for its next attempt or, with `waitsFor`, for permits.
+ *
+ * A worker's request opens a wait in the same commit as its record, and each wait ends with one record that wakes the function. The order
+ * of those records decides the function's races, so waits that end in one decision end in the order of their causes.
  */
 import { hash } from "node:crypto";
 

@@ -61,8 +61,9 @@ export const FUNCTIONS = {
   }),
 
   /**
-   * The input of the child run that a call would continue. The worker sends this payload again to continue that child. The answer is empty
-   * unless the worker may start runs, and names the run's current job.
+   * The input of the child run that a call would continue after a repair or in a recovery. A child keeps its steps only for the same input,
+   * and the server cannot compare encrypted inputs. So the worker compares them, and sends this payload again. The answer is empty unless
+   * the worker may start runs, and names the run's current job.
    */
   childInputGet: operation({
     ...OF_WORKER,
@@ -100,7 +101,13 @@ export const FUNCTIONS = {
       read(reads, () => claimUse(reads, namespaceId, LISTED_KEYS_MAX)),
   }),
 
-  /** A page of a function's history; empty for other runs. @param from the revision of the previous page @throws AppError run_not_found */
+  /**
+   * A page of a function's history; empty for other runs. Checks of new code, such as `baton workflows check`, replay it. Workers get their
+   * histories from the answers to their checkpoints instead.
+   *
+   * @param from the revision of the previous page
+   * @throws AppError run_not_found
+   */
   stepRecordList: operation({
     ...IN_NAMESPACE,
     permission: "payloads:read",

@@ -341,7 +341,8 @@ export async function recordsOfStep(
 
 /**
  * A whole history, with only the outputs that the decider reads: those of markers, signals, `random` and `uuid`. Of the results of steps
- * and tasks it gets the size and the first characters, which show whether a result may be a list.
+ * and tasks it gets the size and the first characters, which show whether a result may be a list. The plans of repairs and the
+ * forwarding of messages read histories with it too.
  */
 export async function recordListForDecider(db: Db, runId: string): Promise<readonly StepRecord[]> {
   const rows = await db.query<RecordRow>(
