@@ -161,6 +161,26 @@ describe("new code and unfinished work", () => {
       assert.equal(await refused.result(), "1");
     });
 
+  it("keeps a job for a paused version if a newer schema and an older validator refuse it", async (t) => {
+    const { deploy, client } = aShop(t);
+    for (const [version, input] of [
+      ["1", REFINED],
+      ["2", OLD],
+    ] as const) {
+      await deploy({ ...code(version, { input }), name: `v${version}` });
+      await client.holds.pause("worker", `v${version}`);
+    }
+    const job = await client.enqueue("mail", { to: "ada" });
+    await deploy(code("3", { input: STRICT }));
+    await until(async () => (await client.getJob(job.id)).error?.code === "schema_mismatch");
+
+    await client.holds.resume("worker", "v1");
+    await until(async () => (await client.getJob(job.id)).error?.code !== "schema_mismatch");
+    await client.holds.resume("worker", "v2");
+
+    assert.equal(await job.result(), "2");
+  });
+
   it("fails a job that the validators of all versions refuse", async (t) => {
     const { deploy, client } = aShop(t);
     for (const version of ["1", "2", "3"]) await deploy(code(version, { input: REFINED }));

@@ -20,8 +20,8 @@ import { keyOf } from "../../batches/domain/form-batches.ts";
 import { templateContext } from "../../limits/domain/job-limit.ts";
 import type { JobError } from "../../jobs/domain/job.ts";
 import { MISMATCH_CODE, RISKS } from "../../risks/domain/risks.ts";
-import { VALIDATOR_MISMATCH } from "../../workers/domain/input-schemas.ts";
-import { runningInput, type JobInput } from "../../queues/store/job-move.ts";
+import { VALIDATOR_MISMATCH, SCHEMA_MISMATCH } from "../../workers/domain/input-schemas.ts";
+import { runningInput, type StoredInput } from "../../queues/store/job-move.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
 import type { AttemptOutcome, Outcomes } from "../../outcomes/dispatch/outcomes.ts";
 import { mapAgain, orderedKeysOf, type MapDependencies } from "./map-again.ts";
@@ -39,7 +39,7 @@ import { TEMPLATES_LABEL } from "../../jobs/domain/worker-selector.ts";
 const AVOIDED_MAX = 4;
 
 const OTHER_SCHEMA: JobError = {
-  code: "schema_mismatch",
+  code: SCHEMA_MISMATCH,
   message:
     "This worker's input schema refuses the input. The job waits for a worker of a version that accepts it.",
 };
@@ -124,7 +124,7 @@ export class WorkerInputs implements WorkerSink {
     const lane = this.#session().find(jobId, attempt)?.lane;
     if (lane === undefined) return refused;
     const ref = { jobId, attempt };
-    const read = (): Promise<JobInput | undefined> =>
+    const read = (): Promise<StoredInput | undefined> =>
       withPatientRetry(db, () => runningInput(db, ref));
     const labels = await this.#schemas.nextVersionFor(lane, read);
     if (labels === undefined) return refused;

@@ -12,8 +12,13 @@ import type { Database } from "../../../db/db.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
 import { hasLabels, SCHEMAS_LABEL, type Labels } from "../../jobs/domain/worker-selector.ts";
 import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
-import { inputSchemasOf, memberOf, schemaLabels } from "../../workers/domain/input-schemas.ts";
-import type { JobInput } from "../../queues/store/job-move.ts";
+import {
+  inputSchemasOf,
+  memberOf,
+  schemaLabels,
+  SCHEMA_MISMATCH,
+} from "../../workers/domain/input-schemas.ts";
+import type { JobInput, StoredInput } from "../../queues/store/job-move.ts";
 import { runningSchemas, type RunningSchema } from "../../workers/store/running-schema.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import { InputCheck } from "../../submit/dispatch/input-check.ts";
@@ -78,20 +83,23 @@ export class WorkerSchemas {
 
   /**
    * Chooses the next version for a job that this worker's validator has refused. The job visits the other versions from the newest to the
-   * oldest. If it was sent to this version, only the older ones remain. Otherwise a job that every version refuses would circle for ever.
+   * oldest. If another validator has passed it to this version, only the older ones remain. Otherwise a job that every version refuses would
+   * circle for ever. A job that came here for its JSON Schema may have passed over a newer version that is paused, so it begins with the newest.
    *
    * @returns the label of the next version whose schema does not refuse the job
    */
   async nextVersionFor(
     lane: Lane,
-    read: () => Promise<JobInput | undefined>,
+    read: () => Promise<StoredInput | undefined>,
   ): Promise<Labels | undefined> {
     const all = versionsFor(lane, await this.#runningFor(lane));
-    const wasSentHere = lane.wants.requires?.[SCHEMAS_LABEL] !== undefined;
-    const ownIndex = wasSentHere ? all.findIndex((version) => !this.#isOther(version)) : -1;
+    const job = all.some(this.#isOther) ? await read() : undefined;
+    if (job === undefined) return undefined;
+    const wasPassedHere =
+      lane.wants.requires?.[SCHEMAS_LABEL] !== undefined && job.errorCode !== SCHEMA_MISMATCH;
+    const ownIndex = wasPassedHere ? all.findIndex((version) => !this.#isOther(version)) : -1;
     const others = all.slice(ownIndex + 1).filter(this.#isOther);
-    const job = others.length === 0 ? undefined : await read();
-    return job && firstAccepting(lane, others, checkedInputOf(lane, job));
+    return firstAccepting(lane, others, checkedInputOf(lane, job));
   }
 
   /** With this worker's own label, the job would come straight back. */

@@ -9,6 +9,7 @@ import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { queryViews, sql } from "../../../db/sql.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
+import { errorMember } from "../../jobs/store/error-fingerprint.ts";
 
 const isReady = sql`job.lane_id = lane.id and job.is_in_line and job.state = 'queued'`;
 
@@ -121,15 +122,22 @@ export interface JobInput {
   readonly inputContentType?: string | undefined;
 }
 
+export interface StoredInput extends JobInput {
+  /** The code of the error with which the job's last attempt ended. Empty without one. */
+  readonly errorCode: string;
+}
+
+const errorCode = sql`${errorMember(sql`error`, "code")} as "errorCode"`;
+
 /** The input of an attempt. Undefined if it no longer runs. */
 export async function runningInput(
   db: Db,
   { jobId, attempt }: AttemptRef,
-): Promise<JobInput | undefined> {
-  const [job] = await queryViews<JobInput>(
+): Promise<StoredInput | undefined> {
+  const [job] = await queryViews<StoredInput>(
     db,
     sql`
-    select input, input_content_type as "inputContentType"
+    select input, input_content_type as "inputContentType", ${errorCode}
       from baton.job
      where id = ${jobId} and attempt = ${attempt} and state = 'running'`,
   );
@@ -141,11 +149,11 @@ export function readyInputs(
   db: Db,
   laneId: number,
   page: { readonly offset: number; readonly limit: number; readonly bytesMax: number },
-): Promise<readonly (JobInput & { readonly id: string; readonly errorCode?: string })[]> {
+): Promise<readonly (StoredInput & { readonly id: string })[]> {
   return queryViews(
     db,
     sql`
-    select id, input, input_content_type as "inputContentType", error ->> 'code' as "errorCode"
+    select id, input, input_content_type as "inputContentType", ${errorCode}
       from (select id, input, input_content_type, error, priority, queue_position,
                    sum(octet_length(input)) over (order by - priority, queue_position rows unbounded preceding) - octet_length(input) as bytes_before
               from (select id, input, input_content_type, error, priority, queue_position from baton.job

@@ -12,6 +12,8 @@ import {
 } from "../../jobs/domain/worker-selector.ts";
 import type { WorkerHello } from "./worker-hello.ts";
 
+/** The error code of a job that waits for another version, because a worker's JSON Schema refuses its input. */
+export const SCHEMA_MISMATCH = "schema_mismatch";
 /** The error code of a job that waits for another version, because a worker's validator has refused its input. */
 export const VALIDATOR_MISMATCH = "validator_mismatch";
 
