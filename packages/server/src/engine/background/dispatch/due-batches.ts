@@ -161,7 +161,8 @@ export class DueBatches {
     const { loop, fail } = this.#work;
     const tookMs = performance.now() - startMs;
     // No item is ended because of a timeout or an internal error of the database: a later try may succeed. Nor is an item that is
-    // quarantined already. For such an item, `fail` would succeed only if the cause had just been removed, when a retry would succeed too.
+    // quarantined already, whatever its error. That matters if the cause has kept `fail` from working too, and is removed just after this
+    // try: `fail` would then end an item that the next retry can process.
     const mustRetry = isDatabaseTrouble(error) || this.#quarantined.has(item.id);
     const effects = mustRetry ? undefined : await fail?.(item.id, error).catch(() => undefined);
     const isRetried = effects === undefined;

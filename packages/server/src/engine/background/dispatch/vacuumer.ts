@@ -74,8 +74,8 @@ export class Vacuumer {
     const isUseless = left !== undefined && left.dead_count > waste.dead_count / 2;
     const restTimes = isUseless ? REST_TIMES_USELESS : REST_TIMES;
     this.#rest(Math.min(REST_MS_MAX, tookMs * restTimes));
-    // The snapshot is blamed only if the pass removed little and the snapshot is old. Without this memory, a long backup or report would
-    // make the vacuumer read all indexes again and again for nothing, and take I/O from the leases.
+    // The snapshot is blamed only if the pass removed little and the snapshot is old. This is only an optimisation. Without it, during a
+    // long backup or report the vacuumer would read all indexes for nothing after each rest, and take I/O from the leases.
     const isObstacle = isUseless && waste.snapshot_age >= SNAPSHOT_AGE_MIN;
     this.#obstacle = isObstacle ? waste.snapshot : null;
     return true;

@@ -76,8 +76,9 @@ export async function quarantinePrune(db: Db, daysKept: number): Promise<void> {
 }
 
 /**
- * Whether a loop still retries an item. If a retry is overdue by 15 minutes, the item has succeeded on another server, or is gone. Its
- * record would otherwise raise an alert until it is pruned. The margin exceeds the 10 minutes between the passes of retention.
+ * Whether a loop still retries an item. `retry_at` is the time of its next try, and is null for an item that was given up. If a retry is
+ * overdue by 15 minutes, the item has succeeded on another server, or is gone. Its record would otherwise raise an alert until it is
+ * pruned. The margin exceeds the 10 minutes between the passes of retention.
  */
 const isOpen = sql`retry_at > baton.clock() - interval '15 minutes'`;
 

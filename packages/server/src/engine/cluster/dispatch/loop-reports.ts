@@ -46,8 +46,9 @@ export class LoopReports {
     const own = { server, age_ms: 0, loops: loops.figures() };
     return [own, ...(await loopReportList(reads, lease.id))].flatMap((report) =>
       report.loops.map(({ seconds, error, ...loop }) => {
-        // If a server has missed two reports, its loops may hang too. The further age of its report counts as lag, so that they show as
-        // stalled.
+        // `age_ms` is the age of a server's last report. Servers that have stopped or were declared dead are not listed, so an old report
+        // comes from a server that renews its lease but no longer reports. Its loops may hang too. The age beyond two reports counts as
+        // lag, or the list would keep showing the last healthy values.
         const lagMs = loop.lagMs + Math.max(0, Math.round(report.age_ms) - 2 * LOOP_REPORT_MS);
         const durationMs = Math.round((seconds * 1e6) / Math.max(1, loop.passCount)) / 1e3;
         return {

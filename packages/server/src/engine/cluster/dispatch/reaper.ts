@@ -63,7 +63,8 @@ export class Reaper {
     const options = this.#options();
     // Nearly always there is nothing to do, and this one statement is all that a pass costs.
     let leases = await this.#look(options);
-    // If a worker was detached during the read, the read may have missed it, and a rest would delay the recovery of its jobs.
+    // If this server has detached a worker during the read, the read may have missed it. A rest would then only delay the recovery of its
+    // jobs, by up to REST_MS.
     if (leases.length === 0 && wakeCount === this.#wakeCount)
       this.#restsUntilMs = startMs + REST_MS;
     // The workers of a dead server were detached just now, and their leases may be over already, so the leases are read again.

@@ -187,8 +187,9 @@ export class ServerLease implements LeaseTerms {
   async retake(): Promise<void> {
     const sentAtMs = this.#now();
     this.#id = await serverStart(this.#db, this.#identity.name, this.#identity.version, this.#id);
-    // The new row is not the leader, and has no renewals. With the old count, `findRestore` would take the new row for a restored one, and
-    // all servers would stop for a restore that never happened.
+    // The new row is not the leader, and has no renewals. The next renewal replaces these values anyway. But if a database connection
+    // opened before that, `findRestore` would find fewer renewals than the old count, and all servers would stop for a restore that never
+    // happened.
     this.#renewal &&= { ...this.#renewal, term: null, renewal_count: 0 };
     this.#renewedAtMs = sentAtMs;
   }

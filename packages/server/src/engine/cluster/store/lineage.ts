@@ -70,9 +70,10 @@ export async function originAdopt(db: Db): Promise<string> {
  * Begins an epoch, and fences the workers that know more about a run than the restored database does. The epoch is a time, and not a
  * counter, because a restore also takes a counter back.
  *
- * A Conductor task that seems never to have been polled may have been polled after the restore point. It gets a new id, so that the report
- * of that lost attempt is not taken for the result of the next one. A task whose input contains a task's id (`<run id>_w…`) keeps its id,
- * because its stored input could otherwise name an id that no longer exists.
+ * A Conductor task that seems never to have been polled (its job has `attempt = 0`) may have been polled after the restore point. It gets a
+ * new id, by the `epoch` in its entry's JSON `head`, so that the report of that lost attempt is not taken for the result of the next one.
+ * `isPolled` there marks a task that workers poll for, as opposed to a system task. A task whose input contains a task's id (`<run id>_w…`)
+ * keeps its id, because its stored input could otherwise name an id that no longer exists.
  */
 export async function epochBegin(tx: Db, originId: string): Promise<void> {
   await tx.query(sql`

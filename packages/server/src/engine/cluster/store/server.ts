@@ -79,8 +79,9 @@ export async function serverStart(
 /**
  * Renews a server's lease, and makes it the leader if there is none.
  *
- * A stopped row is not renewed. Its workers are detached already, so a server that went on would promise them leases on jobs that a reaper
- * gives to others.
+ * A stopped row is not renewed. That is how a server learns that it was declared dead, and must rejoin under a new id. Otherwise it would
+ * keep accepting workers under the dead id, and the other servers would keep detaching them (`detachAbsentOnce`), so that they could lose
+ * their jobs.
  *
  * A server with a namesake stops. So an older row of the same name counts only if it was renewed after this server had started. Otherwise a
  * server that restarts after a crash would take its own former row for a namesake, and fail to come back.

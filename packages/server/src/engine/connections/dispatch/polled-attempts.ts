@@ -46,7 +46,8 @@ export class PolledAttempts {
   /** Keeps the workers alive that were taken over, and takes over others. */
   async passOnce(): Promise<void> {
     const { db, workerEndpoint: endpoint } = this.#options;
-    // No client sends heartbeats on these connections. Without this, the endpoint would drop them as silent while their tasks still run.
+    // No client sends heartbeats on these connections. Without this, the endpoint would drop each as silent after POLLING_LEASE_MS, with
+    // nothing left of its lease. Unless a later pass took it over before a reaper saw it, a task that still ran then would run twice.
     for (const connection of this.#connections.values()) connection.heartbeat();
     if (this.#connections.size > 0) await this.#closeFinished();
     if (!endpoint.isOpen) return;

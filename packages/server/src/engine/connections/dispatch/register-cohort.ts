@@ -69,8 +69,8 @@ export function applicantOf(
   const instance = hello.instance.toLowerCase();
   const hasRunningJobs = hello.held.length > 0;
   // The key of the cohort. It must have everything that the registration reads from the cohort's first hello, or a worker would be
-  // registered with another worker's code or permissions. A tentative worker is a cohort of its own, because its namesakes depend on its
-  // own earlier row.
+  // registered with another worker's code or permissions. A tentative worker may exit if it has namesakes: running workers that define its
+  // tasks in other code. It is a cohort of its own, because its namesakes depend on its own earlier row.
   const shared = [
     [namespaceId, senderOf(caller), caller.credentialId, hasRunningJobs],
     [hello.tasks, row.queues, hello.sdk, hello.labels["version"], hello.sources],

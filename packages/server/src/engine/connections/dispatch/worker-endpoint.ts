@@ -291,8 +291,9 @@ export class WorkerEndpoint {
         }),
       );
       for (const { items } of session.leasedBatches.values()) secrets.share([...items]);
-      // This server may have been declared dead, or closed, during the registration. The row could then name a dead server, and a reaper
-      // would take the jobs of a worker that believes in its lease. So the worker must connect again.
+      // A `close` during the registration has missed this session, which had not joined yet. Without `!this.isOpen`, the worker would stay
+      // on a drained server and get jobs there. Another id means that this server was declared dead and has rejoined, so the row names the
+      // dead id. `dropReplacedOnce` would close that session too, about a second later, so the test of the id only does it sooner.
       if (registeredServerId !== serverId() || !this.isOpen) throw leaseLost();
     } catch (error) {
       workers.leave(session);
@@ -462,9 +463,10 @@ export class WorkerEndpoint {
         // A newer connection has replaced this session, or the code that closed it takes care of its row.
         if (session.isClosed) return;
         workers.leave(session);
-        // The worker has drained and closed its stream, and any jobs that remain were sent after it began to drain. It has started none of
-        // them, so they return at once, and do not count as lost. In any other case a handler may still be running, and the worker keeps
-        // its jobs until its lease ends. If they returned at once, a job could run on two workers at the same time.
+        // `held` has the attempts without an outcome, and `isAfterDrain` marks those that were sent after the worker announced its drain.
+        // If only such attempts remain and the worker has closed the stream itself (`inOrder`), it has started none of them. So they return
+        // at once, and do not count as lost. In any other case a handler may still be running, and the worker keeps its jobs until its
+        // lease ends. If they returned at once, a job could run on two workers at the same time.
         const hasStartedNone = [...session.held.values()].every((leased) => leased.isAfterDrain);
         if (session.isDraining && inOrder && hasStartedNone) {
           await this.#options.prefetcher.emptied(session);

@@ -80,7 +80,9 @@ export class WorkerSecrets implements WorkerSink {
     const { sink } = this.#options;
     if (this.#filling.size === 0) return sink.stop(refs, reason, graceMs, message);
     for (const ref of refs) {
-      // A worker ignores a stop for a job that it has not received. If the stop overtook the job, a cancelled job would run to its end.
+      // A worker ignores a stop for a job that it has not received. If the stop overtook the job, the handler of a cancelled job would
+      // start and run unaware, until the server ends the attempt after `cancelGraceMs` and sends a second stop
+      // (outcomes/dispatch/stops.ts).
       const filled = this.#filling.get(ref.jobId) ?? Promise.resolve();
       void filled.then(() => sink.stop([ref], reason, graceMs, message));
     }

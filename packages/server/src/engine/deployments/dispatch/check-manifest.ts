@@ -88,7 +88,8 @@ export async function checkManifest(
     },
     databaseSchema: head.databaseSchema && storable(head.databaseSchema),
     // The manifest has no say in a section that its sender may not change. It also has none in a section that it prunes, if one of those
-    // declarations is refused: with only some of them applied, a renamed schedule would fire twice or not at all.
+    // declarations is refused. That matters for schedules: if the new name of a renamed schedule were refused and the old one pruned, it
+    // would not fire at all. A worker with a refused subscription stores no manifest anyway (`cannotStart` in register-worker.ts).
     parts: sections.filter(
       (section) =>
         mayChange(section) &&

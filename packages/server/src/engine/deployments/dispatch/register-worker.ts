@@ -89,7 +89,9 @@ export async function registerWorker(
     await refuseOtherEnvironment(dependencies, namespaceId, checked.outline, hello.queues);
 
   const id = await manifests.arrive(namespaceId, checked, {
-    // A reconnection is not a start. Otherwise an old worker that reconnects would look like a rollback: see `replaces` in standing.ts.
+    // `connection` numbers a worker's connections from 1, and is 0 for an SDK that does not count. A reconnection is not a start. Otherwise
+    // an old worker that reconnects just before or during the restart of the only new worker would look like a rollback, and end the new
+    // code's grace period: see `replaces` in standing.ts.
     isStart: hello.connection <= 1,
     restartGraceMs: sent.restartGraceMs,
   });

@@ -42,6 +42,7 @@ export async function releaseSchemaJobsOnce(dependencies: Dependencies): Promise
   );
   if (ids.length === 0) return;
   const unserved = await lanesWithoutSchemas(db, ids);
+  // `isWorkerExpected`: the lane's version has a worker that is paused, or is within its grace period, so the version may come back.
   const expected = new Set(unserved.flatMap((row) => (row.isWorkerExpected ? row.id : [])));
   for (const lane of await lanes.resolve(unserved.map(({ id }) => id))) {
     if (expected.has(lane.id)) {
@@ -68,9 +69,10 @@ async function moveAccepted({ db, lanes, announce }: Dependencies, lane: Lane): 
     jobs = await readyInputs(db, lane.id, { ...page, offset });
   }
   let left = jobs.flatMap((job) => {
-    // Suppose that a version's validator has refused a job that its JSON Schema accepts. If the job moved back to that version, it would be
-    // refused again, and `nextVersionFor` would look only at older versions. If none of those accepts it, as when the refusing version is
-    // the oldest, the job would die with `invalid_input`. Otherwise it could go back and forth between the lanes.
+    // `errorCode` is the error of the job's last attempt. VALIDATOR_MISMATCH means that a version's validator has refused the job although
+    // its JSON Schema accepts it. If the job moved back to that version, it would be refused again, and `nextVersionFor` would look only at
+    // older versions. If none of those accepts it, as when the refusing version is the oldest, the job would die with `invalid_input`.
+    // Otherwise it could go back and forth between the lanes.
     const input = job.errorCode === VALIDATOR_MISMATCH ? undefined : checkedInputOf(lane, job);
     return input === undefined ? [] : { id: job.id, input };
   });

@@ -95,7 +95,8 @@ export class WorkerInputs implements WorkerSink {
 
   stop(...order: Parameters<WorkerSink["stop"]>): void {
     if (this.#waiting.size === 0) return this.#sink.stop(...order);
-    // A worker ignores a stop for a job that it has not received. If the stop overtook the job, a cancelled job would run to its end.
+    // A worker ignores a stop for a job that it has not received. If the stop overtook the job, the handler of a cancelled job would start
+    // and run unaware, until the server ends the attempt after `cancelGraceMs` and sends a second stop (outcomes/dispatch/stops.ts).
     this.#enqueue(() => this.#sink.stop(...order));
   }
 
@@ -158,6 +159,8 @@ export class WorkerInputs implements WorkerSink {
     let firstKey: string | undefined;
     for (const job of jobs) {
       if (session.isClosed || !this.#waiting.has(job)) continue;
+      // `permits` has the keys of all limits that the job's lease counts against. They stand in if the input gives no ordered keys, as when
+      // it lacks the field that the ordered limit names.
       const keys = job.batch
         ? [...(orderedKeysOf(lanes, job) ?? Object.keys(job.permits ?? {}))]
         : [];

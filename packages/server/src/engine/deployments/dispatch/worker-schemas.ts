@@ -95,6 +95,8 @@ export class WorkerSchemas {
     const all = versionsFor(lane, await this.#runningFor(lane));
     const job = all.some(this.#isOther) ? await read() : undefined;
     if (job === undefined) return undefined;
+    // A lane requires a version only if a worker has sent the job there. `errorCode`, the error of the job's last attempt, tells why:
+    // SCHEMA_MISMATCH for a JSON Schema, and VALIDATOR_MISMATCH for a validator. `all` has the most recently stored manifest first.
     const wasPassedHere =
       lane.wants.requires?.[SCHEMAS_LABEL] !== undefined && job.errorCode !== SCHEMA_MISMATCH;
     const ownIndex = wasPassedHere ? all.findIndex((version) => !this.#isOther(version)) : -1;

@@ -242,8 +242,10 @@ function prunedTargets(
         const winner = winners.get(target);
         // No manifest can win this target, so the pruner's word counts, even if the target's workers are only scaled to zero.
         if (winner === undefined) return true;
-        // Older workers still run this target, and need its task. But its subscriptions and schedules end at once. Otherwise a renamed task
-        // would run under both names for each event or tick.
+        // Older workers still have this target, so their manifest keeps its task. `deleteTask` would refuse a task with a worker anyway,
+        // but without the test of the section, their options and limits would no longer be written, and an idle task could be deleted while
+        // they restart. The target's subscriptions and schedules end at once. Otherwise a renamed task would run under both names for each
+        // event or tick.
         return (
           section !== "task" &&
           winner.source === source &&

@@ -159,7 +159,9 @@ const isChosen = sql`exists (
  * Records which manifests have lost their last worker that takes jobs, and which have one again. Grace periods count from that record.
  *
  * The statement flips `idle_since` only where it is out of date: set although a worker takes jobs, or null although none does. If each
- * reconciliation set it anew, the grace period would keep starting again, and a rollback would not come into force.
+ * reconciliation set it anew, the grace period would never end, and older workers that have been running all along would not take over.
+ * `started_at` is null if no worker is known to have started with the manifest, as for one that release 0.4 has stored. Unless it is in
+ * force, such a manifest gets no `idle_since`, and so no grace period after its last worker has gone.
  */
 export async function manifestNoteIdle(db: Db, namespaceId: number): Promise<void> {
   const isWorking = sql`id in (select manifest_id from ${liveManifests(sql`${namespaceId}`)} as live where workers = 'taking_jobs')`;
