@@ -26,7 +26,9 @@ export class BadJobs {
       next,
       take: async (most, among) => {
         // `DueBatches` first probes all the first jobs of the lanes. If that fails, it names halves of them (`isOnly`) until the bad job is
-        // alone.
+        // alone. For halves, using the ids directly only saves a query, because `next` applies `among` too. It matters for `retry`: `next`
+        // searches only the unpaused lanes of the latest failed lease. A quarantined job of another lane would be released without a probe,
+        // and would fail one more lease before it is quarantined again.
         const ids = among.isOnly ? among.ids : (await next(most, among)).map(({ id }) => id);
         // The probe only shows whether these jobs can be leased, so it is always rolled back. A commit would leave healthy jobs `running`
         // without any worker. Every other error is passed on, because that is how `DueBatches` recognizes a bad job.

@@ -218,8 +218,8 @@ export class Leaser {
       const { hasMoreLimited } = leased;
       looked.forEach((lane, index) => {
         // A lane that has filled its lease quota, or had none, may have more jobs. So may a lane with limits whose lease has examined only
-        // its first jobs and found their keys full: jobs of other keys can be behind them. If such a lane were marked empty, these jobs
-        // would wait beside idle workers until the next wake-up or poll.
+        // its first jobs (`hasMoreLimited`) and parked them because their keys are full: jobs of other keys can be behind them. If such a
+        // lane were marked empty, these jobs would wait beside idle workers until the next wake-up or poll.
         if (!emptied.has(lane.id) || (lane.isLimited && hasMoreLimited)) return;
         this.#foundTooFew(lane, searches[index]?.from ?? LANE_HEAD, wakeUps[index] ?? -1);
       });

@@ -125,13 +125,15 @@ export class PoisonJobLeaser {
       if (leftCount <= 0) return;
       if (session.deadline && !(await this.#hasTime(session, lane, crashCount))) continue;
       const room = Math.min(leftCount, roomOf(session, crashCount), LEASE_BATCH_MAX);
-      // A worker that has its most poison jobs gets no more: if the culprit kept running beside the same healthy poison jobs, they would
-      // all die with `lost_too_often`. A polling worker is never reserved, because ordinary leases give it poison jobs.
+      // `room` bounds the lease below: if the culprit kept running beside the same healthy poison jobs, they would all die with
+      // `lost_too_often`. Skipping a worker without room only keeps it from being reserved for jobs that it cannot get. A polling worker is
+      // never reserved, because ordinary leases give it poison jobs.
       if (room <= 0 || !session.isAvailable || session.isPolling) continue;
       const sinceMs = this.#draining.get(session);
       const hasWaited = now() - (sinceMs ?? now()) >= drainMs(crashCount);
-      // The jobs wait for a limit. Only a worker that was already drained for them stays reserved, and only for a while. If it were
-      // released at once, new jobs would always get the permit first.
+      // With `queuedCount` 0, all these jobs are parked for a limit. Without this test, a worker would be reserved and get no ordinary jobs
+      // for as long as the limit is full. The exception is a worker that the last pass was already draining for them (since `sinceMs`),
+      // which stays reserved until `drainMs` is over. If it were released at once, new jobs would always get the permit first.
       if (queuedCount === 0 && (sinceMs === undefined || hasWaited)) continue;
       if (drainMs(crashCount) > 0 && !mayDrain(session, group, plan)) continue;
       const fitCount = Math.floor((session.capacity - session.loadCount) / lane.slots);

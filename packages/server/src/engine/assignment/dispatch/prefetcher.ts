@@ -104,8 +104,9 @@ export class Prefetcher {
     const { db, owners, workers, announce } = this.#options;
     const jobs = prefetched.take(Infinity).map(({ job }) => job);
     const refs = jobs.map(({ id, attempt }) => ({ jobId: id, attempt }));
-    // The table shows these jobs as running until the commit. A reconciliation would take them for undelivered and send them to the worker,
-    // and after the commit they would be leased again and run twice.
+    // The table shows these jobs as running until the commit. `ending` lists the attempts that a reconciliation skips. Without it, one that
+    // runs during the undo would take these jobs for undelivered, and put them back into the buffer. They would be sent from there and also
+    // be leased again, and so run twice.
     for (const ref of refs) session.ending.add(ref);
     prefetched.isRecalled = false;
     const resume = pauseDeliveries(session, prefetched);
@@ -115,8 +116,8 @@ export class Prefetcher {
       // A closed session has no stream to close or to send on. The jobs stay leased, until the worker's next connection gets them or they
       // are taken back.
       if (session.isClosed) throw error;
-      // The undo may still commit, so the jobs cannot be sent. A retry could undo their next lease, which has the same fence. The worker's
-      // next connection makes a late undo do nothing, and reads from the table which jobs the worker has.
+      // After an outage or a timeout the undo may still commit, so the jobs cannot be sent. A retry could undo their next lease, which has
+      // the same fence. The worker's next connection makes a late undo do nothing, and reads from the table which jobs the worker has.
       if (isDatabaseTrouble(error)) workers.close(session, "connection_replaced");
       // The database has refused the undo, so the jobs are still leased. The worker returns those that it has no slot for as outcomes, and
       // the writer of outcomes isolates a bad job.

@@ -73,8 +73,9 @@ export class LeaseStart {
       return 0;
     }
     // Searches from the head are slow, so the lane counts as empty without one, but only after a look-back has found too few jobs as well.
-    // Without the look-back, a job that committed just after jobs with later positions were leased would wait beside idle workers until the
-    // rest ends, for up to REST_MS_MAX.
+    // `from` is the very object that `next` returned, so the comparison says whether this search was that look-back. Without the look-back,
+    // a job that committed just after jobs with later positions were leased would wait beside idle workers until the rest ends, for up to
+    // REST_MS_MAX.
     if (from === this.#lookedBackFrom) return Math.max(0, this.#restsUntilMs - nowMs);
     this.#looksBack = true;
     return 0;

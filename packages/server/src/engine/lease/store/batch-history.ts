@@ -1,5 +1,5 @@
 /**
- * Records which jobs ran together in one call of a batch handler, so that a job's view can show the other items.
+ * Records which jobs ran together in one call of a batch handler, so that the explanation of a job can show the other items.
  *
  * The lease of a batch writes one row, which an attempt finds by its `leased_at`. A batch id on each attempt would need an index on the
  * finished jobs, and the end of every plain job would pay for that index.
@@ -23,7 +23,7 @@ export function insertBatchHistory(leased: Statement): Statement {
  * The batches of a job's latest attempts, oldest first. A lease that was undone has no attempt, so its row is never found.
  *
  * One statement can lease several batches at the same instant, so the row must also list this job with this attempt number. Otherwise the
- * view could show the items of another batch.
+ * explanation could show the items of another batch.
  */
 export function batchesOfJob(db: Db, jobId: string): Promise<readonly AttemptBatchView[]> {
   // Only attempts with the batch's `leased_at` count, or an item's failure in an earlier or later batch would be shown as a failure in this

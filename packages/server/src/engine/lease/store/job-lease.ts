@@ -401,9 +401,10 @@ export async function jobLeaseProbe(tx: Db, jobIds: readonly string[]): Promise<
 }
 
 /**
- * A lease leaves `is_in_line` set, so only the test of `state` keeps a running job from being leased to a second worker. The test of the
- * two timeouts covers the time until the sweep ends an expired job, which would otherwise start after its queue timeout or deadline. The
- * comparison of positions is only an optimisation: see dispatch/lease-start.ts.
+ * A lease leaves `is_in_line` set, so only the test of `state` keeps a running job from being leased to a second worker. `start_by` is the
+ * end of the job's queue timeout, and `finish_by` is its deadline. The sweep ends expired jobs, so their test matters only until the next
+ * sweep, as after an outage. Without it, such a job would start late instead of dying. The comparison of positions is only an optimisation:
+ * see dispatch/lease-start.ts.
  */
 const isReady = sql`job.lane_id = open_lane.id
                   and job.is_in_line

@@ -48,10 +48,10 @@ export function leaseTransition({ workerId, rows, batch }: Selection): Statement
 /**
  * The queue timeout (`start_by`) that a row called `job` had before its lease, which saves it in `leased_start_by`.
  *
- * Some leases of older servers do not write that column, so it can be left over from an earlier attempt. The queue timeout ends when a job
- * first runs. If the old value were restored, a job that has run and waits for its retry would die with `queue_timed_out`. So after the
- * first attempt, the value counts only if it is later than the lease and all earlier attempts were snoozes, which is how a job that was
- * given back unstarted is recorded.
+ * Some leases of older servers do not write that column, so it can be left over from an earlier attempt. The tests below matter only for
+ * such leases, because `leaseTransition` overwrites the column each time. The queue timeout ends when a job first runs. If the old value
+ * were restored, a job that has run and waits for its retry would die with `queue_timed_out`. So after the first attempt, the value counts
+ * only if it is later than the lease and all earlier attempts were snoozes, which is how a job that was given back unstarted is recorded.
  */
 export const startByBeforeLease = sql`
   case when job.leased_start_by is null or job.attempt = 1 then job.leased_start_by
@@ -65,15 +65,18 @@ interface UnleasedJob {
   readonly lane_id: number;
   readonly permits: Permits | null;
   readonly batch: Membership | null;
-  /** Its cancellation was requested, or it is superseded: the transaction must end it. */
+  /**
+   * Its cancellation was requested, or a newer job with its debounce key has superseded it (`isSuperseded`): the transaction must end it.
+   */
   readonly is_cancelled: boolean;
 }
 
 /**
  * Undoes the leases that a worker has under these fences, including their attempt numbers. See outcomes/transactions/undo-leases.ts.
  *
- * The worker is compared besides the fence, because the lease after an undo has the same fence. Without that, a late undo could requeue a
- * job that another worker is running, and the job would run twice.
+ * The worker is compared besides the fence, because the lease after an undo has the same fence. That is only a second guard: it would keep
+ * a repeated undo from requeuing a job that another worker is running. The only caller, `undoLeases`, is never retried, and does nothing
+ * once the worker has a newer connection.
  */
 export function jobUnlease(
   tx: Db,

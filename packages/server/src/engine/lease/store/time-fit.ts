@@ -1,6 +1,7 @@
 /**
- * Statements about the time that jobs need. A worker with a deadline must get only jobs whose timeout fits into its remaining time, or it
- * would be stopped in the middle of an attempt.
+ * Statements about the time that jobs need. A worker with a deadline must get only jobs whose timeout fits into its remaining time, so that
+ * its end does not cut an attempt off. The TypeScript SDK also checks that for the jobs that wait in it. Only the condition here leaves a
+ * long job in its queue for other workers, instead of leasing it to a worker that cannot run it.
  *
  * Leases for other workers do not test the time. `jobNeeds` serves only the explanations of why a job waits or is at risk.
  */
@@ -21,8 +22,9 @@ export interface TimeFit {
 
 /**
  * The condition that a row called `job` fits into a worker's time. A job of a task fits by its attempt timeout. A timeout of 0 means no
- * limit, so such a job never fits: the worker's end could cut it off. A job of a function fits by the timeout of its next step (`nextStep`),
- * plus the time for a replay. While its next step is unknown, it needs only the time for the replay.
+ * limit, so such a job never fits: the worker's end could cut it off. A job of a function fits by the timeout of its next step
+ * (`nextStep`), plus the time for a replay. `options.nextStep` is set only after a worker has handed the run over for lack of time. It has
+ * that step's timeout and that worker's code version. Without it, the job needs only the time for the replay.
  *
  * A function whose next step was too long gets another try on a worker with another code version, whose timeout for that step may be
  * shorter. Otherwise the run would go on waiting for a worker with more time, even after the deployment that fixes it. Only a worker that

@@ -183,8 +183,9 @@ export class EndWriter {
       for (const fence of fences.flat()) unmatched.add(fence);
     }
     if (unmatched.size === 0 && later.length === 0) return [];
-    // A fence that matched nothing is not always stale: an earlier write, whose response was lost, may have recorded this very outcome.
-    // Without this lookup, the worker would be told that its result was refused, although the job has ended with it.
+    // A fence that matched nothing is not always stale: an earlier write, whose response was lost, may have recorded this very outcome. The
+    // lookup changes no job, and runs nothing again. Without it, the worker would only be told wrongly that its result was refused: it
+    // would log `stale_lease`, and the outcome would count in `stale_writes_total`.
     const reported = first.filter(({ jobId, attempt }) => unmatched.has(fenceOf(jobId, attempt)));
     return this.unrecorded([...reported, ...later], (end) => end.outcome);
   }

@@ -125,6 +125,8 @@ export class JobTally {
   }
 
   #countEnding(tally: TaskTally, { state, outcome, durationMs }: Ending): void {
+    // `state` is set only if the job has ended. If it is absent, another attempt follows. A snooze is no failure, so counting it would make
+    // the retry metric of a healthy task grow.
     if (state !== undefined) tally.ended[state] += 1;
     else if (outcome !== "snoozed") tally.retried += 1;
     if (outcome === "lost") {

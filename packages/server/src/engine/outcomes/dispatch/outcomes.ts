@@ -120,9 +120,10 @@ export class Outcomes {
         session.ending.deleteAll([leased]);
         continue;
       }
-      // Undoing a lease makes the job's next lease reuse the fence. A worker that could still get the job again would ignore it as a
-      // duplicate, and the job would be `running` without a handler. So a lease is undone only for a worker that gets no further jobs. For
-      // any other worker, the attempt ends like any other, and uses its attempt number.
+      // Undoing a lease makes the job's next lease reuse the fence. If that lease reached the same worker while it still remembers the
+      // attempt, the worker would ignore it as a duplicate, and the job would be `running` without a handler. So a job that was given back
+      // unstarted has its lease undone only if the worker drains and no further job can reach it (`hasLastJob`). For any other worker, the
+      // attempt ends like any other, and uses its attempt number.
       if (outcome.isUnstarted === true && session.hasLastJob) {
         unstarted.push(leased);
         continue;

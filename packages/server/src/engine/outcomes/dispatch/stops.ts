@@ -107,7 +107,8 @@ export class Stops {
         const isForSilence =
           leased.stop !== undefined || this.#dueReason(leased) === "heartbeat_timed_out";
         // The server is behind in reading the stream, where the handler's heartbeat or outcome may be waiting. Acting on the silence would
-        // fail a healthy attempt.
+        // fail a healthy attempt or, if the worker was already told to stop (`leased.stop`), discard an outcome that came in time. Attempt
+        // timeouts and deadlines do not depend on messages, so their stops are sent regardless.
         if (isForSilence && session.mayHaveUnread(nowMs)) {
           nextMs = Math.min(nextMs, nowMs + CATCH_UP_MS);
           continue;
@@ -189,7 +190,8 @@ export class Stops {
   /** When an attempt must be told to stop or, if it was told already, when the server ends it. */
   #dueAtMs(leased: LeasedAttempt): number {
     if (leased.stop !== undefined) {
-      // An overdue handler still runs and keeps its permits. Ending its attempt would let another job of the same limit start beside it.
+      // A worker reports a handler as overdue if it has ignored a stop beyond the grace period while its job has permits. The handler still
+      // runs. Ending its attempt would let another job of the same limit start beside it.
       const overdueMs = leased.isOverdue === true ? OVERDUE_MS_MAX : 0;
       return leased.stop.endsAtMs + overdueMs + (leased.transfer ? TRANSFER_MS_MAX : 0);
     }

@@ -92,6 +92,8 @@ export function decideOutcome(
     error: cause,
   });
   const again = (delayMs: number, counts: Partial<Counts> = {}): Decision => {
+    // The next two tests only end the job sooner. `jobReschedule` also skips a cancelled job, which then ends as cancelled. No lease starts
+    // a job after its deadline, and the sweep would end it then.
     if (ended.isCancelRequested) return finish("cancelled", counts);
     if (ended.deadlineInMs !== undefined && delayMs >= ended.deadlineInMs) {
       return finish("dead", counts, because(DEADLINE_ERROR, error));
@@ -142,8 +144,9 @@ export function decideOutcome(
       // The worker was alive and could not get its lease confirmed, which no job causes.
       if (error?.code === LEASE_LOST) return again(0);
       // The job has blocked a worker before, and is lost again. It ends with that error, before it takes down further workers. A harmless
-      // loss, such as a worker that was stopped, says nothing about the job. Without that exception, a deployment would kill a job that has
-      // blocked a worker only once.
+      // loss, such as a worker that was stopped, says nothing about the job. That exception is seldom reached, because `blockedError` is
+      // set only when the caller has read the job's row, which it does not for a harmless loss of an attempt that the session knows.
+      // Without it, a `worker_stopped` for an attempt that the session does not know would kill a job that has blocked a worker only once.
       if (ended.blockedError !== undefined && !HARMLESS_LOSSES.includes(error?.code ?? "")) {
         const state = ended.isCancelRequested ? "cancelled" : "dead";
         return finish(state, { lostCount: lostCount + 1 }, ended.blockedError);

@@ -367,8 +367,9 @@ export function jobReschedule(
 /**
  * The update of {@link jobReschedule}. It leaves `queue_position` alone, so a job that is retried at once keeps its position.
  *
- * It skips a job whose row says that it is cancelled or superseded. The server may have decided on the retry from memory, before it heard
- * of the cancel, and the job would then run again although the user has cancelled it.
+ * It skips a job whose row says that it is cancelled, or superseded by a newer job with its debounce key. `decideOutcome` does not check
+ * for the latter, so the job would be retried with its outdated input. The server may have decided on the retry from memory, before it
+ * heard of the cancel, and the job would then run again although the user has cancelled it.
  *
  * `crash_count` grows with each loss that the job may have caused, except while its batch is being halved. It returns to 0 when the job has
  * run without a crash, or a healthy job would stay a poison job through all its retries. A job keeps the count if it has at most

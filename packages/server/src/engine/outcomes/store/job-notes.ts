@@ -45,10 +45,11 @@ export async function jobHear(db: Db, namespaceId: number, fence: AttemptKey): P
 }
 
 /**
- * The time since {@link jobHear}, for those of these attempts that have such a heartbeat. One of an earlier attempt does not count.
+ * The time since {@link jobHear}, for those of these attempts that have such a heartbeat.
  *
- * The comparison with `leased_at` also drops jobs without any stored heartbeat. `greatest` ignores a null, so they would seem to have been
- * heard just now, and the attempt of a dead client would never reach its heartbeat timeout.
+ * `heard_at` is null until `jobHear` sets it, and the comparison with `leased_at` matters only because it drops these jobs. (A heartbeat of
+ * an earlier attempt would be harmless: the caller keeps the later of this time and its own.) `greatest` ignores a null, so jobs without a
+ * heartbeat would seem to have been heard just now, and the attempt of a dead client would never reach its heartbeat timeout.
  */
 export function jobHeard(
   db: Db,

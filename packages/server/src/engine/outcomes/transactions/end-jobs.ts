@@ -191,7 +191,7 @@ async function endEach(
   }
   // A fence also matches nothing if the job has an owner or permits that the caller did not know of, such as those of a new limit. Such an
   // outcome is not stale, and must be written as attended. Otherwise the worker's result would be refused, and the job would stay `running`
-  // although its handler has finished.
+  // until `Workers.pollOnce` sends it to the worker again, so that its handler runs twice.
   const found =
     unmatched.length === 0 ? [] : await findAttended(db, [...reschedules, ...plain], unmatched);
   attended.push(...found);
@@ -273,7 +273,7 @@ async function endAttended(
   const [running] = await Promise.all([jobLockRunning(tx, ends.map(keyOf)), locking]);
   const fences = new Set(running.map(({ id, attempt }) => fenceOf(id, attempt)));
   // Stale ends are dropped here, because the owners react to every finished end below, whether or not its statement has matched a row.
-  // Otherwise a run would continue with a late result, or react twice to a repeated one.
+  // Otherwise a run would continue with the late result of an attempt that was lost or has timed out, while its job is being retried.
   const matched = ends.filter(({ jobId, attempt }) => fences.has(fenceOf(jobId, attempt)));
   const reschedules = matched.filter(isReschedule);
   const moved = reschedules.length === 0 ? NOTHING_MOVED : await reschedule(tx, reschedules, true);

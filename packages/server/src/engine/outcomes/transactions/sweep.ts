@@ -93,9 +93,10 @@ export function reapGoneWorker(
 ): Promise<ReapReport> {
   return database.transaction(async (tx) => {
     const gone = await workerGoneWithLeases(tx, 1, among);
-    // A lost worker may also have jobs that it did start, and that `takeBack` has quarantined. An at-most-once job among them must end in
-    // doubt, or it could charge a card twice. A worker that left in order has started none of its remaining jobs, so they are queued again
-    // instead of dying in doubt.
+    // `mayHaveBegun` changes the end only of at-most-once jobs (`idempotent: false`). Other jobs are queued again either way, and
+    // `isUnstarted` restores their queue timeout. A lost worker can have started a job that is found here only because an earlier
+    // `takeBack` has failed on it. Such a job must end in doubt, or it could charge a card twice. A worker that left in order has started
+    // none of its remaining jobs, so they are queued again instead of dying in doubt.
     const mayHaveBegun = gone[0] && (await workerWasLost(tx, gone[0].id));
     return takeBack(tx, owners, gone, { ...GIVEN_BACK, mayHaveBegun, isUnstarted: !mayHaveBegun });
   });

@@ -119,7 +119,8 @@ export class Lane {
 
   /** Notes whether a pause keeps its jobs from starting. */
   setPaused(isPaused: boolean): void {
-    // Leases find nothing in a paused lane, and may have marked it empty although it has jobs.
+    // A lease that ran before this server learned of the pause has found nothing, and may have marked the lane empty although it has jobs.
+    // Without this wake-up, they would wait for the next poll after the resume.
     if (this.#isPaused && !isPaused) this.markBacklog();
     this.#set(this.#mayHaveReady, isPaused);
     for (const view of this.#views) view.setPaused(isPaused);

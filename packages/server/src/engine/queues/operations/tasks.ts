@@ -54,7 +54,8 @@ export const TASKS = {
       if (isAtMostOnce(given)) await lanes.requireAtMostOnce();
       const definition = {
         ...given,
-        // The caller has not mentioned limits. Without this, changing only a description would delete the task's limits.
+        // Only the REST API sets `keepsLimits`, when the request has no `limits`. Without this, changing only a description would delete
+        // the task's limits.
         ...(options?.keepsLimits && { limits: known?.limits }),
         // Only a worker's manifest declares a batch, so a caller cannot change or remove it.
         batch: known?.batch,

@@ -21,8 +21,9 @@ export interface QueueLane {
 
 /**
  * The lanes of a queue that have ready jobs and no pause. With `isUnserved`, it returns only lanes whose jobs may move to the pull queue:
- * those without a worker selector and without a worker. Otherwise a pulling client would get jobs that require labels, or would take jobs
- * from the task's own worker. A worker that is reconnecting still counts.
+ * those without a worker selector (`wants`) and without a worker. The caller moves only jobs with the pull queue's tag (`jobTaggedLock`),
+ * so other jobs are safe either way. Without `isUnserved`, a pulling client would get tagged jobs that require labels, or that the task's
+ * own worker should run. A worker that is reconnecting still counts.
  */
 export function laneWithJobs(
   db: Db,
@@ -169,7 +170,8 @@ export function readyInputs(
  * Moves those of these jobs that are still ready in a lane to another one.
  *
  * The caller has read the jobs without a lock, so their lane and state are checked again. Otherwise it would overwrite the lane of a job
- * that has started meanwhile, or that another server has just sent to another version.
+ * that has started meanwhile, or that another server has just sent to another version. Nothing would run twice: the lane decides only which
+ * workers get the job's next attempt.
  *
  * @returns how many
  */

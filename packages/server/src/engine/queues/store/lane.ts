@@ -287,8 +287,10 @@ export async function taskRecent(db: Db, limit: number): Promise<readonly TaskOf
 
 /**
  * Those of these lanes whose task has `idempotent: false`: by its definition, or by the declaration of this worker. That counts although
- * the worker is gone, because its code ran the attempts. `taskColumns` sees only workers that are not gone, so without `is_own`, a job that
- * only this worker has declared so would run a second time after its crash. See jobs/domain/at-most-once.ts.
+ * the worker is gone, because its code ran the attempts. `taskColumns` sees only workers that are not gone, so `is_own` is needed when no
+ * other worker declares it, and other code has replaced the stored definition. A submit copies the flag into the job's options, which the
+ * caller checks too. So only a job that was submitted while the task lacked the flag would run a second time after this worker's crash. See
+ * jobs/domain/at-most-once.ts.
  */
 export async function lanesAtMostOnce(
   db: Db,
@@ -312,7 +314,8 @@ export interface TaskOfNamespace {
 
 function toTask(row: TaskRow): TaskDefinition {
   // While any worker declares the task as not idempotent, that overrides the stored definition, which other code may have replaced.
-  // Otherwise the start of a worker with older code would make the server retry jobs that may have charged a card.
+  // Otherwise, after the start of a worker with older code, new jobs would not get the flag, and attempts on that worker would be retried
+  // although they may have charged a card. Attempts on the declaring worker are protected either way.
   const declared = row.is_at_most_once && { idempotent: false };
   return { name: row.name, ...row.definition, ...declared, updatedAt: row.updated_at };
 }

@@ -86,13 +86,15 @@ export class Announcer {
     if (requeuedLaneIds.length > 0) {
       this.#withLanes(requeuedLaneIds, (lanes) => {
         // Requeued jobs keep their old positions, which may be before the point where the next lease would start its search. Without a
-        // search from the head, newer jobs would overtake them until the next such search is due.
+        // search from the head, newer jobs would overtake them until the next such search is due. They would start all the same. Other
+        // servers hear these lanes as `queuedLaneIds`, so this applies only here.
         for (const lane of lanes) lane.leaseStart.lookFromHead();
         leaser.wakeLanes(lanes);
       });
     }
     // `isHoldChanged` means that a pause has begun or ended, that a limit key was closed, or that jobs may have become poison jobs.
-    // Prefetched jobs are leased already, and would start in spite of a new pause or a lower limit.
+    // Prefetched jobs are leased already, and wait in their buffers for up to PREFETCH_WAIT_MS_MAX. In that time they could start in spite
+    // of a new pause or a lower limit.
     if (effects.isHoldChanged === true || effects.isLimitChanged === true) prefetcher.recallAll();
     if (effects.isHoldChanged === true) leaser.pollPauses().catch(this.#onError);
     if (dueInMs !== undefined) dueService.wake(dueInMs);

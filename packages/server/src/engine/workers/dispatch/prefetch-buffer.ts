@@ -20,9 +20,10 @@ const JOBS_MAX = 1_000;
 const REST_MS = 100;
 
 /**
- * Whether the jobs of a lane may be prefetched. A prefetched job already has its permits and its ticket. Scarce permits would lie unused
- * while another worker idles, and jobs that a rate limit has spaced out would start together. Jobs that take several slots are left out
- * too, because a worker keeps slots free for them instead.
+ * Whether the jobs of a lane may be prefetched. A prefetched job already has its permits and its ticket. Permits are scarce if the last
+ * lease found jobs parked for the lane's limit keys, and few others that could start (`whole` is the lane behind a view). Such permits
+ * would lie unused in the buffer while another worker idles, although no concurrency limit would be exceeded. Jobs that a rate limit has
+ * spaced out would start together. Jobs that take several slots are left out too, because the buffer counts one slot for each job.
  */
 export function canPrefetch(lane: Lane): boolean {
   return lane.slots === 1 && !(lane.isLimited && (lane.whole.arePermitsScarce || lane.hasRate()));
@@ -86,8 +87,9 @@ export class PrefetchBuffer<Of extends Job> {
   /** How many jobs the buffer should have: the worker's rate of short attempts times HORIZON_MS (Little's law). */
   get window(): number {
     const ended = this.#endedBy(this.#now());
-    // A worker that ends few attempts gets no prefetch: jobs would wait in its buffer until they are recalled, while other workers could
-    // run them. The bound on bytes keeps up to JOBS_MAX large inputs for each worker from filling the server's memory.
+    // ENDED_MIN is only an optimisation: a worker that ends few attempts gains nothing from prefetch, and its jobs would wait in the buffer
+    // for up to PREFETCH_WAIT_MS_MAX while other workers could run them. The bound on bytes keeps up to JOBS_MAX large inputs for each
+    // worker from filling the server's memory.
     if (ended < ENDED_MIN || this.#bytes >= BATCH_BYTES_MAX) return 0;
     return Math.min(JOBS_MAX, Math.floor((ended * HORIZON_MS) / DECAY_MS));
   }

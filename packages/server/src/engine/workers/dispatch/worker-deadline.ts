@@ -58,7 +58,8 @@ export class WorkerDeadline {
     const codeVersions: Record<number, string> = {};
     for (const lane of lanes) {
       // `fitsInto` recognizes a lane of functions by its entry in `codeVersions`, so a function without a version gets an empty one.
-      // Without an entry, its jobs would be judged like tasks without a timeout, and this worker would not get them.
+      // Without an entry, its jobs would be judged like those of a task, by their own `attemptTimeoutMs` instead of their next step. This
+      // worker would get none that lacks the option.
       if (lane.isFunction)
         codeVersions[lane.id] = byWorkflow.get(lane.task.slice(FUNCTION_TASK_PREFIX.length)) ?? "";
       else timeouts[lane.id] = usualTimeoutMs(lane);

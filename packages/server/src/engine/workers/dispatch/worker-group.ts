@@ -305,9 +305,9 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
 
   /**
    * Whether a job of this size can go to a worker. The keeper takes jobs of the size that it waits for, and no other multi-slot jobs. It
-   * takes one-slot jobs only while they leave room for its large job: with 16 slots and a job of 4, they may use 12. Without this bound,
-   * small jobs would take each slot that becomes free, and the large job would not start while they keep coming. If it took no small jobs
-   * at all, the other 12 slots would idle.
+   * takes one-slot jobs only while their slots (`smallLoadCount`) leave room for its large job: with 16 slots and a job of 4, they may use
+   * 12. Without this bound, small jobs would take each slot that becomes free, and the large job would not start while they keep coming. If
+   * it took no small jobs at all, the other 12 slots would idle.
    */
   #hasFree(worker: WorkerSession, slots: number): boolean {
     if (!worker.hasFree(slots)) return false;

@@ -392,7 +392,8 @@ export class WorkerSession {
     if (prefetched === undefined) return [];
     const free = this.#capacity - this.#leasedSlots - this.#reservedSlots;
     // A job that was sent can no longer be recalled. Without a free or lent slot, it would wait behind a slow handler while other workers
-    // idle.
+    // idle. The announcement of a pause recalls the whole buffer anyway, so `isHeld` (paused) matters only if this server has learned of
+    // the pause from a poll, or if a reconciliation has buffered the job since.
     const end = prefetched.entries.findIndex(
       ({ job: { lane } }, index) => lane.isHeld || index >= free + prefetched.lentTo(lane),
     );
@@ -437,8 +438,9 @@ export class WorkerSession {
       isAfterDrain: this.isDraining,
       shared: job.batch && this.#sharedSlots(job.batch.id),
     };
-    // Only the first job after a sign of life starts the wait for an answer. Otherwise a dead worker that gets one job after another would
-    // never count as silent.
+    // Only the first job after a sign of life starts the wait for an answer. That matters only if the server ends a dead worker's jobs
+    // within its lease, as after a short attempt timeout. Each next job would restart the wait, so the worker would never count as silent,
+    // and would make job after job time out.
     if (this.held.size === 0 && this.#heardAtMs >= this.#owesAnswerSinceMs) {
       this.#owesAnswerSinceMs = nowMs;
     }

@@ -340,8 +340,10 @@ export class Workers {
       // has it. A prefetched job goes to the closed session's buffer, whose recall undoes the lease.
       const isGone = session.isClosed && !session.isPolling && slot.recallCount === undefined;
       if (isGone || !session.isReady || slot.reconcileCount !== session.reconcileCount) {
-        // The worker has reconnected or was reconciled during the lease, so it may have the job already, and may even have finished it.
-        // Sending it from here could run it twice, and a closed stream would not deliver it at all. The table decides what the worker gets.
+        // If the counts differ, a reconciliation has begun since the slot was reserved, and may have sent the job already. A worker ignores
+        // a job that it still has, but one that it has finished would run twice. (`!isReady` adds no case: it means that such a
+        // reconciliation is still in progress.) If the session is gone, the job would go to a closed stream, and a worker that has
+        // reconnected meanwhile would get it only from `pollOnce`, seconds later. So the table decides what the worker gets.
         this.reconcile(session.id);
         return;
       }

@@ -24,6 +24,8 @@ export function inputSchemasOf({ tasks, manifest }: WorkerHello): ReadonlyMap<st
   for (const { name, inputSchema } of tasks)
     if (inputSchema !== undefined && !name.startsWith(FUNCTION_TASK_PREFIX))
       schemas.set(name, inputSchema);
+  // A function's schema is in the manifest's declaration of its workflow, whose `target` is the name of the function's task. `names.has`
+  // leaves out the workflows whose jobs this worker does not run, such as graphs. `read` parses the declaration.
   for (const { kind, target, read } of manifest?.declarations ?? []) {
     try {
       const schema = kind === "workflow" && names.has(target) ? schemaIn(read()) : undefined;

@@ -101,8 +101,8 @@ function checkInstance(instance: string): SpecProblem | undefined {
 
 /** The first problem of a hello, or undefined. */
 export function checkHello(hello: WorkerHello): SpecProblem | undefined {
-  // A batch handler has many attempts in each slot. With the bound for slots, a worker with large batches would be refused when it
-  // reconnects, and would lose its running jobs.
+  // A batch handler has many attempts in each slot. The larger bound matters only for a worker that reconnects with more than 30,000 items,
+  // which is the bound for other workers. Under that bound its hello would be refused, and it would lose its running jobs.
   const presentedMax = hello.tasks.some(({ batch }) => batch) ? WORKER_ITEMS_MAX : WORKER_SLOTS_MAX;
   return (
     checkInstance(hello.instance) ??

@@ -36,8 +36,9 @@ const isRunning = sql`worker.gone_at is null and not worker.is_draining`;
 const graceStart = sql`baton.clock() - coalesce(manifest.restart_grace_ms, ${GRACE_MS_DEFAULT}::integer) * interval '1 ms'`;
 /**
  * The condition that a worker runs, or is within its grace period. That period counts from when the worker went, or from when its version
- * ceased to take jobs (`idle_since`), whichever is earlier. Without an end to it, jobs would wait for ever for a version that was removed.
- * The first line is only an optimisation: no grace period is longer than RESTART_GRACE_MS_MAX.
+ * ceased to take jobs (`idle_since`), whichever is earlier. When it ends, the jobs that only this version accepts are offered to all
+ * workers. `idle_since` matters for a worker that drains for long: it has no `gone_at` yet, so those jobs would wait for its whole drain
+ * and then for the grace period. The first line is only an optimisation: no grace period is longer than RESTART_GRACE_MS_MAX.
  */
 const isExpected = sql`(worker.gone_at is null or worker.gone_at > baton.clock() - ${RESTART_GRACE_MS_MAX}::integer * interval '1 ms')
   and (${isRunning} or least(worker.gone_at, manifest.idle_since, baton.clock()) > ${graceStart})`;

@@ -206,8 +206,9 @@ export function workerReplaced(
  * Columns of a worker that has no connection from now on. `lease_ms` becomes what is left of its lease.
  *
  * The silence is subtracted, or the jobs of a dead worker would wait for a second full lease. But a worker that was silent on its stream
- * may have renewed its lease at another server, and then keeps all of it. Otherwise its jobs would start on another worker while it still
- * runs them and trusts its lease. The extra minute covers a step of the database's clock.
+ * may have renewed its lease by a separate call to any server. Only such calls set `renewed_at` (connections/store/worker-renewal.ts).
+ * After a recent one, the worker keeps its whole lease. Otherwise its jobs would start on another worker while it still runs them and
+ * trusts its lease. The extra minute covers a step of the database's clock.
  *
  * @param silentMs how long nothing had been heard of it, as an expression of type bigint
  */
