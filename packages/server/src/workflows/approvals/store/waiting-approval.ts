@@ -69,7 +69,7 @@ export interface ApprovalRow extends ApprovalAddress {
  * workflow and the correlation id of its owner, the nearest run above it that is no item.
  *
  * `since` is the latest entry of the history in which the step began, so an approval in a loop shows the age of its current request.
- * Without such an entry, it is the run's start.
+ * Without such an entry, it is the run's start. Only graphs use `since` and `due_at`: a function has both times in its state.
  */
 export function approvalRead(
   db: Db,

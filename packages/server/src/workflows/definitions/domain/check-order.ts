@@ -40,8 +40,9 @@ export function* orderProblems(
         "warning",
       ];
     }
-    // A translated workflow states its whole order, and may refer to later steps. A compensation is started by the undo log, and has no
-    // dependencies.
+    // A translated Conductor workflow (`dialect` is set) states its whole order, and may refer to later steps, so `crossings` does not
+    // apply to it. The test of `compensates` only saves work: a compensation has no `needs`, is in no block and comes after `finallyFrom`,
+    // so `crossings` would find nothing.
     if (dialect === undefined && compensates === undefined)
       yield* crossings(steps, finallyFrom, number);
   }

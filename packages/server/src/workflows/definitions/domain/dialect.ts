@@ -58,7 +58,8 @@ export interface DialectRules {
   readonly hasErrorOfItem: boolean;
   /**
    * Retry starts child runs anew and repeats no step that has succeeded, reset keeps variables, and commands are refused only if they
-   * cannot be carried out.
+   * cannot be carried out. The decider also uses this flag to recognise a translated workflow: its jobs get no derived idempotency keys, no
+   * doubts are recorded for them, and its repairs ask no questions.
    */
   readonly isRepairPlain: boolean;
   /** A child workflow that is retried by hand continues its parent. */

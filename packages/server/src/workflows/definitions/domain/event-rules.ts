@@ -116,10 +116,12 @@ export function keysOfRun(
   input: string,
 ): readonly KeyedRule[] {
   const rules = rulesOfRun(state, program);
-  // An event or a schedule may have made the run's input with a template that newer code has changed. The `runKey` of that code fits only
-  // its own template, so the keys were computed when the run took the rules. Computed from the stored input, they could be missing or name
-  // another order. They count only as long as the run has that same input; otherwise a run that has continued with order 8 would still be
-  // cancelled by the event for order 7.
+  // An event or a schedule's tick may have made the run's input with a template; `state.mapping` records that, and `from` identifies the
+  // event or tick. Newer code can change the template, and its `runKey` fits only its own. So the keys were computed with the new template
+  // when the run took the rules (`taken.mapped`). Computed from the stored input, they could be missing or name another order.
+  //
+  // `currentMapping` gives undefined once the input has been replaced, and the stored keys then do not count. Otherwise a run that has
+  // continued with order 8 would still be cancelled by the event for order 7.
   const mapped = state.taken?.mapped;
   if (mapped !== undefined && mapped.from === currentMapping(state.mapping, input)?.from)
     return rules.map((rule, index) => ({ rule, key: mapped.keys[index] ?? undefined }));

@@ -49,7 +49,8 @@ export async function mustWait(db: Db, definition: WorkflowDefinition): Promise<
 
 /**
  * Whether `given` is the outline of the same Conductor definition that schema 0075 has stored as a translation into steps. Clients
- * register their definitions at each start, and that must not replace the translation: children of its executions need its steps.
+ * register their definitions at each start, and that must not replace the translation. An outline always gets the interpreter, so the
+ * children that an execution from before the upgrade starts later would follow the present rules instead of those of their parent.
  */
 export function isOutlineOf(stored: WorkflowDefinition, given: WorkflowDefinition): boolean {
   const source = ({ dialect, origin, inputSchema }: WorkflowDefinition): string =>

@@ -84,7 +84,10 @@ export type RunEvent =
       readonly reason: string | undefined;
       /** The name of the caller. */
       readonly by?: string | undefined;
-      /** Whether compensations and `finally` are stopped too. Absent: a person cancels, without force. */
+      /**
+       * True: compensations and `finally` are stopped too. Absent: a person cancels this run without force, and a repeat counts as a second
+       * cancel. False: the cancel can repeat without anyone insisting, as from a bulk call, a limit or a parent, so it never counts as one.
+       */
       readonly isForced?: boolean | undefined;
     }
   /** @param isLatest with the latest versions of workflows */

@@ -59,8 +59,9 @@ export function isOtherPayload(first: string, repeat: string): boolean {
   const isHidden = [first, repeat]
     .flatMap(opaqueValuesIn)
     .some(({ keyId, fingerprint, stored }) => keyId !== "" && fingerprint === (stored?.hash ?? ""));
-  // The tests below compare only fields. Without this one, a decline with the same id and fields as an earlier approval would be confirmed
-  // as its repeat, although the run has only the approval.
+  // An SDK can note the class of a message in its payload, such as `Approved` or `Declined`. The tests below compare only fields. Without
+  // this one, a decline with the same id and fields as an earlier approval would be confirmed as its repeat, although the run has only the
+  // approval.
   if (areOtherClasses(first, repeat)) return true;
   if (isHidden || contentOf(first) === contentOf(repeat)) return false;
   return contentOf(withoutUnsetFields(first)) !== contentOf(withoutUnsetFields(repeat));
@@ -130,8 +131,9 @@ export function addressNotFound(to: Address): AppError {
 /** @throws AppError invalid_argument, payload_too_large, run_not_found */
 export function checkMessage({ to, name, id, payload }: Message, bytesMax: number): void {
   refuse(checkFilled("name", name) ?? checkFilled("id", id, ID_CHARACTERS_MAX));
-  // A message reaches a wait as a signal, and signals with this prefix decide approvals. A message can stay in the mailbox until a step
-  // waits for it, so it could approve a request that is made later, and that nobody has seen.
+  // A message reaches a wait as a signal, and signals with this prefix decide approvals. A message stays in the mailbox until a step of a
+  // graph waits for it, so it could approve a request that is made later, and that nobody has seen. That danger is only for an approval
+  // without `approvers`: a message has no sender, so `requireApprover` would refuse it for any other.
   if (name.startsWith("approval:"))
     refuse({ field: "name", message: "A message cannot decide an approval. Use approve." });
   checkAddress(to);

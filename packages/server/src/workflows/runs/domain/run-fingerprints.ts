@@ -53,10 +53,11 @@ export function runFingerprints(
   return {
     ...fingerprintsOf(around(started), request.input, around(asked)),
     earlierFingerprints: ({ id: programId, program, workflow_version: version }) => {
-      // The caller asks this after a mismatch, to compare the request as if it had the run's program. An earlier release compiled the same
-      // definition into a program with other `rules`, and so another id. But if the run's program has the current rules, and the request
-      // names its version or brings its definition, the mismatch is real. Without this return, a request with the same key and another
-      // inline definition would get the first run instead of a conflict, and its own steps would never run.
+      // The caller asks this after a mismatch, to compare the request as if it had the run's program. `rules` names the release that
+      // compiled a program, and is `RULES` for this one. An earlier release compiled the same definition into a program with another id, so
+      // that mismatch can be false. But if the run's program has the current rules, and the request names its version or brings its
+      // definition, the mismatch is real. Without this return, a request with the same key, name and input but another inline definition
+      // would get the first run instead of a conflict, and its own steps would never run.
       if (!isLatest && program.rules === RULES) return undefined;
       const workflowVersion = (isLatest ? version : undefined) ?? started.workflowVersion;
       return fingerprintsOf(around({ ...started, programId, workflowVersion }), request.input);

@@ -60,6 +60,7 @@ export function checkTokenRequest(request: TokenRequest): SpecProblem | undefine
   const field = KINDS.find((kind) => request[kind].some((name) => name === "" || name === "*"));
   if (field !== undefined) return { field, message: `${field} must be exact names, not "" or "*"` };
   if (subject === "") return { field: "subject", message: "subject must not be empty" };
+  // This only reports the mistake early, to the token's creator. `checkMessage` refuses such a message whenever it is sent.
   if (messages.some((name) => approvedStep(name) !== undefined))
     return { field: "messages", message: "A token cannot approve. Use an approval link." };
   const bytes = Buffer.byteLength(JSON.stringify([subject, names, ...(key ? [key] : [])]));

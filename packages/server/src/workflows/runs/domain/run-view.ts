@@ -27,7 +27,10 @@ export interface WorkflowDetails extends WorkflowView {
 
 export interface StartedRun {
   readonly runId: string;
-  /** An idempotency key led to an earlier run. */
+  /**
+   * The start made no run, and `runId` is that of an earlier one: the run with the same idempotency key, the unfinished run that has the
+   * unique key, or the waiting run with the same debounce key. Only in the last case does that run get the new input.
+   */
   readonly isDuplicate: boolean;
 }
 

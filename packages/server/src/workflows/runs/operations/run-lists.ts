@@ -94,8 +94,10 @@ export const RUN_LISTS = {
       const mayWarn = kind === "retry";
       const items = [];
       for (const { id: runId, workflow, correlationId, parentId } of listed.items) {
-        // A bulk retry refuses child runs. Retried alone, a child could repeat work that its parent has since done in another way, and
-        // the parent would stay failed.
+        // A bulk retry refuses child runs, which match only if the filter names a workflow, a parent or run ids. `retryRun` accepts most of
+        // them, even if the parent has since done the work in another way, as with a fallback step; the child would then do it a second
+        // time. The effect on the parent varies too: it stays failed, except that an item of an `each` or a child under Conductor's rules
+        // also continues its parent, which the filter may not match (`reopenParent`).
         let refusal =
           kind === "retry" && parentId !== undefined
             ? `It is a step of run ${parentId}. Retry that run.`

@@ -262,6 +262,7 @@ async function viewOfRun(context: WorkflowContext, run: OpenedRun): Promise<RunV
     warnings: [
       ...(state.warnings ?? []),
       ...(await pinWarnings(context, summary)),
+      // An optimisation: the query is saved if the run has no event rules, neither from its program nor `taken` from newly deployed code.
       ...((program.eventRules ?? state.taken) ? await keyWarnings(context, summary.id) : []),
     ],
     uniqueKey: state.uniqueKey,

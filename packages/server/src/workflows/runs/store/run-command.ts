@@ -2,8 +2,9 @@
  * Statements about `baton.run_command`: the log of commands (`RUN_COMMAND_KINDS`), such as pauses, cancels, repairs and moves, that a run's
  * history shows.
  *
- * The log also marks child runs as superseded: a run above has repeated or skipped their work. Repairs check that mark, because
- * continuing such a child would do the same work a second time.
+ * The log also marks child runs as superseded: a run above has repeated or skipped their work. A repair of such a child is refused, because
+ * it would do the same work a second time. Exempt are a rerun, a child under Conductor's rules, and a child that only has compensations to
+ * finish (`admitRepair` in `repairs`).
  */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";

@@ -69,8 +69,10 @@ export function unresolvedRead(
 }
 
 /**
- * The runs with unresolved steps, the latest first, each with its count of such steps. An entry can lack its namespace, so the filter is
- * applied to the run's own row as well.
+ * The runs with unresolved steps, the latest first, each with its count of such steps.
+ *
+ * The outer `isAsked`, on the run's own row, decides about the namespace. The inner one only saves lookups. It must let entries without a
+ * namespace pass, which servers from before schema 0171 have written. Otherwise their runs would be missing from their namespace's risks.
  */
 export function unresolvedRuns(
   db: Db,

@@ -51,7 +51,8 @@ export interface ValueRow {
 /**
  * A `from` clause with the rows of each reference. A reference to `branches` means the outputs of the first `branchCount` branches.
  *
- * An earlier iteration with a longer list leaves rows of further branches. Without the bound, later steps would get those old outputs too.
+ * An earlier iteration with a longer list leaves rows of further branches. Later steps would not see those even without the bound, because
+ * run-values.ts in `graphs` cuts the list too. But their sizes would count, and could fail a step with `output_too_large`.
  */
 function rowsOf(runId: string, refs: readonly ValueRef[]): Statement {
   const isAll = ({ what }: ValueRef): boolean => what === "branches";

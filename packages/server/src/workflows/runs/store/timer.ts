@@ -117,7 +117,9 @@ const TAKEN_BYTES_MAX = 8 * 1024 * 1024;
  * A parent's commands (continue, undo, repeat) come first. Otherwise a command that is applied after a cancel would start the cancelled
  * work again.
  *
- * A cancel comes before all other timers. Otherwise a wait that is due at the same time would start further steps of a cancelled run.
+ * A cancel comes before all other timers, so that the bounds above do not leave it behind. Otherwise a run with thousands of due timers, as
+ * from the items of an `each`, would go on starting work until the cancel is reached. A single wait that is due with the cancel starts no
+ * step of a graph in either order, because its decider applies all run events before it starts anything.
  *
  * The byte bound counts only the timers before each one, so the first timer is always taken, however large its output is. Otherwise
  * a child whose output alone exceeds the bound would never reach its parent.
