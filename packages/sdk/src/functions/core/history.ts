@@ -99,7 +99,8 @@ export class History {
       this.#repaired.from = Math.min(this.#repaired.from, before?.number ?? Infinity);
       this.#repaired.to = record.number;
       // A step can run, be discarded, be cancelled before it begins again, and be discarded again. The entry of the time when it ran must
-      // stay. Otherwise kept-effects.ts could take the step for one that a deployment has added, and pause a run of unchanged code.
+      // stay, or kept-effects.ts would forget that the step had begun, and how it had ended. If its reset has no doubt, as after a fatal
+      // error or with a new key, the step would then count as added by a deployment, and could pause a run of unchanged code.
       if (before !== undefined && (hasBegun(before) || !this.discarded.has(name)))
         this.discarded.set(name, { ...before, output: undefined });
       // A loop can also run over a list inside an object, so any `[` in the JSON counts. A false match can only pause a run.

@@ -33,6 +33,8 @@ export class KeptEffects {
   /** The effects that a step could repeat. */
   *displacedBy(step: Step): Generator<Effect, undefined> {
     if (!this.#isNew(step)) return;
+    // `passed` is how far the step's branch has come, in the record numbers from before the repairs. The code counts as changed for an
+    // effect if this code version has never run or replayed that step.
     const passed = this.#replay.history.passedAt(step.after);
     // If the step's branch has not gone past the point where the effect was created, the step may be that effect. Beyond that point, new
     // results can have led unchanged code around it, and that is no reason to pause. But changed code may have renamed a succeeded step

@@ -210,8 +210,10 @@ export class Lifecycle<Own extends Step> {
       return this.#deliver(upcoming);
     if ((missed || replay.history.steps.has(FAILURE)) && this.#refuseUnrecorded())
       return this.#refuse();
-    // The code awaits something that is no step, such as an import, and may still create the missed step or throw its recorded failure. To
-    // judge it already could pause a run whose code has not changed, or give up an operator's undo before its step is reached.
+    // The code awaits something that is no step, such as an import, and may still create the missed step or throw its recorded failure.
+    // Going on would do harm in two cases: with `(failure)` recorded, `#conclude` would pause unchanged code as no longer failing, and an
+    // operator's undo would be given up before its step is reached. A missed step alone would only set the provisional `departure`, which
+    // execution.ts ignores while `awaitsOther` is true.
     if (this.awaitsOther && (missed || this.isEnding)) return undefined;
     const { undo } = this.#circumstances;
     // For an operator's undo, the replay only had to find the step's compensation. The function itself must not go on.

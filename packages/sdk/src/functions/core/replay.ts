@@ -60,8 +60,8 @@ export class Replay<Own extends Step = Step> {
   /** The next record to deliver. A stop waits until a step is open: the code learns of it only through a step that rejects. */
   get upcoming(): RecordedStep | undefined {
     const ready = this.#ready;
-    // The history arrives in pages, so a stop can be queued before the reset that discards it is read. Delivering that stop would cancel a
-    // run that an operator has retried.
+    // A safeguard for a queued stop that a reset has since discarded: delivering it would cancel a run that an operator has retried. A
+    // worker does not meet that case, because it reads the whole history before it replays, and begins a new replay after a retry.
     while (ready.length > 0 && this.history.steps.get(ready.at(-1)?.name ?? "") !== ready.at(-1))
       ready.pop();
     return this.open.size === 0 ? undefined : ready.at(-1);

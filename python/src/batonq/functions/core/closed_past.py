@@ -58,6 +58,8 @@ class ClosedPast:
         # missed step is the better explanation.
         if not is_behind and (patch := self._cursor.ignored_patch()):
             return _explain_patch(patch, self._cursor.is_removed(patch))
+        # An optimisation for the usual case: without a repair, only a missed step or an unrecorded
+        # step in the past can be a departure.
         may_intrude = unrecorded and next(iter(unrecorded)).turn < self._closed_turn
         if not (is_behind or may_intrude or history.resets):
             return None

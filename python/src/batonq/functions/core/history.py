@@ -220,9 +220,10 @@ class History:
             if before:
                 del self.steps[name]
                 # A step can run, be discarded, be cancelled before it begins again, and be
-                # discarded again. The entry of the time when it ran must stay. Otherwise
-                # kept_effects.py could take the step for one that a deployment has added, and pause
-                # a run of unchanged code.
+                # discarded again. The entry of the time when it ran must stay, or kept_effects.py
+                # would forget that the step had begun, and how it had ended. If its reset has no
+                # doubt, as after a fatal error or with a new key, the step would then count as
+                # added by a deployment, and could pause a run of unchanged code.
                 if before.has_begun or name not in self.discarded:
                     self.discarded[name] = before
                 # A loop can also run over a list inside an object, so any `[` in the JSON counts. A

@@ -35,6 +35,9 @@ class KeptEffects:
 
     def displaced_by(self, step: Step) -> Iterator[Recorded]:
         """The effects that a step could repeat."""
+        # `passed` is how far the step's branch has come, in the record numbers from before the
+        # repairs. The code counts as changed for an effect if this code version has never run or
+        # replayed that step.
         passed = self._history.passed_at(step.after)
         for one in self._unreached() if self._is_new(step) else ():
             # If the step's branch has not gone past the point where the effect was created, the

@@ -69,8 +69,8 @@ class Lifecycle(Generic[Own]):
     """
 
     #: How the code departs from the history at the moment. Unlike `Replay.mismatch`, this is
-    #: provisional: the code may await something that is no step, and create the missing step
-    #: afterwards. The run pauses only if the code does nothing more.
+    #: provisional: it is judged again whenever the code creates a step or ends. The run pauses only
+    #: if the code does nothing more.
     departure: str | None = None
     #: The message of the first stop that was delivered. None until then.
     stop_reason: str | None = None

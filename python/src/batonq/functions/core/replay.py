@@ -76,8 +76,9 @@ class Replay(Generic[Own]):
             _, number, name = self._ready[0]
             if (recorded := self.history.of(name)).number == number:
                 return recorded
-            # The history arrives in pages, so a stop can be queued before the reset that discards
-            # it is read. Delivering that stop would cancel a run that an operator has retried.
+            # A safeguard for a queued stop that a reset has since discarded: delivering it would
+            # cancel a run that an operator has retried. A worker does not meet that case, because
+            # it reads the whole history before it replays, and begins a new replay after a retry.
             heapq.heappop(self._ready)
         return None
 

@@ -57,7 +57,8 @@ export function activationEnded(run: FunctionDraft, job: Activation, ended: Ende
   const hasProgressed = run.facts.revision > job.revision + 1;
   if (hasProgressed && (error?.code === "lost_too_often" || (isBlocked && hasFailed))) return;
   if (run.own.undoing !== undefined) noteUndoProblem(run, error?.message);
-  // A worker reports the function's own error as a fatal one, and only after it has tried the compensations.
+  // `isRefused` says that the job has ended with a fatal error from its handler. A worker reports the function's own error that way, and
+  // only after it has tried the compensations.
   else if (hasFailed && ended.isRefused === true) run.own.hasCleanedUp = true;
   if (hasFailed) return fail(run, error);
   // The job has died without a recorded failure, so no compensation has run. If there are steps, the function gets a chance to undo them.
@@ -158,7 +159,9 @@ function returned(run: FunctionDraft, given: unknown): void {
     [own.seenRevision, own.probe] = [revision, undefined];
     own.hasCaught = result["hasCaught"] === true || undefined;
     own.keepsKeys = result["keepsKeys"] === true || undefined;
-    // Records have arrived that the worker had not read, so the next activation starts at once.
+    // `newsRevision` is the latest revision with a record that the function must react to. If the worker had not read it, `isDue` starts
+    // the next activation, with or without this return. The return only skips the tests below: that record may have ended the last wait,
+    // and a healthy function would then fail as one that waits for nothing.
     if (own.newsRevision > revision) return;
     const waits = waitsOf(own);
     // A worker that does not know the second stop would let the function go on for ever. The server ends the run instead, unless a

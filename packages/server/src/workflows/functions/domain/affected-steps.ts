@@ -132,9 +132,11 @@ export function affectedSteps(
     hasThrown: failedAt === Infinity && byName.has(FAILURE),
     all: new Set(),
   };
+  // `numbers` has the record numbers of the steps in `found.all`, and `reacting` those whose followers are reactions.
   const numbers = new Set<number>();
   const reacting = new Set<number>();
-  // A step that is kept gives its result at once, so a reaction behind it names that old record.
+  // `accepted` has the reactions that an operator has kept in an earlier repair. Such a step gives its result at once, so a reaction behind
+  // it names that old record.
   const accepted = new Set(
     steps.flatMap(({ name, number }) =>
       byName.get(ACCEPTED + name)?.target === FAILURE ? number : [],
@@ -151,7 +153,10 @@ export function affectedSteps(
     // are retried too.
     const isHiddenFailure =
       state === "failed" && (number > stoppedAt || (number > failedAt && !reactedTo.has(number)));
-    // The loser of a race runs again with its winner.
+    // A step is cut off if the stop has cancelled it, or if it has lost a race whose winner is affected. Kept as cancelled, it would never
+    // run, and could not win the repeated race. The record of a race names its `losers`, and follows the record in `lostAt`. Without that
+    // list, a cancelled step counts as a loser if it was created no later than an affected step that ended before it: `latestStart` is the
+    // highest `after` of those.
     const isCutOff =
       (state === "cancelled" && (number > stoppedAt || after <= latestStart)) ||
       (state !== "succeeded" && numbers.has(lostAt.get(name) ?? -1));

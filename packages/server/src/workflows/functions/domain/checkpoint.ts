@@ -82,6 +82,7 @@ export function acceptedRecords(
 ): readonly CheckedRecord[] {
   const byName = Map.groupBy(unknown, ({ name }) => name);
   return records.filter(({ record, request, limits, release }) => {
+    // `release` only gives the permits of an attempt back, and is not stored. `limits` asks for permits, and `request` for a wait.
     if (release !== undefined) return true;
     // Any unread record of this step may be the answer to this very request, so the worker must read it before it asks again. If the answer
     // was a grant, `isOvertaken` would take the repeated request for the outcome of the running attempt, and the step would ask for permits

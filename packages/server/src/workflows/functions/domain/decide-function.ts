@@ -100,19 +100,22 @@ export function isDue(run: FunctionDraft): boolean {
   const { state, own, facts } = run;
   if (state.isClosed === true || own.job !== undefined) return false;
   if (state.isForced === true && state.ending !== undefined) {
-    // The cancelled calls may still succeed. Ending now would leave their effects out of the unresolved steps.
+    // `isForced` says that the run is aborted, and `ending` is its outcome. Its remaining waits are cancelled calls, which may still
+    // succeed. Ending now would leave their effects out of the unresolved steps.
     if (waitsOf(own).length > 0) return false;
     if (state.isRestarting === true)
       beginAgain(run, undefined, { isKept: own.restarted?.isKept ?? false });
     else if (own.undoing !== undefined) endAgain(run);
     else close(run, { state: state.ending.state, output: undefined, error: state.ending.error });
   }
-  // A pause does not keep a stopped run from cleaning up and ending, unless the run itself waits for code that can clean up.
+  // A pause does not keep a stopped run from cleaning up and ending. The exception is `isStopPaused`: an activation has found a mismatch
+  // after the stop, so the run waits for code that can clean up. Without it, that run would start one job after another.
   const canPause = state.ending === undefined || (own.isStopPaused === true && facts.isMismatched);
   const isPaused = facts.isPaused && canPause && !run.isResumed;
   // A wake-up or a resume asks for a probe, but only a run that is paused for a mismatch gets one. Otherwise a run that an operator has
   // paused would start jobs, and a resumed run would first get a job that starts no step.
   run.isProbing &&= isPaused && facts.isMismatched;
+  // `isWaiting`: the run has no permit of its run limit yet. `run.pause`: this very decision pauses the run, which `facts` does not show.
   const mustWait = facts.isWaiting || (isPaused && !run.isProbing) || run.pause !== undefined;
   return (
     state.isStarted === true &&
@@ -168,7 +171,8 @@ export function activate(run: FunctionDraft, input: string, generation: number):
 }
 
 function timedOut(run: FunctionDraft): void {
-  // The timer may be left from before a repair, which has given the run its whole time again.
+  // `timeoutAtMs` is the current deadline, which a repair begins again. An operator's repair also deletes the old timer (`lockRevived`), so
+  // this is only a second guard against a timer for an earlier deadline.
   if ((run.state.timeoutAtMs ?? Infinity) > run.facts.nowMs + 1) return;
   const message = `The run took longer than ${run.program.timeoutMs} ms.`;
   stop(run, { state: "failed", error: { code: "run_timed_out", message } });

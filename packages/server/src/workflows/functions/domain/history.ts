@@ -242,8 +242,9 @@ export function stepsOf(records: readonly StepRecord[]): ReadonlyMap<string, Rec
 
 /**
  * Whether a worker's record must be dropped, because the history has a record of that step which the worker had not read. That happens when
- * a checkpoint is repeated after a lost response, or when the server has ended the step meanwhile. Appending it would start a call twice,
- * or count an attempt twice.
+ * a checkpoint is repeated after a lost response, or when the server has ended the step meanwhile. `checkpointed` would ignore a repeated
+ * request too, but only while its wait is open. If the call has already ended, only this test keeps it from starting a second job. It also
+ * keeps an attempt from being counted twice.
  */
 export function isOvertaken(record: RecordHead, unknown: RecordHead): boolean {
   if (isFinal(unknown)) return true;

@@ -27,8 +27,9 @@ export function updatePin(run: FunctionDraft): boolean {
   own.awaitsPin = (program.isPinned === true && own.pin === undefined) || undefined;
   const { move, job } = own;
   if (move === undefined || move.end !== undefined) return false;
-  // An abort drops the check's job, so `moveChecked` never gets its end. A run that is aborted, has ended or has lost its pin has nothing
-  // left to move. Without this refusal, the operator would get no result, and a check could start on a run that must run no more code.
+  // `move.jobId` is the check's job, once that has started. An abort (`isForced`) drops it, so `moveChecked` never gets its end. A run that
+  // is aborted, has ended (`isClosed`) or has lost its pin has nothing left to move. Without this refusal, the operator would get no
+  // result, and a check could start on a run that must run no more code.
   const isInterrupted = move.jobId !== undefined && move.jobId !== job?.id;
   if (isInterrupted || own.pin === undefined || (state.isClosed ?? state.isForced) === true) {
     move.end = { refusal: "The run was stopped or restarted during the check." };

@@ -121,9 +121,9 @@ function keepEffects(run: FunctionDraft, { decisions, dangers }: RepairPlan): vo
     if (dangers.get(step) === "reaction") accept(run, name, FAILURE);
     if (!isDone(step) || output !== undefined) recordResult(run, step, output);
   }
-  // Workers expect the code to reach at once what is recorded after the last reset. A given result may lie behind steps that run again, so
-  // a reset must follow it, or the worker would pause the run for a missed step. If the history has `(failure)`, the repair resets that
-  // anyway.
+  // Workers expect the code to reach at once what is recorded after the last reset, and pause the run otherwise. So a reset must follow the
+  // given results. `resetSteps` usually appends one next, for `(failure)`, `(stop)` or a step that runs again. This one only matters in a
+  // repair that discards nothing else.
   if (decisions.size > 0 && !run.facts.steps.has(FAILURE))
     run.tell({ name: FAILURE, kind: "failure", state: "reset" });
 }

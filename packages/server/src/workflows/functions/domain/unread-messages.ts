@@ -37,6 +37,8 @@ export function accountForMessages(
     [...lastWaits].flatMap(([arrival, wait]) => (matches(wait) ? arrival : []));
   run.unread = arrivalsWhere(({ name, number }) => names.has(name) || number > seen);
   run.hasReturnedSignals = true;
+  // `isKept`: the function has succeeded. `isUnsure`: its worker's list of unread waits may be incomplete. The rest of this function only
+  // decides which messages the warning names, and sends none back.
   if (!isUnsure) return;
   const own = steps.filter(({ name, compensates }) => !isMarker(name) && !compensates);
   // A step that follows a wait shows that the code has read its message. The exception is a race of an earlier release that has returned a

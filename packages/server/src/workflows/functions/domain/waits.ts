@@ -37,7 +37,8 @@ export function checkpointed(run: FunctionDraft, records: readonly CheckedRecord
     // The step is already in the queue of a limit, even if its wait is refused below. Only a run with `hasLimits` leaves its queues.
     // Without the flag, permits would be reserved for a step that has failed, while other steps wait for them.
     if (record.kind === "step" && request?.waitsFor !== undefined) run.own.hasLimits = true;
-    // The step already waits, so the record can only cancel it. A second request must not start a second job.
+    // The step already waits, so the record can only cancel it. `sparesBegun` cancels a call only if no attempt of its job has begun. Any
+    // other record is ignored, as a safeguard: `acceptedRecords` has already dropped the requests of a repeated checkpoint.
     if (address !== undefined) {
       if (checked.sparesBegun === true && record.kind === "task") run.withdrawn.push(address);
       else if (record.state === "cancelled") run.cancelWait(address);
@@ -71,8 +72,9 @@ function openWait(
   const step = run.nextAddress(isCleanUp ? CLEAN_UP_STEP : FUNCTION_STEP);
   const dueMs = record.dueMs ?? (forMs === undefined ? untilMs : facts.nowMs + forMs);
   const isRecovery = compensates !== undefined && name !== compensationOf(compensates);
-  // A call that a repair repeats, or that is recovered, continues its earlier job or child run under the earlier key. New work with another
-  // key could have the effect a second time.
+  // A call that a repair repeats, or that is recovered, continues its earlier job or child run. A second child run would repeat the steps
+  // of the first. A new job would usually be harmless, because the worker sends the same key again. It could repeat the effect only if the
+  // call had no key, so that its handler used the job's id, or a short key, which an older worker cannot compute.
   const { id: earlierId, key } = run.earlierWork(isRecovery ? compensates : name, kind) ?? {
     id: undefined,
     key: idempotencyKey,
@@ -179,15 +181,18 @@ export function callEnded(
 ): void {
   const wait = run.own.waits[step];
   const { workId } = wait ?? {};
-  // Addresses are reused, so the end of other work is ignored. Otherwise a call could get the result of an old job. The ids cannot be
-  // compared in two cases: a child that could not start has none, and a continued job gets a new id if its earlier attempt has not stopped
-  // yet.
+  // `workId` is the job or child run for which this wait was opened. An address is used again only after the counter in `nextAddress` has
+  // wrapped around, so this is a safeguard for endless functions, where a call could get the result of an old job. The ids cannot be
+  // compared in two cases: a child that could not start has none, and a continued job (`isAgain`) gets a new id if its earlier attempt has
+  // not stopped yet.
   if (workId !== undefined && wait?.isAgain !== true && workId !== (jobId ?? childId)) return;
-  // The call may be recovered to get a result for its compensation. The recovery must continue this job, under its key. Under another key
-  // it would charge a second time, and only that second charge would be refunded.
+  // The call may be recovered to get a result for its compensation, and the recovery then continues this job. That protects a call without
+  // a key or with a short one (see `openWait`), which could otherwise charge a second time. Any other call gets its key again anyway.
   if (isInDoubt && wait?.isUndoable && jobId !== undefined) run.keepWork(wait);
-  // An idempotent handler that reports "no effect" under a key also answers for the earlier attempts under that key, so the step is not in
-  // doubt. A step with `byKey` keeps its doubt, because that compensation also guards against a request that arrives late.
+  // `isRefused`: the job's last attempt has ended with a fatal error that rules out an effect, and none has timed out. An idempotent
+  // handler thereby also answers for the earlier attempts under its key, so the step is not in doubt. That does not hold if the job or its
+  // task has `idempotent: false` (`isAtMostOnce`). A step with `byKey` keeps its doubt too, because that compensation also guards against a
+  // request that arrives late.
   const isAnswered =
     isRefused === true &&
     isAtMostOnce !== true &&

@@ -59,9 +59,10 @@ export class Follower {
   take({ row, state, records = [] }: Revision): void {
     const { job } = state.function ?? {};
     const goesOn = job?.id === this.checkpoint.jobId && job.isStopping !== true && !row.is_paused;
-    // An answer from the feed tells the worker to go on, so it must not come from here once the run is paused or its job is stopped: the
-    // worker would start further steps. A gap in the revisions means that records were committed elsewhere, and the worker would never see
-    // them. Large outputs are left to the read from the database, which splits them into pages.
+    // An answer from the feed tells the worker to go on. The caller already avoids the feed if the run was paused or stopping at the
+    // checkpoint, so `goesOn` covers only a pause or stop between that commit and the answer. The worker would then start steps until its
+    // next checkpoint. `row.revision` is the revision before this decision. A gap means that records were committed elsewhere, and the
+    // worker would never see them. Large outputs are left to the read from the database, which splits them into pages.
     if (!goesOn || row.revision !== this.#revision || this.#characters > PAGE_BYTES)
       return this.giveUp();
     this.#revision += 1;
