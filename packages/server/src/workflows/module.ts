@@ -186,8 +186,9 @@ export async function workflowModule(
     declares: { workflow: workflowSection({ ...engine, ...dependencies }) },
     loops: {
       end_rollouts: unlessIdle(ROLLOUT_POLL_MS, async () => lease.isLeader && rollouts.passOnce()),
-      // Every server makes one pass, because the leader may still be of the older release, which lacks this loop. The runs would otherwise
-      // stay stuck until a newer server leads.
+      // A server of 0.4 does not continue a run past a step that an operator's repair has kept, so this loop wakes such runs. Every server
+      // makes one pass, because the leader may still be of that release, which lacks the loop. The runs would otherwise stay stuck until a
+      // newer server leads.
       wake_kept_runs: unlessIdle(KEPT_RUNS_POLL_MS, async () => {
         if (lease.isLeader || !hasWokenKeptRuns) announce(await wakeKeptRuns(db));
         hasWokenKeptRuns = true;

@@ -144,9 +144,9 @@ export class Checkpoints {
       for (const call of calls) {
         const { checkpoint } = call;
         const [fence, follower] = [fences.get(checkpoint), followers.get(checkpoint)];
-        // The feed has only what came after the checkpoint. It is a complete answer only if the worker knew all earlier revisions, and if
-        // the run is neither paused nor being cancelled. Otherwise the worker would miss a record, such as a timeout, or would go on
-        // starting steps in a paused run.
+        // The feed is a complete answer only if the worker knew all earlier revisions, and the run is neither paused nor being cancelled.
+        // The follower checks that too, but only when it sees a decision. If all records were dropped, as from a repeated checkpoint or in
+        // a paused run, there was none. The feed would then answer "nothing new, go on", and hide the stored records or the pause.
         if (follower !== undefined && fence?.revision === checkpoint.revision && !fence.is_held) {
           followers.delete(checkpoint);
           // Waiting does not pay if a job was queued. That job may need the very slot or permit that the function occupies, or it may end

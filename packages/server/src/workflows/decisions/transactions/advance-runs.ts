@@ -93,8 +93,8 @@ export async function advanceRuns(
   eventsOf: (row: store.RunRow) => readonly RunEvent[],
 ): Promise<Effects> {
   if (rows.length === 0) return NO_EFFECTS;
-  // A child inherits pauses and stops from the runs above it: see `inherit`. With `is_parent_told`, the child was reopened after its parent
-  // had received its end, so the parent does not wait for it and passes nothing on.
+  // A child inherits pauses and stops from the runs above it, unless its parent does not wait for it (`is_parent_told`). `inherit` applies
+  // that rule, so the test here only saves a read.
   const parentIds = new Set(
     rows.flatMap((row) => (row.is_parent_told ? [] : (row.parent_id ?? []))),
   );
@@ -154,8 +154,9 @@ export async function advanceRuns(
     const row = isPaused ? { ...timed, is_paused: true } : timed;
     const run = await decideRun(tx, dependencies, { row, program }, events, budget);
     advanced.push(run);
-    // A run that is stopped ends although it is paused. The items of an `each` in its `finally` have inherited the pause, so they are woken
-    // as after a resume. Otherwise the run would wait for them until an operator resumed it.
+    // `ending` is set when a run begins to stop, as at a cancel, which a pause does not delay. If it was already in its `finally`, the
+    // items of an `each` there have stopped under the inherited pause, so they are woken as after a resume. Otherwise the run would wait
+    // for them until an operator resumed it. `forks` has the run's `each` steps, and its test only saves the lookup of children.
     const isReleased = isPaused && own.state.ending === undefined && run.state.ending !== undefined;
     const isResumed = isReleased || events.some(({ kind }) => kind === "resumed");
     if (isResumed && own.state.forks !== undefined) resumedIds.push(own.id);

@@ -57,7 +57,8 @@ export function changeRun(
           by: event.by,
           reason: event.reason,
         });
-      // The steps inside an `each` run in child runs, but callers send signals to the parent. So an item may be the one that waits.
+      // The steps inside an `each` run in child runs, but callers send signals to the parent. So an item may be the one that waits. A
+      // stored state has `forks` only if an `each` has started, so all other runs are spared the search for items.
       const mayBeForItem = event.kind === "signalled" && row.state.forks !== undefined;
       if (!mayBeForItem) return advanceRuns(tx, dependencies, [row], () => [event]);
       // An ordinary signal goes to the parent, whose buffer `handSignals` then hands to the items. The parent never buffers a decision

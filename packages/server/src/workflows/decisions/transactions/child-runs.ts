@@ -120,6 +120,8 @@ async function childrenByAddress(
   row: store.RunRow,
   runs: readonly StartedChild[],
 ): Promise<ReadonlyMap<string, AddressedChildRow>> {
+  // `mayExist` is set once the parent has reset or undone any step. Until then each step runs for the first time, and needs no lookup.
+  // `keyed.placeId` is the step address. A child with `isRequired` is found by `continueChildren`, and must not be repeated instead.
   const addresses = runs.flatMap(({ mayExist, earlier, keyed, branch = 0 }) =>
     mayExist === true && earlier?.isRequired !== true ? { branch, id: keyed?.placeId ?? "" } : [],
   );
@@ -147,8 +149,9 @@ const GONE: Problem = {
 };
 
 /**
- * Connects steps to their earlier children again. A live child is adopted: its end will go to the new execution of the step. A finished
- * child is reopened, and gets the parent's command through a timer. A child that has succeeded and is only continued adds its result to
+ * Connects steps to their earlier children again. `earlier.order` is the parent's command: `continued` retries the child, `repeated` runs
+ * it again from its start, and `undone` runs its compensations. A live child is adopted: its end will go to the new execution of the step.
+ * A finished child is reopened, and gets the command through a timer. A child that has succeeded and is only continued adds its result to
  * `ends`.
  *
  * @returns the runs that have no earlier child, or whose earlier child was deleted

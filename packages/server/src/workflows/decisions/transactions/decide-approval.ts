@@ -59,7 +59,8 @@ export async function findApproval(
   if (link === undefined || row === undefined) {
     throw invalidLink("is invalid or has expired, or its run has finished");
   }
-  // `decideApproval` sends the hash of the token as the id of the signal, so the run remembers the links that were used.
+  // `decideApproval` sends the hash of the token as the id of the signal, and `signalIds` has the latest such ids. The decider refuses a
+  // used link too. This test makes the link's page show it as used, and gives a clearer error.
   if (row.state.signalIds?.includes(hashText(token))) throw invalidLink("has already been used");
   const program = await programs.get(db, row.program_id);
   const asked = await deciderOf(row.state, program).askedByLink(db, { row, program }, link);

@@ -52,7 +52,8 @@ export async function decideRun(
         await closeMailbox(tx, dependencies, decided),
       ]),
     });
-  // A restart replaces the whole state. The flag must survive it, or the run would never release the ordered keys that its dead jobs block.
+  // `hasDeadTurns` says that dead jobs of the run may still block ordered keys, and `releaseDeadTickets` looks only at such runs. A graph
+  // that is restarted or repeated gets a fresh state without the flag. It could then succeed and leave those keys blocked.
   if (run.row.state.hasDeadTurns === true) decided.state.hasDeadTurns = true;
   await noteFailedStep(tx, decided);
   const stateText = writeState(decided.state);

@@ -3,8 +3,8 @@
  * while a run of B starts a child of A. Each child waits for the permit of the other's parent, so none of the four could ever end. This
  * file fails one of the children with `run_limit_reached`.
  *
- * Only the start of a child can close such a cycle. That child waits, and its start timer wakes it once after its insert was committed. So
- * the last child that is woken sees the whole cycle, whichever servers start the others.
+ * A cycle closes when a child begins to wait: at its start, or when its parent's retry reopens it. In both cases a timer wakes the child
+ * after that change was committed. So the last child that is woken sees the whole cycle, whichever servers wake the others.
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import {
@@ -25,10 +25,11 @@ export async function endDeadlocks(
   dependencies: RunDependencies,
   waiting: readonly RunRow[],
 ): Promise<Effects> {
-  // Only a run for which a parent waits can be part of a cycle.
+  // Only an optimisation, which can save the statement below: `runsBlocking` also leaves out a run for which no parent waits.
   const children = waiting.filter((row) => row.parent_id !== null && !row.is_parent_told);
   if (children.length === 0) return NO_EFFECTS;
-  // A cheap filter before the lock of the namespace: a cycle needs a run above the child whose own limit key other children wait for.
+  // A cycle needs a run above the child for whose limit key some child waits. Without this filter, a child that only queues behind a
+  // deadlock could be failed, although that frees none of the stuck runs. It also spares most children the lock of the namespace.
   const blockedIds = new Set(
     await store.runsBlocking(
       tx,

@@ -93,7 +93,8 @@ async function fire(
   const effects = [await advanceRuns(tx, dependencies, passed, eventsOf)];
   for (const row of passed) {
     // An item of `each` wakes its parent when it begins to wait for a signal. The parent may have buffered that signal already. Nothing
-    // else would hand it over before the next signal arrives, so the item would wait for a signal that was sent long ago.
+    // else would hand it over before the next signal arrives, so the item would wait for a signal that was sent long ago. Both tests are
+    // only optimisations: `handSignals` changes nothing without a buffered signal or message, or without an `each` (`forks`).
     const mayHand =
       (row.state.signals ?? row.state.mailbox) !== undefined && row.state.forks !== undefined;
     const isWokenByItem = eventsOf(row).some(({ kind }) => kind === "woken");

@@ -51,8 +51,9 @@ export async function writeCheckpoints(
       if (checkpoint === undefined) return;
       found.set(checkpoint, fence);
       const { runId, revision } = checkpoint;
-      // The history may have records that the worker has not read: from a timeout, or from an earlier try of this same checkpoint.
-      // `acceptedRecords` drops what those have overtaken, so that a step does not end twice.
+      // `revision` is the last one that the worker has read, and `fence.revision` the run's. Records in between come from a timeout, or
+      // from an earlier try of this same checkpoint. `acceptedRecords` drops what those have overtaken, so that a step does not end twice.
+      // The comparison only saves a read that would find nothing.
       const unknown = revision === fence.revision ? [] : await recordList(tx, runId, revision);
       const records = acceptedRecords(checkpoint.records, unknown, fence.is_held);
       if (records.some(isLimited)) {

@@ -317,8 +317,9 @@ function timersOf({ row, decided, children, end }: DecidedRun): readonly NewTime
 
 /** The timers that report the ends of runs to their parents. A parent that has received an earlier end gets no second one. */
 function toParents(runs: readonly DecidedRun[]): readonly NewTimer[] {
-  // A parent in this batch may just have adopted a child that ends in this batch too. The child's row was read before that, and names the
-  // old execution of the step. The parent would ignore an end for that execution, and wait for ever.
+  // A retried parent in this batch may just have adopted a live child that ends in this batch too. The child's row was read before that. It
+  // has `is_parent_told`, or names the old execution of the step, whose end the parent ignores. Either way the parent would wait for ever,
+  // so the address of the adoption comes first.
   const adopted = new Map(
     runs.flatMap(({ children }) => children.adopted.map((one) => [one.id, one])),
   );

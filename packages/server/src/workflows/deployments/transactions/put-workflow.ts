@@ -89,8 +89,8 @@ async function putVersion(
   // The same Conductor definition is stored as a translation into steps, which the children of its running executions still need.
   if (latest !== undefined && isOutlineOf(latest.definition, definition))
     return { workflow: latest, isNew: false };
-  // `origin` is the Conductor definition as it was sent. Functions have none, so without the first test any changed function would count as
-  // unchanged below, and its save would report success although nothing was saved.
+  // `origin` is the Conductor definition as it was sent, and functions have none. The first test matters only while a server of schema 0075
+  // runs (`mustWait`). Without it, the save of a changed function would then report success below, instead of being refused.
   const isSameOrigin =
     definition.function === undefined &&
     JSON.stringify(latest?.definition.origin) === JSON.stringify(definition.origin);

@@ -69,9 +69,9 @@ export function admitSteps<One extends Claim>(
     const queue = keyOf(limits[waits.indexOf(inMs)] ?? {});
     const isStarted = inMs === 0 && state === "asking";
     if (isStarted) started.push(claim);
-    // A due step was woken already, and stays out of the queue. A step behind a reservation gets no time, because the rate counts from the
-    // real start of the step ahead, which is not known yet. With a time from the plan, its run could be woken and replayed only to wait
-    // again.
+    // A due step was woken already, and stays out of the queue. As an optimisation, a step behind a reservation gets no time: the rate
+    // counts from the real start of the step ahead, which is not known yet. With a time from the plan, its run could be woken and replayed
+    // only to wait again. It would not exceed the limit, because it must ask again.
     else if (state !== "due")
       waiting.push({ claim, line: queue, inMs: inMs > 0 && reserved.has(queue) ? Infinity : inMs });
     if (lastOf !== undefined) blocked.add(lastOf);

@@ -102,14 +102,17 @@ export async function releaseDeadTickets(tx: Db, runs: readonly DecidedRun[]): P
  */
 function hasReacted({ state: { function: own }, end, isContinuedAsNew }: DecidedRun): boolean {
   if (own === undefined || end !== undefined || isContinuedAsNew === true) return true;
+  // `job` is the job that runs the function's code. `seenRevision` is where that code was last suspended, and `newsRevision` is the latest
+  // revision with a record that it must react to.
   return own.job === undefined && own.seenRevision >= own.newsRevision;
 }
 
 /**
  * Whether a function has received all failures of its steps and has continued, without ending.
  *
- * A function that catches a failure and then fails has not handled it. Without the test of its end, `keyOnFailure: "release"` would free
- * the key then, and later jobs would pass work that still awaits its repair.
+ * `own.hasCaught` is the worker's report at the function's last suspension, and stays until the next one. So a function that has caught one
+ * failure still has the flag when a later failure ends it. Without the test of its end, `keyOnFailure: "release"` would free the key of
+ * that uncaught failure, and later jobs would pass work that still awaits its repair.
  */
 function hasCaught({ state: { function: own, ending }, end }: DecidedRun): boolean {
   return own?.hasCaught === true && (ending ?? end) === undefined;

@@ -104,8 +104,9 @@ export async function advanceQueues(
     stored.set(key, { inUse: 0, nextInMs, closedForMs: Math.max(0, (opens ?? 0) - nowMs) });
   }
   const { started, waiting, nextMs } = admitSteps([...claims.values()], stored, nowMs);
-  // After a deployment, a waiting step may have other limits. So it is woken before it is due, and asks again with the new code. That
-  // happens only while few woken steps have yet to ask, so that a whole backlog is not replayed at once.
+  // `is_outdated` says that a newer worker has replaced the one that asked, so the step may have other limits. It is woken before it is
+  // due, and asks again with the new code. A claim without `line` and `job_id` was woken and has yet to ask. `hasRoom` counts those, only
+  // so that a whole backlog is not replayed at once.
   const hasRoom = active.filter((row) => (row.line ?? row.job_id) === null).length < QUEUE_READ_MAX;
   const outdated = queued.filter((row) => hasRoom && row.is_outdated).slice(0, QUEUE_READ_MAX);
   const early = new Set(outdated.map(({ id }) => id));

@@ -118,8 +118,8 @@ async function ask(
     if (error !== undefined) throw error;
     const leftMs = untilMs - performance.now();
     if (leftMs <= 0 || signal?.aborted === true) return { runId, isReplied: false };
-    // The hints are new if the message was sent earlier, or has moved to a successor. A reply may have come before this server listened,
-    // so the message is read again before the wait.
+    // `listen` returns true if the hints are new: the message was sent earlier, or has moved to a successor. A reply may have come before
+    // this server listened, so the message is read again. Without that, the reply would only be late, until the next poll.
     if (listen(message)) continue;
     const hint = replyHint(runId, message.arrival);
     // An optimisation: if this server commits the reply, it puts the reply into this entry, which saves a read.

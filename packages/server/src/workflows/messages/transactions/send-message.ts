@@ -192,8 +192,9 @@ async function deliver(
       { runId },
     );
   const buffered = await mailboxSet(tx.unawaited(), row, mailbox);
-  // A function takes the message at its next wait, and a run that has not started takes it later. A running graph may wait for it
-  // already, in a step or in an item of `each`. It is woken, or it would never look at its mailbox.
+  // A function (`canReply`) takes the message at its next wait, and a run that has not started takes it later, so neither needs a decision.
+  // A running graph may wait for it already, in a step or in an item of `each` (`forks`). It is woken, because it looks at its mailbox only
+  // in a decision.
   if (canReply || state.isStarted !== true) return { message, effects: NO_EFFECTS };
   const woken = await advanceRuns(tx, dependencies, [buffered], () => [{ kind: "woken" }]);
   const handed =

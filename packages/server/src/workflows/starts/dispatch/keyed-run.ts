@@ -35,7 +35,7 @@ export function keyedRun(
 ): KeyedRun {
   const { namespaceId } = context;
   const { correlationId, tags, debounce, uniqueKey } = request;
-  // Debouncing replaces the input of a waiting run. An interpreter reads the input before the run starts, so it could act on the old one.
+  // Only Conductor's workflows have a `dialect`. Debouncing is not offered for them: see docs/job-reference.md.
   if (debounce !== undefined && compiled?.dialect !== undefined) {
     refuse({ field: "debounce", message: "debounce is not supported for Conductor's workflows" });
   }

@@ -276,6 +276,7 @@ async function startPresumed(
   requestId: RequestId | undefined,
 ): Promise<StartedRun | undefined> {
   if (
+    // A request for a `version` must not get the latest one. `limit` and `debounce` only return early: `isBatchable` excludes them too.
     !("workflow" in request) ||
     (request.version ?? request.limit ?? request.debounce) !== undefined
   )

@@ -30,7 +30,8 @@ export async function resumeEvents(
   dependencies: RunDependencies,
   { row, program }: LockedRun,
 ): Promise<string | undefined> {
-  // The rules that the run had come first: events from before a deployment have stored their keys only for those rules.
+  // The search under the run's old rules (its program's, and those in `taken`) comes first, because `takeRules` replaces its subscriptions.
+  // Events from before a deployment have stored their keys only for the old rules, so a missed cancel would not be found afterwards.
   const reason = await resumeUnder(tx, dependencies, row, [
     ...(program.eventRules ?? []),
     ...(row.state.taken?.rules ?? []),

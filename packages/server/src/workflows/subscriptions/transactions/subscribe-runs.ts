@@ -34,8 +34,8 @@ export async function subscribeRuns(
       dependencies,
       own.map(({ id }) => id),
     );
-  // These starts came through an outbox, where an event that was written later may have been relayed first. That event found no run, so
-  // it is delivered here.
+  // `eventsAfterMs` is the time at which a start was written to an outbox. An event that was written later may have been relayed first, and
+  // found no run. It is delivered here, or "start order 7, cancel order 7" would leave the order running.
   const overtaken = own.flatMap((run) =>
     "input" in run && run.eventsAfterMs !== undefined ? run : [],
   );

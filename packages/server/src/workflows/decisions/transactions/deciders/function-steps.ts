@@ -73,7 +73,9 @@ export const FUNCTION_STEPS: StepReader = {
 
   async askedByLink(_db, { row: { state, generation } }, link) {
     const [step = 0, wait] = waitingApproval(state.function, link.step) ?? [];
-    // The link must be for the request that is waiting. An older link would approve something that its holder has not seen.
+    // The link must be for the request that is waiting. An older link would approve something that its holder has not seen. Each request
+    // gets a new execution number, also after a restart, so `generation` only guards against a number that has wrapped around. The decision
+    // compares the execution again under the run's lock, so this test mainly keeps an old link from showing the new request.
     if (
       wait === undefined ||
       link.generation !== generation ||

@@ -45,7 +45,9 @@ export const GRAPH_DECIDER: Decider = {
     let state = readState(row.state, program);
     let end: RunEnd | undefined;
     let plan: DecidedRun["plan"];
-    // A run that is only reopened to resolve a step has started its `onFailure` run at its first end, and must not start a second one.
+    // An operator can reopen a finished run (`isClosed`) only to undo or dismiss an unresolved step. That command is the event `resolved`,
+    // and `resolving` is set while its compensations run. The run then ends again, and without this test would start a second `onFailure`
+    // run.
     const hadEnded =
       state.resolving !== undefined || (state.isClosed === true && events[0]?.kind === "resolved");
     for (let next = events; next.length > 0;) {

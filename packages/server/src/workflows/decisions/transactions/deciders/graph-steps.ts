@@ -210,7 +210,8 @@ async function isStale(
   row: RunRow,
   { program, number }: { readonly program: Program; readonly number: number },
 ): Promise<boolean> {
-  // The decision checks `isLinkVoid` again under the run's lock. The generation and the history below are checked only here.
+  // `isLinkVoid` finds the resets and restarts that the run's state records, and the decision checks it again under the run's lock. The
+  // generation, which each restart raises, is a second guard for restarts. It and the history below are checked only here.
   if (isLinkVoid(row.state, number, executions)) return true;
   if (generation !== undefined) return generation !== row.generation;
   // A link without a generation comes from a server of 0.1.0, which recorded no resets in the run's state either. So the history is

@@ -57,8 +57,8 @@ export const INTERPRETER_DECIDER: Decider = {
       applying.map(withoutOpaque),
     );
     budget.ms = untilMs - performance.now();
-    // `journal.wakeMs` says that a timer is set already. A reopened run has lost its timers, even if it was ended without its interpreter
-    // and still has that field. If the field were trusted, the run's timeouts would never fire.
+    // `journal.wakeMs` is the time of a timer that is set already. An ordinary end clears it, but `breakRuns` leaves it, and deletes the
+    // timer. If the retry of such a run trusted a time that is still ahead, it would set no timer, and a timeout would not wake the run.
     const isRevived = events.some(({ kind }) => kind === "retried" || kind === "continued");
     const setMs = isRevived ? undefined : row.state.journal?.wakeMs;
     const wakeMs = end === undefined ? host.setTimer(setMs) : undefined;

@@ -59,6 +59,8 @@ export async function writePin(
     const reason = `from ${before.version} to ${pin.version}`;
     await runCommandInsert(tx, [row.id], { kind: "moved", by: move?.by, reason });
   }
+  // `pinned_version` is a copy of the state's pin, for the statements that select runs by version. A finished run has no such column. Both
+  // tests only save a write.
   if (end === undefined && pin?.version !== (row.pinned_version ?? undefined))
     await runPinSet(tx.unawaited(), row.id, pin?.version);
 }
