@@ -98,7 +98,8 @@ export class BatchBuffer {
 
   /** Returns the batches that should start now, at most `most`, and no more than one lease takes. */
   async due(most: number, choice: JobChoice): Promise<readonly FormedBatch[]> {
-    // The worker has a deadline. A job that fitted into its remaining time at the last read may no longer fit.
+    // The worker has a deadline. A job that fitted into its remaining time at the last read may no longer fit. The lease does not check
+    // that again.
     if (choice.fit) this.invalidate();
     await this.#refresh(choice);
     const nowMs = this.#now();
@@ -225,6 +226,7 @@ export class BatchBuffer {
       sizeMax: Math.min(size, row.size_max ?? size),
       bytes: row.input_bytes + storedBytesOf(input),
       turn: row.turn ?? undefined,
+      // Only an item of a failed batch has a `size_max`. It may wait for an outage for half of the time until it expires.
       patientUntilMs: row.size_max === null ? undefined : (sinceMs + expiresAtMs) / 2,
       // A new job waits `waitMs` for its batch to fill. An item of a failed batch, which has a `size_max`, does not wait. No job waits more
       // than half of the time until it expires, or it could expire beside free slots while its batch fills. An update of the row never

@@ -73,8 +73,9 @@ export function formBatches(items: Iterable<Item>): readonly FormedBatch[] {
 }
 
 /**
- * Sorts the jobs of each ordered key by their tickets. Retries and priorities can give them another order in the lane. An item starts only
- * behind its predecessor in the same batch, so a batch in the lane's order would lose all items behind the first gap.
+ * Sorts the jobs of each ordered key by their tickets. Retries and priorities can give them another order in the lane. This only keeps
+ * batches large. The lease enforces the order in any case: it starts an item only behind its predecessor in the same batch, so it would
+ * park all items behind the first gap.
  */
 function inTicketOrder(items: readonly Item[]): readonly Item[] {
   if (items.every(({ turn: ticket }) => ticket === undefined)) return items;

@@ -20,8 +20,9 @@ import { membershipText } from "../../jobs/store/batch-membership.ts";
  * Leases the first jobs of a lane, in full batches only. The remaining jobs are left to the buffer, or they would start in a small batch
  * without waiting for it to fill.
  *
- * It leases nothing if one of the jobs needs the rules of `formBatches`: the job's batch was halved, or its input is large or refers to a
- * stored value. Otherwise a bad item would return to a full batch, or a batch could exceed the size of a message.
+ * It leases nothing if one of the jobs needs the rules of `formBatches`: the job's batch was halved (`batchSizeMax`), or its input is large
+ * or refers to a stored value (`OPAQUE_MARKER`). Otherwise a bad item would return to a full batch, or a batch could exceed the size of a
+ * message.
  *
  * @returns for each of the wanted batches its jobs in order: `size` of them, or none
  */

@@ -101,7 +101,8 @@ async function lock(
           Object.assign(row, { batchId, workerId, lacksKey: key === undefined || undefined }),
         );
     }
-    // A batch with a missed job is left out as a whole. The buffer groups the other jobs again, so no slot goes to a remnant.
+    // A batch with a missed job is left out as a whole, and the buffer groups the other jobs again. That only keeps a slot from going to a
+    // small remnant. The order does not depend on it: `decidePermits` parks an item whose predecessor is missing.
     return locked.length === items.length ? locked : [];
   });
   return { ready, missedIds };
@@ -122,8 +123,8 @@ async function startLimited(
   for (const { key: name, ids } of ordered.length === 0 ? [] : await ticketQueues(tx, ordered)) {
     const key = keys.get(name);
     const predecessors = new Map(ids.map((id, index) => [id, ids[index - 1]]));
-    // The two ids differ when the first ticket is a dead job's, and a job of a run may pass it. That job starts without followers, because
-    // the jobs behind it may have no right to pass.
+    // `firstId` is the only job that may start, and `ids[0]` has the first ticket. They differ when the first ticket is a dead job's, and a
+    // job of a run may pass it. That job starts without followers, because the jobs behind it may have no right to pass.
     if (key !== undefined && key.firstId === ids[0]) keys.set(name, { ...key, predecessors });
   }
   const decision = decidePermits(ready, ready.length, keys);

@@ -120,6 +120,7 @@ const DECLARATIONS: RiskSource = {
   find: async (db, query) =>
     (await stateRisks(db, query)).flatMap(({ namespace, note }) => {
       const { risk: kind, subject: name, target, message, repair, sinceMs } = note;
+      // A note is a difference between the running code and what is stored. It has no `risk` if an operator has intended the difference.
       if (kind === undefined) return [];
       const workflow = workflowOfTarget(target);
       return {
@@ -210,7 +211,7 @@ const LOST_VALUES: RiskSource = {
 const PAUSES: RiskSource = {
   kinds: ["paused"],
   find: async (db, { namespaceId }) => {
-    // Pauses are notices, and the readers of all namespaces, such as `doctor`, show no notices.
+    // `pauseList` needs a namespace. No pause is lost by this: the readers of all namespaces, such as `doctor`, ask for no notices.
     if (namespaceId === undefined) return [];
     const all = await pauseList(db, namespaceId, PAUSES_MAX);
     // Runs that Baton itself has paused are listed as `runs_paused` instead.

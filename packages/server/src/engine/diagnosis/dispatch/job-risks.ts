@@ -223,8 +223,9 @@ function lacksWorker(head: LaneHead): boolean {
 }
 
 /**
- * Drops the lanes that only seem late. A job that a limit has just released, or that is being retried, can be old although it has only
- * just become ready. Such a lane counts as late only if its workers have no free slot.
+ * Drops the lanes that only seem late. A job that a limit has just released, or that is being retried, can be old although it has only just
+ * become ready. `mayBeReleased` is true for any lane with limits, and for a head that has had an attempt. Such a lane counts as late only
+ * if no worker has enough free slots for the job.
  */
 async function withoutReleased(db: Db, heads: readonly LaneHead[]): Promise<readonly LaneHead[]> {
   const late = heads.filter(({ mayBeReleased }) => !mayBeReleased);

@@ -185,6 +185,7 @@ export class WaitReasonReader {
 
   /** The crash counts of those waiting jobs that are poison jobs, by their ids. What cannot be read is left out. */
   async crashes(jobs: readonly JobView[]): Promise<ReadonlyMap<string, number>> {
+    // The test of `attempt` only saves the query: a job cannot have crashed more often than it has started.
     const lost = jobs.filter((job) => isWaiting(job) && job.attempt >= POISON_CRASHES);
     if (lost.length === 0) return new Map();
     const ids = lost.map(({ id }) => id);
@@ -244,6 +245,7 @@ export class WaitReasonReader {
     names: readonly LaneName[],
   ): Promise<readonly LaneFactsRow[]> {
     const { db, lanes } = this.#options;
+    // Only an optimisation: it saves the search for waiting jobs that take several slots, if this server knows no such lane.
     const hasLargeJobs = [...lanes.all()].some(
       (lane) => lane.namespaceId === namespaceId && lane.slots > 1,
     );

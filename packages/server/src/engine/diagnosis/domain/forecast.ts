@@ -84,6 +84,8 @@ function forecast(
     buckets[bucket] = (buckets[bucket] ?? 0) + countOf(moment);
   }
   const mean = sum(buckets, (bucket) => bucket) / BUCKETS;
+  // Only a drain can reach this, because it subtracts the arrivals. The test of the spread below would refuse nearly all such cases too,
+  // but with a misleading reason. It would miss buckets that are all 0, whose duration is infinite.
   if (mean <= 0) {
     return {
       kind: "unknown",

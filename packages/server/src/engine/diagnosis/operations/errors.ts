@@ -44,9 +44,9 @@ export const ERROR_GROUPS = {
     ): Promise<ErrorGroups> => {
       checkLimit(limit, LIST_LIMIT_MAX);
       refuse(checkFilter(filter));
-      // The cache key has the namespace and the filter, so that no caller gets groups that were read for other jobs. It leaves out the
-      // instants: an age such as `24h` gives another instant in each request, and no answer would be shared. The cache adds the request's
-      // URL, which tells time ranges apart.
+      // The cache key has the namespace and the filter, so that no caller gets groups that were read for other jobs. `OF_FILTER` has
+      // already narrowed the filter to the caller's tasks. The key leaves out the instants: an age such as `24h` gives another instant in
+      // each request, and no answer would be shared. The cache adds the request's URL, which tells time ranges apart.
       return sharedErrors.read([namespaceId, withoutInstants(filter)], shared, () =>
         read(reads, () =>
           errorGroups(reads, namespaceId, filter, { limit, most: GROUPED_JOBS_MAX }),

@@ -30,7 +30,8 @@ const KNOWN_ERRORS_MAX = 1_000;
 const isOwnDoubt = sql`(job.run_id is null and ${isInDoubt})`;
 
 /**
- * Groups the unrepaired dead jobs of a filter by their fingerprints, the largest group first.
+ * Groups the unrepaired dead jobs of a filter by their fingerprints, the largest group first. `isGrouped` also leaves out the job of a
+ * function that has only passed on another failure.
  *
  * @param options `limit` bounds the groups, and `most` the jobs, of which the latest count. `isInDoubt` selects only the jobs in doubt
  *   (true), only the others (false), or both (absent)

@@ -16,7 +16,8 @@ const PACE_MINUTES = 10;
  * The moments of the last minutes in which jobs of a queue started, or came to wait in it. Of all servers.
  *
  * The bounds on events and jobs apply before the queue is selected, so that the cost does not depend on the load. Beside a very busy queue,
- * a quiet one can therefore have too few moments for a forecast.
+ * a quiet one can therefore have too few moments for a forecast. An event about jobs has `job_ids`, and `lane_ids` with the lane of each of
+ * these jobs.
  */
 export async function queueMoments(
   db: Db,

@@ -64,8 +64,9 @@ function toPause({ kind, name, at, by, reason, until }: PauseJson): Pause {
 /**
  * Reads the facts about some lanes, of all servers. Looks at each job that is leased to their workers, to count the free slots.
  *
- * `longest_ms` is null while a worker without a deadline takes the lane's jobs. Otherwise a job that this worker can run would be explained
- * as never fitting. Workers of the last day count for it, so that it is also known between two short-lived workers.
+ * `ends_at` is a worker's deadline, and `lifetime_ms` the most time that it has had until its deadline. `longest_ms`, the largest of those
+ * times, is null while a worker without a deadline takes the lane's jobs. Otherwise a job that this worker can run would be explained as
+ * never fitting. Workers of the last day count for it, so that it is also known between two short-lived workers.
  *
  * `is_reserved` needs more than two crashes, because only then is a worker reserved for a poison job (`reservedMs`). With fewer, a job that
  * is about to start would be explained as waiting for poison jobs.
@@ -198,8 +199,11 @@ export async function laneFacts(
 }
 
 /**
- * The limit keys that keep these jobs waiting, by the ids of the jobs: the key that a job waits for, its paused keys, and its ordered
- * keys in which another job comes first.
+ * The limit keys that keep these jobs waiting, by the ids of the jobs: the key that a job waits for, its paused keys, and its ordered keys
+ * in which another job comes first.
+ *
+ * `list` finds the job's whole key, a JSON list, when the row is about one member of that list. A key that ends in a colon has no value, so
+ * its pause can be named by the limit alone, without `=`.
  */
 export async function limitFacts(
   db: Db,

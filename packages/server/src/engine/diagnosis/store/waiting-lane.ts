@@ -17,6 +17,7 @@ export interface LaneHead {
   readonly namespace: string;
   readonly queue: string;
   readonly task: string;
+  /** The lane's worker selector as JSON: the labels and slots that its jobs need. Empty: it has none. */
   readonly wants: string;
   readonly jobId: string;
   /** Whether its task has had a worker with a deadline. */

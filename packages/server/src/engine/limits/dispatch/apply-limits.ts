@@ -301,8 +301,8 @@ async function withLimits(
         tags: job.tags ?? undefined,
       };
       const limits = limitsOf(job).permitsOf(spec, job.queue);
-      // A job with a ticket also keeps its former ordered keys. Otherwise a new key template would let it overtake a dead job that blocks
-      // it.
+      // A job with a ticket (`has_turn`) also keeps its former ordered keys. Otherwise a new key template would let it overtake a dead job
+      // that blocks it.
       found.push({ ...job, limits: job.has_turn ? withFormerKeys(limits, job.permits) : limits });
     }
   }
@@ -340,7 +340,8 @@ async function apply(
   });
   const orderedIds = jobs.flatMap((job) => (job.has_turn || job.limits.orderedKeys ? job.id : []));
   // Lock the jobs before they get tickets. Otherwise a job could end at this moment without seeing its new ticket, and nothing would delete
-  // that ticket: it would block its key for ever.
+  // that ticket: it would block its key for ever. `move` locks the changed jobs anyway, so this matters for jobs whose permits stay the
+  // same, as when an existing limit becomes ordered.
   if (orderedIds.length > 0)
     await jobLockMany(tx, [...orderedIds, ...changed.map(({ id }) => id)], LIVE_STATES);
   const moved = changed.length === 0 ? [] : await move(tx, lanes, namespaceId, changed);

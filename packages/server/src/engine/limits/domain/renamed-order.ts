@@ -63,6 +63,7 @@ export function renamedLimits(
         task === old.task &&
         key === old.key &&
         isDeepStrictEqual(rate, old.rate) &&
+        // Each new name gets one row. The caller deletes the limit that has the new name, so a second rename would delete the first row.
         !pairs.some(({ to }) => to === name),
     );
     if (heir !== undefined) pairs.push({ from: old.name, to: heir.name });
@@ -74,7 +75,8 @@ export function renamedLimits(
  * Pairs a shared order that loses its last member with the new shared order that one of its members joins: `sharedAs` was renamed.
  *
  * As a new row, the order would forget its dead jobs, and the jobs of the other member limits would pass them. It is no rename if a member
- * stays under the old name, because that member still needs the tickets, or if the new name already has an order of its own.
+ * stays under the old name, because that member still needs the tickets, or if the new name already has an order of its own: names are
+ * unique, so that rename would fail the whole change.
  */
 export function renamedSharedOrders(
   before: readonly StoredLimit[],

@@ -87,7 +87,8 @@ export function decideCaps(
     const drop = reached.find(({ whenFull }) => whenFull === "drop");
     if (refusal !== undefined) refused.set(id, refusal);
     else if (drop !== undefined) dropped.set(id, drop);
-    // A job that one cap refuses or drops must not cancel other jobs through another cap.
+    // A job that one cap refuses or drops will not run, so it must neither count against later jobs nor cancel jobs through another cap.
+    // For a refused job, `settleCapped` would skip those cancels anyway. A dropped job is inserted, so it would really cancel them.
     if ((refusal ?? drop) !== undefined) continue;
     for (const cap of reached) {
       for (

@@ -50,8 +50,9 @@ export async function inactiveNames(tx: Db, namespaceId: number): Promise<readon
 /**
  * Moves the saved state of these kinds back to the limit.
  *
- * A ticket is restored only if its job is dead. The job of a run must also have been dead when the ticket was saved, and the run must not
- * have been repaired since. Otherwise the run may have gone past the failure, and nothing would free the key.
+ * A ticket is restored only if its job is dead. The job of a run must also have been dead when the ticket was saved (`saved.is_dead`, at
+ * `left_at`), and the run must not have been repaired since, which would have left a row in `run_command`. Otherwise the run may have gone
+ * past the failure, and the key would stay blocked until an operator skips the job.
  */
 export async function inactiveRestore(
   tx: Db,

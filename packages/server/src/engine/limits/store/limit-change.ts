@@ -157,6 +157,7 @@ export interface LiveJob {
   readonly tags: readonly string[] | null;
   readonly input_content_type: string | null;
   readonly input_bytes: number;
+  /** Whether the job has a ticket in an ordered key. */
   readonly has_turn: boolean;
   readonly permits: Permits | null;
 }
@@ -226,7 +227,8 @@ export interface ChangedPermits {
  * started since the caller read it.
  *
  * A running job that needs no permits any more is left as it is. Merging with null would erase its permits, and its keys would count them
- * as in use for ever.
+ * as in use for ever. Only a job that has started since the caller read it can reach this case: the caller leaves out those that it has
+ * seen running.
  */
 export function jobPermitsPut(
   tx: Db,

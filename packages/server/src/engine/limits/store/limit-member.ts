@@ -76,7 +76,10 @@ async function memberDelete(
   );
 }
 
-/** Makes these jobs members of their caps. Jobs without a cap, and jobs that are already members, are left alone. */
+/**
+ * Makes these jobs members of their caps. Jobs without a cap, and jobs that are already members, are left alone. The stored definition
+ * omits `whenFull: "wait"`, so only caps have that field.
+ */
 export async function memberAdd(tx: Db, jobIds: readonly string[]): Promise<void> {
   await tx.query(
     sql`

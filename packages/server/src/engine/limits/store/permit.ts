@@ -263,7 +263,10 @@ export async function limitKeyClearWaiting(tx: Db, keys: readonly string[]): Pro
 
 /**
  * For an outer row named `limit_key`: whether deleting it loses nothing. No job runs or is parked under the key, the key is neither paused
- * nor closed, and its rate has been idle for a whole period. Deleting it earlier would reset the rate, or end the pause.
+ * nor closed, and no wake-up is planned (`opens_at`). Deleting it earlier would lose its count, or end the pause.
+ *
+ * The rate's next planned start (`next_at`) must have passed, or the rate would be reset. The further period matters only for a windowed
+ * rate: there, a `next_at` in the past still records how much of the current window is used.
  */
 const isUnused = sql`limit_key.in_use = 0
        and not limit_key.is_held

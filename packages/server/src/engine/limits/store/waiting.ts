@@ -5,8 +5,9 @@
  * becomes `waiting`, leaves the index, and names that key in `waits_for`. When permits are given back, parked jobs of the key are woken:
  * they are `queued` again, at their former positions.
  *
- * In each lane, at least as many jobs of a key must be ready as the key has free permits. Otherwise a job would stay parked although a slot
- * and a permit are free. Waking too many only costs time, because waking grants no permit: the lease checks the keys again.
+ * In each lane, at least as many jobs of a key must be ready as the key has free permits. Otherwise a job would stay parked until the
+ * periodic sweep, although a slot and a permit are free. Waking too many only costs time, because waking grants no permit: the lease checks
+ * the keys again.
  */
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";

@@ -78,8 +78,9 @@ export function changeLimits<Result>(
     await carryState(tx, namespaceId, savesState ? before : []);
     const subjects = limits.filter((limit) => looksShared(limit, limits)).map(({ name }) => name);
     await incidentNote(tx, { kind: "order_split", namespaceId, subjects });
-    // Pause the lanes whose jobs need new permits in this commit, so that no job starts with outdated permits. The namespace is locked
-    // last: a transaction that has locked keys can be waiting for a new lane, and creating a lane needs this lock.
+    // `held_tasks` lists the tasks whose jobs a deployment has left without their new permits. Pause their lanes in this commit, so that no
+    // job starts with outdated permits. The test only saves the lock when there is no such task. The namespace is locked last: a
+    // transaction that has locked keys can be waiting for a new lane, and creating a lane needs this lock.
     if ((await limitChangeLockOf(tx, namespaceId))?.held_tasks.length) {
       await namespaceLock(tx, namespaceId);
       await lanePausesRefresh(tx, namespaceId);

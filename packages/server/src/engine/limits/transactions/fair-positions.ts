@@ -46,9 +46,9 @@ export async function findPositions(
 /**
  * Writes the positions of jobs that this transaction has queued.
  *
- * A job that was inserted as running also uses up a position of its key, and advances the lane's virtual time as a lease would. A scheduled
- * job gets its position only when it is due. A position from the time of its submit would by then be far behind the virtual time, and a key
- * could schedule thousands of jobs that overtake those of all other keys.
+ * A job that was inserted as running also uses up a position of its key, and advances the lane's virtual time as a lease would. Scheduled
+ * jobs, and jobs that were not inserted, are left out. A scheduled job gets its position when it is due, in any case (`promoteFairly`). If
+ * it used one up here too, a key that schedules thousands of jobs would push its own next jobs behind those of all other keys.
  *
  * @param states in the order of the jobs; undefined for a job that was not inserted
  */

@@ -95,7 +95,8 @@ function lease(
       // lane were marked as empty.
       const isShort = ready.length < most;
       // While permits are scarce, the lane is not prefetched from. A prefetched job keeps its permits while it waits for a slot, so parked
-      // jobs could not start on workers that are free.
+      // jobs could not start on workers that are free. `hasWaiting` and `hasFollowers` say that jobs were parked earlier, for the key's
+      // permits or behind one of its tickets.
       const isAwaited =
         blocked.length > 0 || keys.values().some((key) => key.hasWaiting || key.hasFollowers);
       return {
@@ -128,6 +129,7 @@ export async function writeDecision(
       // Wait for the answer only if jobs may be woken: the effects must name their lanes.
       changes.some(({ wake }) => wake > 0) ? tx : unawaited,
       changes,
+      // Only an optimisation: `has_waiting` is not written again for a key that has it.
       blocked.map(({ key }) => key).filter((key) => keys.get(key)?.hasWaiting === false),
     ),
     noteTimes(unawaited, decision),
@@ -164,7 +166,7 @@ function takingChanges({
     wakes.set(key, Math.min(LEASE_BATCH_MAX, (wakes.get(key) ?? 0) + by));
   };
   // Suppose that a job was woken because key A had a free permit, and is now parked for key B. Unless other jobs of A are woken instead,
-  // that permit stays unused.
+  // that permit stays unused until the periodic sweep (wake-keys.ts).
   for (const { job, key: full } of blocked) {
     for (const key of Object.keys(job.permits ?? {})) {
       if (key !== full) wake(key, WOKEN_PER_BLOCKED);

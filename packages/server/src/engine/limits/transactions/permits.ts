@@ -104,6 +104,8 @@ export async function givePermitsBack(tx: Db, ended: readonly Taking[]): Promise
       Array.from(freed, ([key, permits]) => ({ key, freed: permits })),
     ),
   ]);
+  // `has_followers`: jobs are parked behind a ticket of the key. `has_waiting`: jobs may be parked for its permits. The filters only save
+  // statements for keys that have no job to wake.
   const followed = keys.filter((key) => key.has_followers).map(({ key }) => key);
   const awaited = keys.filter((key) => key.has_waiting).map(({ key }) => key);
   const wakes = awaited.map((key) => ({ key, freed: 0, wake: freed.get(key) ?? 0 }));
@@ -304,6 +306,8 @@ export async function awaitsNewLimits(
   jobs: readonly (Taking & { readonly lane_id: number })[],
   keys: ReadonlyMap<string, PermitKey>,
 ): Promise<boolean> {
+  // `clockMs` is read with the key's limit, so it is absent exactly if the limit was deleted. That alone stops no job: after a plain
+  // delete, jobs keep the key and must still start. The lease has locked only jobs of unpaused lanes, so a pause found below is new.
   const outdated = jobs.filter(({ permits }) =>
     Object.keys(permits ?? {}).some((key) => keys.get(key)?.clockMs === undefined),
   );

@@ -90,8 +90,12 @@ async function wakeOnce(db: Database, limitId: number | undefined): Promise<Effe
   const effects: Effects[] = [];
   for (let after = ""; ;) {
     const keys = await waitingKeys(db, { after, limitId }, KEYS_MAX);
-    // The sweep skips keys that open at a later time, because their jobs would only be parked again. After a limit has changed, that time
-    // may be wrong, so all its keys are woken.
+    // `opens_later`: the key is closed or its limit has a rate, and `openKeys` will wake its jobs at a future time (`opens_at`). The sweep
+    // skips such keys only as an optimisation, because the lease would park their jobs again.
+    //
+    // With a `limitId`, they are woken too, because `opens_at` was computed from the former rate. If the new rate allows an earlier start,
+    // as with a raised burst, the jobs would otherwise wait until the old time. The lease sets a new time, from the next start that the
+    // former rate has planned. A deleted limit does not need this: the rows of its keys are deleted with it, so `opens_later` is false.
     const open = keys.filter((key) => limitId !== undefined || !key.opens_later);
     const changes = open.map(({ key }) => ({ key, freed: 0, wake: LEASE_BATCH_MAX }));
     effects.push(await changeKeys(db, changes));

@@ -40,7 +40,8 @@ export function sharedOrdersOf(limits: readonly JobLimit[]): readonly JobLimit[]
 
 /**
  * Older code and clients know no `sharedAs`, so a definition without it does not leave the order. Otherwise one old worker would take its
- * task out of the shared order, and a withdrawal could overtake a deposit of another task.
+ * task out of the shared order, and a withdrawal could overtake a deposit of another task. `JobLimits.define` skips this function for code
+ * that could have declared `sharedAs` (`Defining.isComplete`), so such code does leave the order by omitting it.
  */
 export function keepingSharedOrder<Limit extends JobLimit>(
   limit: Limit,

@@ -35,6 +35,9 @@ interface RunStep {
  * A condition on a row of `job_turn`. To end a deadlock, another run was allowed to pass this dead job, and that run still has a job under
  * the ordered key. If the permission were withdrawn before that job starts, the deadlock would return. If it were withdrawn later, a job of
  * the holder could run between two attempts of that job, because the key's permit keeps other jobs out only during an attempt.
+ *
+ * `baton.turn_passer(key, run)` is the id of the first job of that run or its descendants in the key, or null. It can also be a job that
+ * has passed and died, hence `not other.is_dead`.
  */
 const isBorrowed = sql`
   case when is_lent then exists (select from baton.job_turn as other
@@ -55,7 +58,7 @@ export const DECLARED_STEPS = { release: -1, keep: -2 } as const;
 
 /**
  * Makes each run the holder of the tickets of its own dead jobs, and of the tickets whose holders are its failed `children`. A ticket that
- * a child has marked with `keep` stays so, unless the parent's step declares otherwise.
+ * a child has marked with `keep` stays so, unless the parent's step declares otherwise. The `exists` in `found` is only an optimisation.
  *
  * A ticket also keeps its `keyOnFailure` mark when the same run adopts it again, which happens at each further failure in the run. If the
  * step's number replaced the mark, a `keep` key would be freed once the function has moved on, and a `release` key could stay blocked.
@@ -169,8 +172,11 @@ const jobsBehind = sql`
  * The edges of the graph in which deadlocks are searched. Each says that an unfinished run, which is the holder of a dead ticket, waits
  * behind the dead ticket of another such run. The waiting job can also belong to a descendant of the run.
  *
- * It leaves out a wait that can end by itself, because the job has a deadline or the run has a timer, as in a race against a sleep. Passing
- * a dead job breaks the order, so it is only the last resort.
+ * It leaves out a wait that can end by itself, because the job has a deadline (`start_by`, `finish_by`) or the run has a timer, as in a
+ * race against a sleep. Passing a dead job breaks the order, so it is only the last resort.
+ *
+ * `passed_by = holder_id` selects the tickets whose holders have reacted to the failure, and that are not lent already. The count of
+ * holders is only an optimisation: an edge needs two of them anyway.
  */
 export function deadTicketWaits(db: Db): Promise<
   readonly {

@@ -131,7 +131,10 @@ export async function ticketInherit(tx: Db, jobIds: readonly string[]): Promise<
   return rows.map(({ key }) => key);
 }
 
-/** For an outer row named `job`: the columns by which {@link ticketInherit} recognises the same work. */
+/**
+ * For an outer row named `job`: the columns by which {@link ticketInherit} recognises the same work. `effect_key` is the job's idempotency
+ * key. `keys` are its ordered keys.
+ */
 const WORK = sql`
   id, run_id, step % ${STEP_NUMBERS}::integer as step, branch, input, coalesce(options->>'effectKey', id::text) as effect_key,
   (select task from baton.lane where lane.id = job.lane_id) as task,

@@ -13,8 +13,8 @@ import type { Pausable, PausableKind, Pause } from "../domain/pause.ts";
 
 /**
  * For an outer row named `lane`: whether its jobs must not start. Either an operator has paused its namespace, queue or task, or a
- * deployment has changed the task's limits and not all jobs have their new permits yet. Without the second case, that backlog would start
- * without the new limits.
+ * deployment has changed the task's limits and not all jobs have their new permits yet (`held_tasks`). Without the second case, that
+ * backlog would start without the new limits.
  *
  * The trigger `limit_change_release` repeats the condition on pauses, so change both together. Otherwise the end of a backlog scan could
  * resume a lane that an operator has paused.
@@ -46,8 +46,9 @@ interface PauseRow {
 }
 
 /**
- * For an outer row named `pause`: it has asked a worker to exit after its running jobs, and that worker is gone. Such a pause has done its
- * work, so lists hide it and pruning deletes it. If it stayed, the next worker of that name would be told to exit too.
+ * For an outer row named `pause`: it has asked a worker to exit after its running jobs (`then_stops`), and that worker is gone. Such a
+ * pause has done its work, so lists hide it and pruning deletes it. A pause by instance id, as the CLI makes it, would only clutter the
+ * list. A pause by name would tell the next worker of that name to exit too, and still does so if that worker connects before the pruning.
  */
 const isLeft: Statement = sql`(then_stops and not exists (
            select from baton.worker
@@ -56,7 +57,8 @@ const isLeft: Statement = sql`(then_stops and not exists (
 
 /**
  * For an outer row named `schedule`: whether it is still declared or defined. A schedule that has left the code is stored as paused, but no
- * operator has paused it, so only the list of deployments shows it.
+ * operator has paused it, so only the list of deployments shows it. `inactive_revision` is the revision that the schedule got when it left
+ * the code, so any later change makes it count as active.
  */
 export const isActiveSchedule: Statement = sql`(schedule.inactive_revision is distinct from schedule.revision)`;
 

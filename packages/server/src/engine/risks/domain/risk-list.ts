@@ -58,8 +58,10 @@ export function maySeeKind(caller: Caller, kind: RiskKind): boolean {
 
 export function maySee(caller: Caller, { kind, namespace, task, needs }: Found): boolean {
   if (!maySeeKind(caller, kind) || (needs && !isPermitted(caller, needs))) return false;
-  // A restricted caller sees no subject that names no task, because it may concern any task. Its name and count would reveal their work.
+  // `caller.tasks` lists the tasks that the caller is restricted to. This is a second guard: `maySeeKind` allows such a caller only the
+  // kinds with `isOfTasks`, and their sources already filter by task in SQL. A source that did not would reveal other tasks' work.
   if (caller.tasks && (task === undefined || !caller.tasks.has(task))) return false;
+  // No SQL repeats this test: sources return the subjects of the installation, such as lost servers, for every namespace.
   return namespace !== null || maySeeInstallation(caller);
 }
 
