@@ -71,7 +71,8 @@ export function pauseEnding(db: Database): DueWork {
     next: (most, among) => pauseNextOver(db, most, among),
     take: async (most, among) => {
       const [first] = await pauseNextOver(db, most, among);
-      // The next pause to end may still be in the future.
+      // The next pause may end in the future, if another server has just ended the one that was due. Testing `due_in_ms` is only an
+      // optimisation, because `endPausesOver` deletes only pauses whose time is over.
       if (first === undefined || first.due_in_ms > 0) return { count: 0, effects: NO_EFFECTS };
       return { count: 1, effects: await endPausesOver(db, first.namespace_id) };
     },

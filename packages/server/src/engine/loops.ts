@@ -115,6 +115,7 @@ function leaseLoops(core: Core, { workerEndpoint, departure }: Dispatch): Loops 
       await lease.retake();
       workerEndpoint.reopen("server_lease_lost");
     }
+    // Another live server had this name first.
     if (lease.hasNamesake) {
       const error = serverNameInUse(core.name);
       await noteRefusedServer(core.db, core.name, error);
@@ -131,7 +132,8 @@ function leaseLoops(core: Core, { workerEndpoint, departure }: Dispatch): Loops 
     logged = times;
   };
   const dropSilentOnce = async (): Promise<void> => {
-    // The steady clock stops while this server cannot renew its own lease. A worker's silence proves nothing during that time (ADR 35).
+    // The steady clock stops while this server cannot renew its own lease, and for a while after an outage. `dropSilentOnce` measures by
+    // the ordinary clock, so without this test, a server that was frozen would drop the healthy workers that it could not hear (ADR 35).
     if (lease.steadyClock.isRunning) await workerEndpoint.dropSilentOnce();
   };
   const rebalanceOnce = async (): Promise<void> => {
@@ -144,6 +146,7 @@ function leaseLoops(core: Core, { workerEndpoint, departure }: Dispatch): Loops 
   // When this server has not reached the database for too long, it sends its workers to the other servers, which may still reach it. This
   // is a loop of its own, because `renewOnce` can hang in just that situation.
   const handOverOnce = async (): Promise<void> => {
+    // `gapMs` is the time since the last confirmed renewal, and `trustedMs` how long this server relies on one.
     const isCutOff = lease.steadyClock.gapMs >= lease.trustedMs;
     if (isCutOff && lease.hasOthers) workerEndpoint.sendAway("server_lease_lost");
   };
@@ -188,9 +191,11 @@ function reaperLoops(core: Core, { workerEndpoint, announce }: Dispatch): Loops 
   return {
     adopt_polled_attempts: unlessIdle(SLOW_POLL_MS, () => polled.passOnce()),
     reap_workers: every(REAP_INTERVAL_MS, async () => {
-      // While this server cannot renew its lease, or does not accept connections yet, workers may be absent through no fault of their own.
-      // Reaping them would repeat the jobs that they still run.
+      // A starting server renews its lease before it listens. If it reaped then, workers that cannot reconnect yet would lose the jobs that
+      // they still run. The test of `isRunning` adds little: the steady clock stops during and just after a database outage, and the reaper
+      // measures by it, so no lease runs out then. The test only postpones leases that were already over when the clock stopped.
       if (!steadyClock.isRunning || core.isListening?.() === false) return;
+      // Only an optimisation: a server without others lets the reaper rest while it is idle.
       await (core.lease.hasOthers ? reaper.passOnce() : reapAlone());
     }),
     detach_absent_workers: unlessIdle(DETACH_ABSENT_INTERVAL_MS, () =>

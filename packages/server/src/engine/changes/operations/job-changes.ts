@@ -267,7 +267,8 @@ async function submitJobs(
     quotas.submit(namespaceId, specs.length, () => spans?.submit(specs, submit) ?? submit()),
   ).catch((error: unknown) => {
     if (!(error instanceof AppError) || !hasOrdered(context, specs)) throw error;
-    // `isOrdered` tells a stream of bulks to stop. If it went on, later jobs of an ordered key would run without the refused ones.
+    // The refused call had a job under an ordered limit. `isOrdered` makes the SDK's stream of bulks throw (sdk/src/jobs/submit-stream.ts).
+    // If it went on, later jobs of an ordered key would run without the refused ones.
     throw new AppError(
       error.code,
       error.message,

@@ -163,6 +163,7 @@ export function checkRedrive(
 /** @returns its unique key @throws AppError job_not_found, job_not_dead */
 async function lockDead(tx: Db, namespaceId: number, jobId: string): Promise<string | null> {
   const job = await lockMoving(tx, namespaceId, jobId, [store.finishedLock, store.jobLock]);
+  // Only the row of a finished job is read with `unique_key`. The first test only narrows the type, because a live job is never dead.
   if (!("unique_key" in job) || job.state !== "dead") {
     throw new AppError(
       "job_not_dead",

@@ -76,7 +76,8 @@ async function afterEnd(tx: Db, namespaceId: number, ended: readonly Pausable[])
   await store.lanePausesRefresh(tx, namespaceId);
   const workflows = ended.filter(({ kind }) => kind === "workflow");
   // Wakes runs only after the pause's row is deleted. A run that reads the pause locks that row, so the delete has waited for it, and this
-  // statement sees it. In the other order, a run that starts in between would never be woken.
+  // statement sees it. In the other order, a run that starts in between would stop for the pause, and never be woken. See `isRunPaused` in
+  // workflows/runs/store/run.ts.
   for (const { name } of workflows) await store.pausedRunsWake(tx, namespaceId, name);
   await store.pauseEventInsert(tx, namespaceId, "hold_lifted", ended);
   const keys = ended.filter(({ kind }) => kind === "key").map(({ name }) => name);

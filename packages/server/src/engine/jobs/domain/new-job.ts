@@ -138,15 +138,17 @@ export function newJobExtra(
   const { runAt, inputContentType, uniqueKey } = spec;
   const delayMs =
     delayLeftMs({ delayMs: spec.debounce?.delayMs ?? spec.delayMs, waitedMs: spec.waitedMs }) ||
-    // A debounced job keeps a delay of at least 1 ms. It may have to wait for the job before it, and only scheduled jobs are checked for
-    // that. With no delay it would be queued at once, and could run beside the earlier job of its key.
+    // A debounce delay is at least 1 ms, so none is left only if the job has spent it in an outbox (`waitedMs`). The job then keeps 1 ms.
+    // It may have to wait for the job before it, and only scheduled jobs are checked for that. With no delay it would be queued at once,
+    // and could run beside the earlier job of its key.
     (spec.debounce && 1);
   const queueTimeoutMs = (spec.queueTimeoutMs ?? task.queueTimeoutMs) || undefined;
   const deadlineMs = (spec.deadlineMs ?? task.deadlineMs) || undefined;
   const tags = spec.tags?.length ? spec.tags : undefined;
   // The task's retry policy is normally not copied to the job. But the statement that ends a job at its queue timeout sees only the job's
-  // row, so `isTimeoutFatal` must be there. Otherwise the job would die with `queue_timed_out` instead of `fatal_timeout`, and its
-  // Conductor workflow would not count that as a timeout. If the task has no policy, the spec's fallback is stored, or it would be lost.
+  // row, so `isTimeoutFatal`, which only translated Conductor definitions set, must be there. Otherwise the job would die with
+  // `queue_timed_out` instead of `fatal_timeout`, and its Conductor workflow would not count that as a timeout. If the task has no policy,
+  // the spec's fallback is stored, or it would be lost.
   const needsPolicy = queueTimeoutMs !== undefined && task.retry?.isTimeoutFatal === true;
   const retry =
     needsPolicy || task.retry === undefined ? (task.retry ?? spec.fallback?.retry) : undefined;

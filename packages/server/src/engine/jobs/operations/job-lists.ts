@@ -68,8 +68,9 @@ export const JOB_LISTS = {
       const { filter = {}, limit = LIST_LIMIT_DEFAULT, shared } = options;
       checkLimit(limit, LIST_LIMIT_MAX);
       refuse(checkFilter(filter));
-      // The caller's tasks are part of the cache key. Wait reasons name other jobs, so a shared page could show a restricted caller the
-      // jobs of tasks that it may not see.
+      // The caller's tasks are part of the cache key. The filter already keeps a restricted caller to the jobs of one task. But their wait
+      // reasons are censored for the caller, so a page that was made for another caller could name the jobs of tasks that this one may not
+      // see.
       const tasks = context.caller.tasks && [...context.caller.tasks];
       const effective = [context.namespaceId, tasks, withoutInstants(filter)];
       return context.sharedJobs.read(effective, shared, () =>
@@ -136,6 +137,7 @@ async function jobPage(
   const { hideEndedFunctions: _hide, ...released } = filter;
   const list = ["jobs", withoutInstants(released)];
   const { tag } = filter;
+  // Only an optimisation: a rare tag is read by its index in one query. The scan in stretches finds the same jobs, over more pages.
   const isLookedUp =
     tag !== undefined &&
     scansHistory(filter) &&

@@ -3,7 +3,9 @@
  * code and message, apart from words such as ids. A dead job is in no group if its run was repaired since, or if it only repeats the
  * failure of another job. Otherwise one failure would be listed twice, or stay listed after its repair.
  *
- * Conditions are on a row called `job`.
+ * Conditions are on a row called `job`. Its column `step` packs an execution and a step number, which is the remainder by `STEP_NUMBERS`. A
+ * row of `baton.function_record` is an entry in a durable function's history. Its `head` is JSON text with the step's name, state and
+ * `workId`: the id of the job or child run that does the work.
  *
  * `errorMember`, `errorText` and `hasCode` are general: statements of other features read errors with them, also those of live jobs.
  */

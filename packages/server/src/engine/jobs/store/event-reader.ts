@@ -50,7 +50,7 @@ export interface EventPage {
   /** The last position to read; see {@link ReaderRow.horizon}. */
   readonly upToSequence: number;
   readonly kinds: readonly string[];
-  /** Successes in these lanes are read, whatever `kinds` are. */
+  /** Successes in these lanes are read, whatever `kinds` are: jobs have died there, or a notification rule expects them to run. */
   readonly awaitedLaneIds: readonly number[];
   /** The number of rows. A page can have more: it never ends among the rows of one sequence, because the cursor would skip the rest. */
   readonly limit: number;
@@ -153,8 +153,9 @@ export async function readerMove(
 }
 
 /**
- * For how many days events must be kept, so that every listener gets those that it has not seen. A listener that no server has run
- * for a week counts as turned off. Otherwise the cursor of a plugin that was removed would keep all later events forever.
+ * For how many days events must be kept, so that every listener gets those that it has not seen. `held_until` is the end of the cursor's
+ * latest lease. Readers that lock their cursor never set it, so no events are kept for them. A listener that no server has run for a week
+ * counts as turned off. Otherwise the cursor of a plugin that was removed would keep all later events forever.
  */
 export async function readerUnsentDays(db: Db): Promise<number> {
   const [row] = await db.query<{ days: number | null }>(sql`

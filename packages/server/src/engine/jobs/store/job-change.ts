@@ -281,9 +281,9 @@ const FOLLOWER_POLL = sql`interval '250 ms'`;
 /**
  * Queues scheduled jobs that are due, earliest first, each at the end of its queue.
  *
- * Two kinds of job are postponed instead (`is_early`): a debounced job while an earlier job with its key is live, and a redriven tick
- * while another tick of its schedule runs. Queueing them would let both jobs run at once. Their `start_by` moves too, so that this wait
- * does not use up their queue timeout.
+ * Two kinds of job are postponed instead (`is_early`): a debounced job while an earlier job with its key (the option `afterIds`) is live,
+ * and a redriven tick while another tick of its schedule runs. Queueing them would let both jobs run at once. Their `start_by` moves too,
+ * so that this wait does not use up their queue timeout.
  */
 export function jobPromote(
   db: Db,

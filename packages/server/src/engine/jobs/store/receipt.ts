@@ -1,9 +1,9 @@
 /**
  * Receipts tell a client whose answer was lost whether its call was committed.
  *
- * A call with a request id inserts its receipt in the transaction of its jobs or runs. Recovery inserts a tombstone under the same
- * primary key. Exactly one of the two inserts succeeds: either the client gets the receipt, or the call can never commit, however late it
- * arrives, and is safe to send again under a new id.
+ * A call with a request id inserts its receipt in the transaction of its jobs or runs. Recovery inserts a tombstone, a row with empty
+ * `ids`, under the same primary key. Exactly one of the two inserts succeeds: either the client gets the receipt, or the call can never
+ * commit, however late it arrives, and is safe to send again under a new id.
  *
  * The receipt of an id that starts with `ffffffff` is deferred: it does not expire until its caller releases it. An outbox's relay uses
  * such ids, because it may be down for any time before it sends a request again. If the outbox is in this database, a trigger deletes the

@@ -1,7 +1,7 @@
 /**
  * A large payload is stored apart, as a stored value, and jobs and runs only refer to it. A row of `baton.value_owner` records each such
  * reference. It keeps the value from being deleted while that job or run exists, and decides which callers may read the value. An app event
- * can be an owner too.
+ * can be an owner too. A value with `is_abandoned` is about to be deleted, so it counts as missing, and gets no new owner.
  */
 import { hasOpaque, opaqueValuesIn, PART_BYTES } from "@baton/sdk/internal";
 

@@ -152,6 +152,8 @@ export class InputCheck {
     });
     for (const [run, verdict] of await this.#checkVersions(namespaceId, inputs, running)) {
       const filled = verdict.kind === "fits" ? verdict.filled : undefined;
+      // `isNew` means that the definition came with the run, so its caller can fix an unusable schema. For a stored definition, such a
+      // schema is only reported, and the input is accepted unchecked.
       results[run.index] =
         verdict.kind === "unusable" && run.isNew === true
           ? unusableSchema(verdict.reason)

@@ -95,8 +95,9 @@ export class OwnedJobs {
     const isDefined = known !== undefined && !isWithoutDefinition(known);
     const task = isDefined ? known : { name: spec.task, ...known, ...owned.taskDefaults };
     const job = withTaskDefaults(spec, lane, task, owned.limits, id);
-    // Options are added only if needed, because a job without any takes the faster insert. `refusal` makes the job fail instead of
-    // starting, if its limit cannot read the key from a stored or encrypted input.
+    // `isOpaque` means that a limit needs a key from a stored or encrypted input, which the server cannot read. `refusal` then makes the
+    // job fail instead of running outside that limit (connections/dispatch/opaque-jobs.ts). Leaving out options that are not needed is only
+    // an optimisation: a job without any takes the faster insert, and its effect key is its id.
     const refusal = owned.limits.isOpaque === true ? owned.limits.problem?.message : undefined;
     const keyed = ((hasStreams ?? refusal) !== undefined || effectKey !== id) && {
       options: { ...job.extra?.options, effectKey, hasStreams, refusal },

@@ -96,7 +96,8 @@ export class JobStarter {
   #deliver(jobs: readonly CheckedJob[], states: States, slots: Slots, startMs: number): void {
     const createdAt = new Date();
     // A reserved slot does not prove a lease: a pause or a missing permit can have queued the job, and delivering it would bypass them. A
-    // running job without a slot was leased by an earlier try of this write, and is not delivered here.
+    // running job without a slot was committed by an earlier try of this write. Its worker gets it when it is reconciled, or has it
+    // already.
     const deliveries = jobs.map((job, index) =>
       states[index] === "running" && slots[index] ? toDelivery(job, createdAt) : undefined,
     );

@@ -104,7 +104,8 @@ export class SubmitCheck {
     const jobs: CheckedJob[] = [];
     let hasSchema = false;
     for (const spec of specs) {
-      // An older server would retry such a job. The slow path checks that none is running.
+      // A server of an older release would retry a job with `idempotent: false`. `hasAtMostOnce` caches that none is running. Until it is
+      // set, the slow path looks that up, and refuses the call if one is.
       if (isAtMostOnce(spec) && !lanes.hasAtMostOnce) return undefined;
       const task = lanes.task(namespaceId, spec.task);
       const queue = queueOf(spec, task);
@@ -199,7 +200,8 @@ export class SubmitCheck {
     // If the database is unavailable, the cached schemas decide.
     await lanes.refreshTasks(namespaceId, names).catch(() => undefined);
     const isSame = names.every((name) => taskOf(name)?.inputSchema === used.get(name));
-    // With an unchanged schema, a check that timed out is not repeated. Only `invalid_input` can change with another version's schema.
+    // Only an optimisation. Other versions are tried only for `invalid_input`, so with unchanged schemas, a check that timed out would just
+    // use up its time again.
     if (isSame && unfit.values().every(({ code }) => code !== "invalid_input")) return unfit;
     const again = isSame ? [...unfit.keys()] : specs;
     return this.#inputs.checkJobs(

@@ -57,9 +57,12 @@ export class SubmitPace {
     const { now } = this.#options;
     const group = this.#groupOf(calls[0]?.jobs[0]);
     const slots = calls[0]?.jobs.length ?? 0;
-    // Workers with too few slots for two such calls would be idle while the next call is written, so waiting would cost throughput.
+    // `group` is the workers that could run the first job, and `capacity` the jobs that they can have at once. With too few slots for two
+    // such calls, they would be idle while the next call is written, so waiting would cost throughput.
     if (group === undefined || group.capacity < 2 * slots) return calls;
     const rows = calls.reduce((sum, call) => sum + call.jobs.length, 0);
+    // `endedCount` is the running total of attempts that these workers have ended. During a backlog `hasRoom` stays false, so without this
+    // second way out, each batch would wait until its deadline.
     const enough = group.endedCount + rows * ENDED_PER_JOB;
     const isOver = (): boolean => group.hasRoom(slots) || group.endedCount >= enough;
     // Another batch may have taken the slots that this one was woken for.

@@ -174,11 +174,13 @@ export class Submissions {
     for (const round of roundsOf(batch)) {
       const calls = round.filter((call) => call.caller?.hasLeft !== true);
       // A try can lose its response, and the next try can fail, so that the batch is halved. The halves share this object, so they know
-      // that they are repeats. Otherwise they could insert jobs again that the first try has committed.
+      // that they are repeats. Otherwise a job that the first try has committed would fail its call on the primary key, or, if it has
+      // finished meanwhile, be inserted and run again.
       const doubt: Doubt = {};
       await isolateCalls(calls, (some) => this.#admit(some, doubt));
-      // The lost try may have committed only after its slots were freed. Its jobs are then leased to workers that never got them, so those
-      // workers are compared with the table.
+      // When the lost try failed, its workers were compared with the table (`Workers.unreserve`). This second comparison matters only if
+      // that try committed later still. Its jobs are then leased to workers that never got them, and the repeat does not deliver them. It
+      // only saves a delay: `Workers.pollOnce` would find those jobs later.
       for (const id of doubt.workerIds ?? []) this.#options.workers.reconcile(id);
     }
   }
@@ -200,6 +202,8 @@ export class Submissions {
     const receiptsOf = (all: readonly AdmissionVerdict[]): readonly Receipt[] =>
       byCall(calls, all, receiptsOfCall).flat();
     const verdicts = await withRetry(db, (isRetry) => {
+      // `isRetry` also follows a deadlock, which has committed nothing. Treating that as a repeat only costs statements and the jobs'
+      // slots.
       if (isRetry) doubt.workerIds ??= new Set(candidates.flatMap(({ job }) => job.workerId ?? []));
       const isRepeat = doubt.workerIds !== undefined;
       return inOwnCommit(db, candidates, isRepeat, (tx) =>

@@ -96,8 +96,10 @@ export interface Replacement {
  * A holder that is already due and past `maxDelayMs` keeps its state and queue position (`is_staying`), if its lane, priority and permits
  * stay the same. Otherwise each call would send it to the end of a long queue, and under steady calls it would never start.
  *
- * A holder is not replaced if it is running, or has a ticket in an ordered key. A new job with a `whenFull` limit replaces only a holder
- * with the same permits: the limit has counted the holder under its key, so a change of keys would bypass the limit.
+ * A holder is not replaced if it is running, because its worker already has the old input. Nor is it if it has a ticket in an ordered key,
+ * where the new input would overtake earlier jobs. That is rare: a submit refuses to debounce an ordered job, so the ordered limit must
+ * have come after the holder. A new job with a `whenFull` limit (`caps`) replaces only a holder with the same permits: the limit has
+ * counted the holder under its key, so a change of keys would bypass the limit.
  *
  * @returns the holders that were replaced, with the earlier permits of those that went back to `scheduled`
  */

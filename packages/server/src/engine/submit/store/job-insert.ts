@@ -1,6 +1,7 @@
 /**
- * The one statement that inserts jobs. It also writes their events, the lease batches of those that start at once, and the receipts of
- * their calls. So a plain submit is atomic without a transaction around it.
+ * The statement that inserts new jobs. It also writes their events, the lease batches of those that start at once, and the receipts of
+ * their calls. So a plain submit is atomic without a transaction around it. The only other insert into `baton.job` is that of a redrive,
+ * which moves a dead job back (`jobRedrive` in jobs/store/job-change.ts).
  *
  * The statement has only the groups of columns that some job of the batch uses, so plain jobs do not pay for options. Each combination is
  * prepared under its own name.
@@ -34,11 +35,13 @@ export interface InsertedJob {
 }
 
 /**
- * Inserts jobs. A job is `scheduled` if its start lies ahead, else `waiting` if it has `waitsFor`, else `running` if it has a worker,
- * else `queued`.
+ * Inserts jobs. A job is `scheduled` if its start lies ahead, else `waiting` if it has `waitsFor` (it follows another new job of its
+ * ordered key), else `running` if it has a worker, else `queued`.
  *
- * A job with a worker is queued all the same if its lane is paused. The statement checks that itself, because this server's cache may not
- * know yet of a pause that was set through another server. Without the check, new jobs could start after the pause was confirmed.
+ * A job with a worker is queued all the same if its lane is paused (`lane.is_held`). The statement checks that itself, because this
+ * server's cache may not know yet of a pause that was set through another server. Without the check, new jobs could start after the pause
+ * was confirmed. Such a job must also be among the returned rows: the caller takes a missing job with a worker for running, and would
+ * deliver it although its row is queued.
  *
  * @returns only the rows whose state the caller may not know: scheduled and waiting ones, and queued ones of paused lanes. With
  *   `skipConflicts`, all inserted rows; a missing job has lost to another row with its id or unique key

@@ -50,7 +50,8 @@ export async function decideCapped(
   const capped = items.flatMap(({ job: { id, extra }, task, callerTasks, alwaysWaits }) =>
     extra?.caps ? [{ id, caps: extra.caps, task, callerTasks, alwaysWaits }] : [],
   );
-  // Also true if no job has a cap. No job can then be refused or replace another, so no lock is needed.
+  // Only an optimisation, which saves the locks and reads: `decideCaps` lets a job with `alwaysWaits` pass too. Also true if no job has a
+  // cap.
   if (capped.every(({ alwaysWaits }) => alwaysWaits)) return ALL_WAIT;
   const keys = [...new Set(capped.flatMap(({ caps }) => caps.map(({ key }) => key)))];
   // The three statements are sent together, but run in order. So the reads see all that the previous owner of the locks has committed.
@@ -64,6 +65,7 @@ export async function decideCapped(
   const known = new Map<string, CapKey>();
   for (const key of keys) {
     const count = counts.get(limitIdOf(key));
+    // A limit that was deleted since the job was checked has no count. Its key is left out, so it stops no job.
     if (count) known.set(key, { count, members: byKey.get(key) ?? [] });
   }
   return decideCaps(capped, known);

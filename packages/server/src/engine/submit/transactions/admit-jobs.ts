@@ -112,9 +112,9 @@ export async function admitJobs<Job extends NewJob>(
     await claimKeys(tx, candidates, verdicts, options);
   const fresh = undecided(candidates, verdicts);
 
-  // A job with rivals can wait for another transaction's locks, or be cancelled at once. So no job of such a batch gets a slot or permits,
-  // which would be blocked meanwhile. The same goes for a repeat, whose insert can wait for the earlier try. `reserveSlots` is still
-  // called, to clear the workers of that try and to mark the backlog.
+  // Only `insertContested` applies unique keys, debounce keys and caps, and notices that an earlier try has committed during a repeat. It
+  // can wait for another transaction's locks, or cancel a new job at once. So no job of such a batch gets a slot or permits, which would be
+  // blocked meanwhile. `reserveSlots` is still called, to clear the workers of that try and to mark the backlog.
   const isContested = isRepeat || fresh.some(hasRivals);
   if (isContested) reserveSlots?.(jobsOf(fresh), () => false);
   const effects = isContested ? await insertContested(tx, fresh, verdicts, options) : NO_EFFECTS;
@@ -175,7 +175,11 @@ async function insertCertain(
   ]);
 }
 
-/** Whether further statements depend on the answer to its insert. */
+/**
+ * Whether a job rules out the shortcut in `insertCertain`, which skips permits and fair shares. On the shortcut, a limited job with a
+ * reserved slot (`workerId`) would start without permits, beyond its limit. A job with a fair share (`share`) would get no position by
+ * weight. Other limited jobs are only queued, and their lease takes the permits.
+ */
 function needsItsState(job: NewJob): boolean {
   return isLimited(job) && ((job.workerId ?? job.extra?.share) !== undefined || isOrdered(job));
 }

@@ -1,7 +1,8 @@
 /**
  * The stage of the admission for debounce keys. The holder of a key is the last job that was created for it. If that job is live and not
- * running, a new call overwrites its input and delay, and inserts nothing (`replaceDebounced`). Otherwise the new job is inserted and
- * becomes the holder (`assignDebounceKeys`). It then waits for any earlier job that still runs, so two jobs of one key never run at once.
+ * running (`jobReplace` has two rare exceptions), a new call overwrites its input and delay, and inserts nothing (`replaceDebounced`).
+ * Otherwise the new job is inserted and becomes the holder (`assignDebounceKeys`). It then waits for any earlier job that still runs, so
+ * two jobs of one key never run at once.
  */
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
@@ -32,6 +33,7 @@ export async function replaceDebounced(
   const holders = await store.debounceLock(tx, namespaceId, claims);
   const candidates = items.flatMap(({ job, debounce, idempotency }) => {
     const holderId = (debounce && holders.get(debounce.key)) ?? job.id;
+    // The job is its own holder if it has no debounce key, or if the lock has just created the key. There is nothing to replace then.
     return holderId === job.id
       ? []
       : [{ holderId, job, idempotency, maxDelayMs: debounce?.maxDelayMs }];
@@ -55,7 +57,8 @@ export async function replaceDebounced(
   return {
     holderIds: new Map(replacing.map(({ job, holderId }) => [job.id, holderId])),
     effects: mergeEffects([
-      // A replaced holder has left the queue. Other jobs that wait for its limit keys must move up.
+      // A holder that goes back to `scheduled` may have been woken for a free permit, so another parked job is woken in its place.
+      // Otherwise that permit could stay unused until the next poll.
       await queueReplacements(tx, rows),
       {
         changedJobIds: [...changedJobIds],

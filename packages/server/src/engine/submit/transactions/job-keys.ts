@@ -40,7 +40,8 @@ export async function claimKeys(
   );
   for (const claim of claims) {
     const holder = taken.get(claim.key);
-    // The claim succeeded, or an earlier try of this same write has made it. A job is no duplicate of itself.
+    // Without a holder, the claim has succeeded. The holder is the job itself only in a repeat whose earlier try was committed. Without
+    // that test, the caller would get `isDuplicate: true` for the job that its own call has created.
     if (holder === undefined || holder.job_id === claim.jobId) continue;
     verdicts.set(
       claim.jobId,

@@ -102,14 +102,15 @@ export async function withRequestId<Result>(
     return await write();
   } catch (error) {
     // Whether an earlier delivery of this call could have caused the error: by a key, a limit or a quota. Two deliveries of an outbox entry
-    // can also collide on the id of its job or run.
+    // (`isDeferred`) can also collide on the id of its job or run.
     const mayBeOwnConflict =
       error instanceof AppError
         ? CONFLICTS.has(error.code) || "quota" in error.details
         : isDeferred(requestId) && isDuplicateError(error);
     if (!mayBeOwnConflict && !isReceiptConflict(error)) throw error;
-    // A conflict on the receipt already proves that the id is used. The receipt is read if that is only possible, or to compare its
-    // fingerprint.
+    // After a conflict on a key, limit or quota, only a receipt shows that the call has collided with itself. Without one, the refusal is
+    // real. A conflict on the receipt already proves that the id is used. It is then read only for an id with a fingerprint (a hash of the
+    // request), so that a different request under that id gets `idempotency_conflict`.
     const mustRead = mayBeOwnConflict || typeof given !== "string";
     if (mustRead && !(await hasReceipt(db, namespaceId, given))) throw error;
     throw new AppError(
