@@ -34,10 +34,11 @@ export function advanceRun(run: RunDraft): boolean {
   if (deferred !== undefined && !isEnding(run) && !waitsForFork(run, deferred))
     return applyDeferred(run);
   // Compensation waits for all running steps, because a cancelled job can still succeed. Otherwise the run could end first, and that job's
-  // charge would never be refunded.
+  // charge would never be refunded. For the steps before `finally`, `isOver` makes that test too. Only `runningSteps` sees a running
+  // compensation, which `compensateNext` would otherwise put back on the log and start a second time.
   if (run.runningSteps().length > 0 || !isOver(run, TOP)) return false;
-  // The run waits for its steps in `finally`. A run that its parent repeats does not wait for those that a forced cancel has cut off,
-  // because they would never end.
+  // The run waits for its steps in `finally`. The test of `repeat` is for a child whose `finally` a forced cancel has cut off. The repeat
+  // removes that force, so `isOver` counts the cancelled steps as open again. Nothing starts them, and the child would wait for ever.
   if (state.isClosing === true && state.repeat === undefined && !isOver(run, FINALLY)) return false;
   // A child that its parent repeats (`repeat`) begins again only without leftovers. Otherwise it would go on as if a charge whose refund
   // has failed were undone. With leftovers it ends, and lists them.

@@ -138,7 +138,8 @@ function end(
   const message =
     reason === null ? `The step ${run.stepAt(step).name} ended the run.` : asText(reason);
   succeed(run, step, undefined);
-  // A run whose compensation has begun cannot succeed. An `end` step in `finally` would otherwise report success for work that was undone.
+  // A run whose compensation has begun cannot succeed. This matters for a run that has failed without being stopped, because a stopped run
+  // keeps its first `ending` anyway. An `end` step in its `finally` would otherwise report success for work that was undone.
   if (state === "succeeded" && run.state.undo?.undone !== undefined) return;
   const error = state === "succeeded" ? undefined : { code: `run_${state}`, message };
   run.stop({ state, output, error, by: step });

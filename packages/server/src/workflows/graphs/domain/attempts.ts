@@ -51,8 +51,9 @@ export function failAttempt(run: RunDraft, step: number, error: JobError, output
   const { action, attempts } = run.stepAt(step);
   const count = (state.retries?.[step]?.count ?? 0) + 1;
   const isLast = attempts === undefined || count >= attempts.count;
-  // Under Conductor's rules a cancellation is a final error, and so is `FAILED_WITH_TERMINAL_ERROR` unless it comes from a child run. A
-  // stopped run starts no further attempt. If the step began a backoff all the same, the cancelled run could not end before that was over.
+  // Under Conductor's rules a cancellation is a final error, and so is `FAILED_WITH_TERMINAL_ERROR` unless it comes from a child run.
+  // `isStopped` is for a child run that fails or times out after its parent was stopped; `workEnded` settles one that ends as cancelled. If
+  // the step began a backoff all the same, the stopped run could not end before that was over.
   if (isLast || facts.dialect.isFinalError(error, action.kind === "run") || run.isStopped(step)) {
     return run.fail(step, error, output);
   }

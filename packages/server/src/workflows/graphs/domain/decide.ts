@@ -59,7 +59,8 @@ export function decide(
   known: KnownValues = () => undefined,
 ): Decided | Needs {
   // A decision that needs a stored value is abandoned, and called again with that value. It works on a copy, so that the second call does
-  // not apply the events twice. A run whose values are all at hand is never abandoned, and needs no copy.
+  // not apply the events twice. Leaving the copy out is an optimisation for a run that cannot need a value: it has no value rows
+  // (`hasRows`), and its input was small enough to come with its row (`facts.input`).
   const mayNeed = state.hasRows === true || facts.input === undefined;
   const draft = mayNeed ? copyState(state) : state;
   const run = new RunDraft(program, facts, draft, known);

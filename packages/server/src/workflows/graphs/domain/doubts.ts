@@ -86,8 +86,9 @@ export function prepareDoubt(
     return undefined;
   const address = stepAddressOf(run, step);
   const earlier = run.state.doubts?.[keyOf(run, address)];
-  // The key is in doubt from an earlier job already, and that doubt stays. Its `awaited` is removed, so that `lateEnded` can no longer end
-  // it. Otherwise a clean end of the earlier job would take the step off the list, although the job that runs now may have charged.
+  // The key is in doubt from an earlier job already, and that doubt stays. If it comes from an earlier reset, it has `awaited`: the
+  // cancelled work whose clean end lets `lateEnded` remove the doubt. That field is deleted. Otherwise such an end would take the step off
+  // the list, although the job that runs now may have charged.
   if (earlier !== undefined) return () => void delete earlier.awaited;
   const fork = run.state.forks[step];
   const entry = canUndo && fork === undefined ? saveRedo(run, address) : undefined;

@@ -107,10 +107,11 @@ function startBranches(run: RunDraft, step: number, action: EachAction, fork: Fo
     const branch = again ?? fork.started++;
     const childlessIndex = again === undefined ? -1 : (fork.childless?.indexOf(again) ?? -1);
     if (childlessIndex >= 0) fork.childless?.splice(childlessIndex, 1);
-    // A branch that runs again continues its earlier child run, unless it never had one or that child must be replaced. A new child would
-    // repeat the steps of the item that had succeeded.
+    // A branch that runs again continues its earlier child run, unless it is in `childless`: it never had a child, or that child must be
+    // replaced. Without `earlier`, the item would begin again from its first step, and repeat the steps that had succeeded.
     const hasChild = again !== undefined && action.action.kind === "run" && childlessIndex < 0;
     const names = withNames(context, { item: list[branch] ?? null, index: branch });
+    // `mayRepeat` only affects the budget: after a repair, even a new branch looks for an earlier child.
     const mayRepeat = action.action.kind === "run" && run.state.keys !== undefined;
     run.branchCount += hasChild || mayRepeat ? CONTINUED_CHANGES : 1;
     try {

@@ -25,7 +25,8 @@ export interface GraphEffect extends Effect {
 /** The effects of a run, in the order of its steps. Call it before the repair changes the run. */
 export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[] {
   const { isFinally, reset, continued } = scopeOf(run, command);
-  // A redrive that requires decisions names its step as a rerun does. Otherwise the redrive of a job in doubt would always be refused.
+  // A redrive that requires decisions names its step as a rerun does, so that step is no effect. That matters for a job in doubt that is
+  // not idempotent, or whose run has a reaction. Its own step would be a question, and a redrive cannot answer, so it would be refused.
   const named = command.kind === "redriven" && !canAnswer(command) ? undefined : stepOf(command);
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
   const discarded = new Set([

@@ -44,6 +44,7 @@ export function endIteration(run: RunDraft, step: number, action: LoopAction): v
     const message = `The loop did not end within ${action.iterationsMax} iterations.`;
     return run.fail(step, { code: "loop_too_long", message });
   }
+  // `isRead` is an optimisation: if no template refers to the loop, nothing needs the outputs of its iterations.
   const isKept = action.keptMax > 0 && values.isRead(step);
   const kept = isKept
     ? [...loop.kept, keepIteration(run, step, action, loop, context)].slice(-action.keptMax)

@@ -28,8 +28,10 @@ export function refusalOf(
   if (state.resolving !== undefined) return "The run is undoing a step. Wait for its end.";
   const step = stepOf(command);
   if (step === undefined) {
-    // A retry resets the undone steps and all later ones. That could replace a child run whose compensations are unfinished, and the new
-    // child would repeat effects that the old one has not undone.
+    // This run has undone its own steps, but a child run still has leftovers (`stepWithLeftovers`). A retry would run the undone steps
+    // again, such as a charge, before that child has finished its compensations. The reset step normally finds the same child again, and
+    // fails once more if its compensation does. Only if it starts another child, as when its workflow's name has changed, would the old
+    // child's effects be repeated.
     const risky = hasUndone(run) && !hasLeftovers(state) ? stepWithLeftovers(run) : undefined;
     if (risky === undefined) return doubtRefusal(run, decided);
     return `A child run of step ${run.stepAt(risky).name} has unfinished compensations. Retry that run, then rerun the step.`;

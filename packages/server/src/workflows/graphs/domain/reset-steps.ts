@@ -112,8 +112,8 @@ export function resetSteps(
   for (const step of changed) {
     for (const next of graph.next[step] ?? []) {
       const { any = [] } = graph.dependencies[next] ?? {};
-      // A step that needs any one of several steps has already run for another of them that succeeded. Resetting it would repeat its
-      // effect.
+      // `any` is the later step's `needsAny`. If one of those steps is still succeeded, the later step does not depend on this one, and may
+      // have run already. Resetting it would repeat its effect.
       const isStartedByOther =
         any.includes(step) && any.some((one) => steps.get(one) === "succeeded");
       // A step in a case that its switch did not choose stays skipped. If it became pending, it would run beside the chosen case.

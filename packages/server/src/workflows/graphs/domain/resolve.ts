@@ -63,7 +63,11 @@ export function openEntries(run: RunDraft): {
       .flat()
       .sort((a, b) => b - a),
     // A run that succeeds keeps its effects, so its untried entries are not open. Otherwise every paid order would list its charge as
-    // unresolved. A restart discards those entries without undoing them. They are open then, or nothing would show the first charge.
+    // unresolved. Only `log.again` is open then: the entries that were queued to run, such as an operator's `undo` that was cut off.
+    // `isRestarting` matters in one case only: an `end` step has made the run succeed, the run is still live, as during `finally`, and is
+    // restarted. Its charge is then listed as abandoned, and would otherwise be dropped unlisted. Any other live run is stopped by its
+    // restart, so `willSucceed` is false. The restart of a finished run that has succeeded lists no untried entries either way, because
+    // `restart` in commands.ts has dropped them.
     ...(willSucceed(run) && run.state.isRestarting !== true
       ? log.again
       : waitingEntries(log)

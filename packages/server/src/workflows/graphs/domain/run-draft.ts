@@ -120,7 +120,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
   /** Touches the block around a step that has ended, and what depends on it or on a step in it. */
   #touchAfter(first: number): void {
     // The set grows while it is walked. A step that was skipped or kept in advance only passes on the end of its dependencies, so the steps
-    // after it are touched instead. Otherwise they would never start.
+    // after it are touched instead. Otherwise they would not start until something else touched all steps, such as a resume.
     const ended = new Set([first]);
     for (const step of ended) {
       const { block } = this.stepAt(step);

@@ -204,8 +204,8 @@ export class RunValues {
   /** Stores the output of one branch of an `each`. @param output absent if the branch has none, or has failed */
   keepBranch(step: number, branch: number, output: string | undefined): void {
     if (!this.isRead(step)) return;
-    // A missing row reads as null. But if the run has rows, an earlier execution may have left an output for this branch. It is
-    // overwritten, or later steps would see that old result for an item that has failed.
+    // Returning here is an optimisation, because a missing row reads as null. But if the run has rows, an earlier execution may have left
+    // an output for this branch. It is overwritten, or later steps would see that old result for an item that has failed.
     if (output === undefined && this.#run.state.hasRows !== true) return;
     this.save({ step, what: "output", branch, value: output ?? "null" });
   }

@@ -57,8 +57,10 @@ export function freeKey(run: RunDraft, address: StepAddress): void {
 }
 
 /**
- * The reason to refuse a retry of a step whose key is spent, or undefined. An `each` may be retried for its other items, although the spent
- * item fails again. That is refused if the run has undone steps, because the failure would only undo those items again.
+ * The reason to refuse a retry of a step whose key is spent, or undefined. This only spares the operator a retry that must fail: `spendKey`
+ * is what prevents the second job. An `each` may be retried for its other items, which have failed, were cancelled (`again`) or never
+ * started, although the spent item fails again. That is refused if the run has undone steps, because the run would repeat those, fail, and
+ * undo them again.
  */
 export function spentRefusal(run: RunDraft, step: number): string | undefined {
   const { forks, undo } = run.state;

@@ -36,7 +36,9 @@ export function startWork(
     const onWithdrawn = spendKey(run, address, work.job);
     return sendWork(run, step, branch, onWithdrawn ? { ...work, onWithdrawn } : work, key);
   }
-  // The key and the step address let a reset step find its earlier child again. A detached child is always a new run.
+  // The child derives its idempotency keys from `key`. With the step address, that also lets a reset step find its earlier child again.
+  // `mayExist` is an optimisation that saves this lookup in a run without `state.keys`, in which no step can have run before. A detached
+  // child is always a new run, with keys from its own id. A derived key would give it the keys of the step's earlier child.
   const found = key !== undefined &&
     work.isDetached !== true && {
       keyed: { key, placeId: stepAddressId(run, address) },

@@ -95,8 +95,9 @@ export function takeBack(run: RunDraft, steps: ReadonlySet<number>): void {
     const before = asRecord(
       state.replaced?.[step] ?? values.read({ step, what: "replaced" }, inRows),
     );
-    // The step saves only what its latest execution has replaced. If an earlier execution wrote the variable, its old value is not known.
-    // The variable then keeps its value, instead of getting one that belongs to another execution.
+    // A step saves only what its latest execution has replaced, and `execution` is the one that wrote the variable. Suppose that two `set`
+    // steps in a running loop write one variable, and both are reset. Going back through them leads to a write of the previous iteration,
+    // whose saved value is gone. The variable stays at that write. Otherwise it would get a value from the iteration that is being reset.
     if (!(Number(before["execution"]) <= execution)) continue;
     const [old, writers] = [asRecord(before["variables"]), asRecord(before["setBy"])];
     if (Object.hasOwn(old, name)) variables.set(name, old[name]);

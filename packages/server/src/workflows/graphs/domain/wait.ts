@@ -145,9 +145,10 @@ export function signalled(
     approved !== undefined &&
     (waiting === undefined || isLinkVoid(run.state, waiting, executions))
   ) {
-    // If the decision were buffered, it would apply to a request that the approver has not seen: the next iteration, or the step after a
-    // retry. A void link is refused for the same reason. `findApproval` refuses most such links, but takes no lock. Only this check catches
-    // a reset of the step since then.
+    // Without a waiting step, the decision would be confirmed to the approver and buffered, although `startWait` takes no approval from the
+    // buffer. A void link is from before a reset, restart or new iteration (`executions` is the run's count when the link was made), and
+    // would decide a request that its holder has not seen. `findApproval` refuses most such links, but takes no lock. Only this check
+    // catches a reset of the step since then.
     throw new RefusedChange(`Step ${approved} is not awaiting approval.`);
   }
   // The sender names the execution that it has seen waiting. The step may have asked something else since.

@@ -136,8 +136,8 @@ async function journalGet(
         : await withRetry(db, () =>
             entryListWhole(db, runId, wanted === "heads" ? 0 : SHOWN_BYTES_MAX),
           );
-    // The run and its entries are read by two statements. If a decision came between them, the view would mix two moments, such as a
-    // running execution whose last task has completed.
+    // The run and its entries are read by two statements, and each returns the run's `revision`, which every decision increases. If a
+    // decision came between them, the view would mix two moments, such as a running execution whose last task has completed.
     if (revision !== row.revision && reads < READS_MAX) continue;
     const ids = wanted === "payloads" ? entries.flatMap(({ head }) => head.jobId ?? []) : [];
     const jobs = ids.length === 0 ? undefined : await withRetry(db, () => jobProgress(db, ids));

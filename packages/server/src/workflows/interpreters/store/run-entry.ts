@@ -160,9 +160,10 @@ export async function entryNote(
 /**
  * The state and attempts of live and finished jobs, by id. Jobs that retention has deleted are missing.
  *
- * `baton.attempt` has the earlier attempts, and the job's own row has the current or last one (`is_own`). A snooze without an error is a
- * job that was given back before a worker saw it, and does not count as an attempt. Otherwise a task that no worker has
- * polled would be shown as started.
+ * `baton.attempt` has the earlier attempts, and the job's own row has the current or last one (`is_own`). The test of `job.attempt = 1` is
+ * an optimisation: a job whose own row has its first attempt has no earlier ones to look up. A snooze without an error is a job that was
+ * given back before a worker saw it, and does not count as an attempt. Otherwise a task that no worker has polled would be shown as
+ * started.
  */
 export async function jobProgress(
   db: Db,

@@ -35,7 +35,10 @@ export class Journals {
   #stampCount = 0;
   #characters = 0;
 
-  /** Reads, in one statement, the journals of locked runs that are missing from the cache or outdated. */
+  /**
+   * Reads, in one statement, the journals of locked runs that are missing from the cache or outdated. This is an optimisation: `take`
+   * compares the stamps again, and would read each such journal by itself.
+   */
   async load(tx: Db, rows: readonly RunRow[]): Promise<void> {
     const stale = rows.flatMap(({ id, state: { journal } }) =>
       journal === undefined || this.#kept.get(id)?.stamp === journal.stamp

@@ -101,8 +101,9 @@ export function decisionFinder(
 }
 
 /**
- * Finds the decision for a step. If the plan does not ask about the step, only a decision with its full name counts, and none in a bulk
- * retry. Otherwise `--happened '*'` could mark a declined charge as paid.
+ * Finds the decision for a step. If the plan does not ask about the step (`isAsked`), only a decision with its full name counts, and none
+ * in a bulk retry. Otherwise `--happened '*'` could mark a function's declined charge as paid. A graph looks up only its questions and the
+ * running steps that a repair would stop, so there the rule only keeps a pattern from answering for a running step.
  */
 export type DecisionFor = (step: {
   readonly name: string;
@@ -119,8 +120,8 @@ export function decisionsOf(
   return ({ name, isAsked, hasSucceeded }) => {
     const fullName = childId === undefined ? name : nameInChild(name, childId);
     const found = find(fullName);
-    // In a bulk retry, `not_happened` is meant for the charges that are in doubt. It must not repeat the charge of a run in which that
-    // step has succeeded.
+    // In a bulk retry, `not_happened` is meant for the charges that are in doubt. It must not repeat the charge of a run in which that step
+    // has succeeded. If the plan asks about that step, the question stays open, and the retry of that run is refused.
     if (isBulk && hasSucceeded && found?.answer === "not_happened") return undefined;
     return isAsked || (!isBulk && found?.step === fullName) ? found : undefined;
   };

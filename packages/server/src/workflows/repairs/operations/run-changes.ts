@@ -266,7 +266,8 @@ export const RUN_CHANGES = {
         const message = `Run ${runId} is still running. Cancel it first.`;
         throw new AppError("change_refused", message, { runId });
       }
-      // Removing the run would delete the only list of its remaining effects, such as a charge that was never refunded.
+      // The run has the only list of its remaining effects, such as a charge that was never refunded. The statement `runRemove` spares such
+      // a run too, and a live one. So these two checks only supply the refusal: without them, the call would succeed and remove nothing.
       if (state.unresolvedCount !== undefined) {
         const message = `Cannot remove run ${runId}. ${unresolvedText(state)} Undo or dismiss them first.`;
         throw new AppError("change_refused", message, { runId });

@@ -35,7 +35,7 @@ interface Guard {
 /** Refuses a repair unless its caller may decide all approvals that it affects. */
 export async function guardRepair(guard: Guard, program: Program, repair: Repair): Promise<void> {
   const { isOrderKnown } = deciderOf(guard.row.state, program);
-  // If the server does not know which steps follow the named one, it assumes that all approvals are affected.
+  // In a durable function, the server does not know which steps follow the named one. So it assumes that all approvals are affected.
   if (!isOrderKnown && (repair.kind === "skipped" || repair.kind === "rerun"))
     return guardRestart(guard, true);
   if (repair.kind === "skipped") {

@@ -84,6 +84,8 @@ export async function functionsBelow(
       caller?.calls.has(callId) ??
       (callerId === top.id && ["failed", "cancelled"].includes(states.get(unpackStep(step).step)));
     const row = isDiscarded ? await runFull(tx, top.namespace_id, id) : undefined;
+    // The search also finds the children of a step's earlier executions. Those are superseded and do not go on, so they are left out. A
+    // child in `caller.calls` is the current one of its call, and needs no such check.
     if (row === undefined || (!caller?.calls.has(id) && (await runIsSuperseded(tx, id)))) continue;
     // A child does not go on if its call, or a call above it, is settled or gets a new key. It then gets no questions and no decisions. It
     // is still summarised, because its reaction may have reversed the effects of its callers.

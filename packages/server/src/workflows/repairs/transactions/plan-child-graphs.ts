@@ -60,8 +60,9 @@ export async function planChildGraphs(
   let hasWarned = false;
   for (const child of candidates.slice(0, CHILDREN_MAX)) {
     const { id } = child;
-    // A child that the retry does not continue, or whose work another child has replaced, runs nothing again. Its questions would refuse
-    // the retry until the operator had decided about steps that never run.
+    // A child that the retry does not continue, or whose work another child has replaced, runs nothing again. `runsFailedBelow` returns
+    // such children too. Their questions would refuse the retry until the operator had decided about steps that never run. A plain retry
+    // would only get a needless warning.
     if (!(await isContinued(child)) || (await runIsSuperseded(tx, id))) continue;
     const row = await runFull(tx, top.namespace_id, id);
     const plan = row && (await planOfGraph(tx, dependencies, row, retry, id));

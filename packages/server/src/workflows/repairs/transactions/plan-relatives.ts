@@ -69,9 +69,10 @@ export async function planRelatives(
     (id) => isBelowReaction || aboveReaction.has(id),
   );
   if (repair.kind === "retried") requireTaken(repair, [graphs, ...runs.values()]);
-  // A reaction in another run may have reversed this run's effects. Without `hasOuterReaction`, the repair would keep a charge that a child
-  // has refunded, and ship unpaid. Released programs were never refused because of a graph or its children, so a caller that cannot answer
-  // is not asked if this run is a graph, or if the reaction is in a child graph.
+  // A reaction in another run may have reversed this run's effects: in a function above it (`isBelowReaction`), a function below it
+  // (`aboveReaction`), or a graph below it. Without `hasOuterReaction`, the repair would keep a charge that a child has refunded, and ship
+  // unpaid. The last `isAsking` lets the plain retry of a function go through a reaction in a child graph, as released programs expect. The
+  // test of `isGraph` prevents no refusal, because the plain repair of a graph asks no questions anyway.
   const isExposed =
     ((!isGraph || isAsking) && (isBelowReaction || aboveReaction.has(top.id))) ||
     (isAsking && graphs.hasReaction);

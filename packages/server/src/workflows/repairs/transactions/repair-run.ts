@@ -131,8 +131,9 @@ async function repairIn(
   if ((after.repairWarningCount ?? 0) > (warnedCount ?? 0))
     await incidentNote(tx, { kind: "repair_warned", namespaceId, subjects: [runId] });
   if (repair.kind === "rerun" || repair.kind === "skipped") {
-    // The failed children of the steps that this repair has replaced are marked as superseded. A later retry of such a child would do the
-    // work a second time.
+    // The failed children of the steps that this repair has replaced are marked as superseded, because a later retry of such a child would
+    // do work that was skipped or repeated. `runIsSuperseded` also recognises a replacement with the same input by itself. So the mark is
+    // needed after a skip, or if the replacement has another input or has not started yet.
     const still = failedStepsOf(after, program);
     await runCommandSupersede(tx, runId, [repair.step, ...failedSteps.difference(still)]);
   }
@@ -299,7 +300,10 @@ function commandOf(repair: Repair | Command, by: Approver | undefined): NewRunCo
   };
 }
 
-/** Refuses to repair a finished item of a saga: its parent would not compensate what it does. @throws AppError change_refused */
+/**
+ * Refuses to repair an item of an `each` whose workflow has compensations (`isInSaga`), once its parent has received its end. The parent
+ * would not compensate what the item does from then on. @throws AppError change_refused
+ */
 export function requireIndependent(
   { id, parent_id: parentId, is_parent_told: isTold }: store.RunRow,
   program: Program,

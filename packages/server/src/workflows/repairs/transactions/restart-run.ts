@@ -69,13 +69,14 @@ export function restartRun(
     if (input instanceof AppError) throw input;
     await store.runRestart(tx, runId, { input, correlationId });
     await runCommandInsert(tx, [runId], { kind: "restarted", by: by?.name, input });
-    // The restart starts new child runs. A later retry of an old one would do its work a second time.
+    // The restart starts new child runs. A later retry of an old one would do its work a second time. Without the mark, `runIsSuperseded`
+    // would notice that only once a replacement with the same input has started.
     await runCommandSupersede(tx, runId);
     await runDescendantsForget(tx, runId);
     if (latest !== undefined) {
-      // The state begins anew for the latest program, but `executions` goes on counting. Otherwise step addresses would repeat, and a late
-      // event of the old program could be taken for one of a new step. The unresolved steps stay listed, so that no effect is forgotten,
-      // but the new program cannot undo them.
+      // The state begins anew for the latest program, but `executions` goes on counting. A graph derives its idempotency keys after a
+      // restart from that count, so a second such restart would otherwise reuse the keys of the first, and a provider would ignore its
+      // charge. The unresolved steps stay listed, so that no effect is forgotten, but the new program cannot undo them.
       const { executions = 0, hasRows = false, journal } = row.state;
       const own = row.state.function && { function: row.state.function };
       const kept = { executions, hasRows, ...(journal && { journal }), ...own, isStarted: true };
