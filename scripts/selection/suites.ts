@@ -208,12 +208,12 @@ export const SUITES: readonly Suite[] = [
   {
     name: "command line",
     tests: [
-      `${SERVER}/{cli/**/*,testing}.slow.test.ts`,
+      `${SERVER}/{cli/**/*,local-cluster/*,testing}.slow.test.ts`,
       `${SERVER_TESTS}/{container,system-worker}.slow.test.ts`,
       "scripts/contracts/*.slow.test.ts",
     ],
     inputs: [
-      `${SERVER}/{cli,config,startup}/**`,
+      `${SERVER}/{cli,local-cluster,proxy,config,startup}/**`,
       `${SERVER}/{main,testing}.ts`,
       `${SERVER}/manual/**`,
       "node_modules/{commander,@modelcontextprotocol/*}",
