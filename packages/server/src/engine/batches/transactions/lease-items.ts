@@ -27,7 +27,7 @@ export interface LeasedItems {
   readonly batches: readonly (readonly LeaseRow[])[];
   /** Jobs that have left the ready index: they have started, or a limit has parked them. */
   readonly goneIds: readonly string[];
-  /** Jobs that have changed, or that another transaction has locked. No item of their batches has started. */
+  /** Jobs that have changed, that another transaction has locked, or that await new limits. No item of their batches has started. */
   readonly missedIds: readonly string[];
   readonly effects: Effects;
 }
@@ -147,8 +147,8 @@ async function start(
         size: own.length,
         permits: permitsOfBatch(permits, keys),
         lacksKey,
-        // If an earlier item does not reach the handler, the worker snoozes the items with this flag. Otherwise they would run before their
-        // predecessor in the ordered key.
+        // If an earlier item reaches the worker but not the handler, the worker snoozes the items with this flag. Otherwise they would run
+        // before their predecessor in the ordered key. The worker cannot see an item that the server has withheld.
         followsItem:
           Object.keys(permits ?? {}).some(
             (key) => keys.get(key)?.predecessors?.get(id) !== undefined,

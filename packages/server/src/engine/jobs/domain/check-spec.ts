@@ -59,7 +59,7 @@ export interface JobOptions extends Pick<
   /** Set after a batch with this job has failed: the size of the largest batch that the job may join. */
   readonly batchSizeMax?: number | undefined;
   /**
-   * The tasks that the submitter was restricted to; only for a job with a unique key. A later submit of another task is refused instead
+   * The tasks that the submitter was restricted to; only for a job with a unique key. A later submit of a task outside this list is refused instead
    * of being answered with this job. See `withHolder` in submit/transactions/job-keys.ts.
    */
   readonly callerTasks?: readonly string[] | undefined;

@@ -83,8 +83,9 @@ const CONFLICTS: ReadonlySet<string> = new Set([
 ] satisfies AppError["code"][]);
 
 /**
- * Runs a write that inserts the receipt of a request. If the request was already committed, the error is `request_id_used`, whatever the
- * write failed on first. Otherwise a client would take a call for refused although its jobs exist.
+ * Runs a write that inserts the receipt of a request. If the request was already committed, a conflict or a quota that its own jobs have
+ * caused becomes `request_id_used`. Otherwise a client would take a call for refused although its jobs exist. Other errors, such as a refusal
+ * by a changed schema, pass unchanged, and the caller must look for the receipt itself, as api/rest/jobs/receipts.ts does.
  *
  * @throws AppError invalid_argument, request_id_used, idempotency_conflict
  */

@@ -76,7 +76,7 @@ export interface WorkerHello {
   readonly outlivesServer?: boolean | undefined;
   /** It cannot be sent to another server, because this server calls it (compat/master/pushed-worker.ts). Unrelated to pinned runs. */
   readonly isPinned?: boolean | undefined;
-  /** It leaves definitions of tasks that exist as they are. */
+  /** The worker leaves existing definitions of tasks as they are. This counts only for a hello without a manifest. */
   readonly keepsDefinitions?: boolean | undefined;
   /** The worker's declarations, except those in `tasks`. Absent: its SDK sends them in separate calls. */
   readonly manifest?: SentManifest | undefined;
@@ -204,7 +204,7 @@ function fault(field: string, rule: string, received: string): SpecProblem {
 export interface LeaseTerms {
   /** For workers that ask for no lease. */
   readonly workerLeaseMs: number;
-  /** No server declares this one dead before this time has passed since its last renewal. */
+  /** No server declares this one dead before this time has passed since its last renewal, unless the database's clock jumps forward. */
   readonly trustedMs: number;
   /** Since the last renewal that is known to have succeeded was sent. */
   readonly renewedAgoMs: number;
@@ -213,7 +213,8 @@ export interface LeaseTerms {
 /**
  * How long a worker can rely on its lease, in whole milliseconds. If its server stops renewing its own lease, the jobs are taken back once
  * the server counts as dead and the worker's lease has passed since the server's last renewal. So the server's time since that renewal is
- * subtracted. Otherwise a worker would still trust its lease while another worker runs its jobs.
+ * subtracted. The worker then renews through another server in time, or else stops starting work and aborts the handlers that ask for that
+ * (ADR 35). Without the subtraction it would do so only after another worker may have started its jobs.
  */
 export function remainingLeaseMs(leaseMs: number, server: LeaseTerms): number {
   const serverMs = Math.max(leaseMs, server.trustedMs) - server.renewedAgoMs;

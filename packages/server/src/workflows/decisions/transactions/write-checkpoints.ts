@@ -1,6 +1,7 @@
 /**
  * Writes the checkpoints of durable functions that cannot simply be appended to the history. Such a checkpoint asks for something, such as
- * a call, a wait or a permit, or its run has changed since the revision that its worker knows. The wake-ups that workers send for functions
+ * a call, a wait or a permit, or its run has changed since the revision that its worker knows. A checkpoint also comes here if its run
+ * is paused, stopping or locked, or if the plain append has failed. The wake-ups that workers send for functions
  * are written here too.
  */
 import type { Caller } from "../../../base/scope.ts";
@@ -51,8 +52,9 @@ export async function writeCheckpoints(
       if (checkpoint === undefined) return;
       found.set(checkpoint, fence);
       const { runId, revision } = checkpoint;
-      // `revision` is the last one that the worker has read, and `fence.revision` the run's. Records in between come from a timeout, or
-      // from an earlier try of this same checkpoint. `acceptedRecords` drops what those have overtaken, so that a step does not end twice.
+      // `revision` is the last one that the worker has read, and `fence.revision` the run's. Records in between come from the server, as
+      // for an ended call, a signal or a timeout, or from an earlier try of this same checkpoint.
+      // `acceptedRecords` drops what those have overtaken, so that a step does not end twice.
       // The comparison only saves a read that would find nothing.
       const unknown = revision === fence.revision ? [] : await recordList(tx, runId, revision);
       const records = acceptedRecords(checkpoint.records, unknown, fence.is_held);
