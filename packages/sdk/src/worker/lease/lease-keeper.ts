@@ -52,7 +52,7 @@ export class LeaseKeeper {
     this.#options = options;
     this.leaseMs = settings.leaseMs ?? 0;
     this.#answeredAt = clock.now();
-    // The thread shares only the process's own clock.
+    // The thread reads the process's clock, so a worker with a simulated clock gets no thread.
     this.#thread = clock === systemClock ? new ThreadLink(settings, options.workerId) : undefined;
     this.#renewer = new Renewer({
       clock,

@@ -11,6 +11,7 @@ import { processNow, readCell, writeCell } from "./thread-cells.ts";
 
 /** A main thread that has turned within this time renews its lease itself. */
 const BLOCKED_MS_MIN = 500;
+/** How often the thread checks whether a main thread is blocked. */
 const LOOK_INTERVAL_MS = 500;
 
 const renewers = new WeakMap<WatchedWorker, Renewer>();

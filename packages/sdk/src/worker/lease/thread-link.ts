@@ -12,7 +12,7 @@ export class ThreadLink {
   readonly #workerId: string;
   /** Absent until a server has offered `RenewLease`. */
   #leaseMs: number | undefined;
-  /** Made for the first handler. */
+  /** The memory that is shared with the thread. It is created when the worker's first handler starts. */
   #cells: BigInt64Array | undefined;
   #toldAt = 0;
   #isOpen = false;
@@ -37,7 +37,7 @@ export class ThreadLink {
     }
   }
 
-  /** A server has offered `RenewLease`. */
+  /** Call it when a server has offered `RenewLease`. Until then, the thread does not renew this worker's lease. */
   enable(leaseMs: number): void {
     this.#leaseMs = leaseMs;
   }

@@ -165,7 +165,7 @@ async function start(
   return rows.map((row) => Object.assign(row, { batch: batches.get(row.id) }));
 }
 
-/** Those of an item's permits that its batch takes once for all items, because their limits count batches. */
+/** The permits of an item that the item's batch takes once for all its items, because their limits count batches. */
 function permitsOfBatch(permits: Permits | null, keys: Keys): Permits | undefined {
   if (permits === null) return undefined;
   const shared = Object.entries(permits).filter(([key]) => keys.get(key)?.countsBatches === true);

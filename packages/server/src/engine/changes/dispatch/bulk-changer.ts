@@ -10,7 +10,7 @@ import { bulkChangeDefer, bulkChangeEnd, bulkChangeNext } from "../store/bulk-ch
 import { stepBulkChange, type BulkStepDependencies } from "../transactions/change-bulk.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
 
-/** By the id of a change: how many consecutive tries of its next step have failed on this server because of the database. */
+/** For the id of each bulk change, how many consecutive tries of the change's next step have failed on this server because of the database. */
 export type FailedSteps = Map<string, number>;
 
 /** One step of one change. @param failures of earlier calls @returns milliseconds until the next one */

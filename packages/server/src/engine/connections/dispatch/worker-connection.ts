@@ -212,7 +212,7 @@ export class WorkerConnection {
     if (this.#isLeased(ref)) return this.logs(lines);
     const { db, session, reports } = this.#dependencies;
     // The secrets are read before the count, which also checks that the attempt runs. In the other order, the attempt could end in between.
-    // Its input would then not be found, and the lines would be stored without redaction.
+    // The attempt's input would then not be found, and the log lines would be stored without redaction.
     const secrets = await this.#secretsOf(ref);
     const count = await withRetry(db, () =>
       logCount(db, session.namespaceId, { ...ref, id: ref.jobId }),
@@ -331,7 +331,7 @@ export class WorkerConnection {
   }
 
   /**
-   * Checks the references to stored values in results. Whoever may read a job may read the values that its result refers to. So if the
+   * Checks the references to stored values in results. A caller that may read a job may read the values that its result refers to. So if the
    * worker may not read such a value itself, the attempt fails, or a handler could disclose any value. Otherwise the job becomes an owner
    * of the value, so that retention does not delete the value while the result refers to it.
    */

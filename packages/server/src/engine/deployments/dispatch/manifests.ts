@@ -112,7 +112,7 @@ export class Manifests {
     return result;
   }
 
-  /** One pass over all due namespaces. It covers what no caller waits for: lost workers, ended grace periods and dead servers. */
+  /** Runs the elections of all namespaces that are due. This background pass covers what no caller waits for: lost workers, ended grace periods and dead servers. */
   async settleOnce(): Promise<void> {
     const { db, onError } = this.#options;
     for (const namespaceId of await stateListDue(db))

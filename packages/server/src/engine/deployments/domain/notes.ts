@@ -1,5 +1,5 @@
 /**
- * Finds where the declarations in force differ from the running code, and words each difference as a note for people. Workers log these
+ * Finds where the declarations in force differ from the running code, and words each difference as a note for operators. Workers log these
  * notes, and `baton doctor` lists them. A note changes nothing, but many suggest a command that deletes something.
  *
  * A pool of workers that is scaled to zero looks like removed code. Its declarations are not called leftovers while no related code runs, or

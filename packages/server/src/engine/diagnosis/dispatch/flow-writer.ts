@@ -4,7 +4,7 @@ import { jobMinuteAdd } from "../store/job-minute.ts";
 import { incidentNoteTasks } from "../../risks/store/risk.ts";
 import type { JobTally } from "../../outcomes/dispatch/job-tally.ts";
 
-/** One pass. If a write fails, the counts go back to the tally, and are added to a later minute. */
+/** Writes how many jobs have arrived and ended on this server. If a write fails, the counts go back to the tally, and are added to a later minute. */
 export async function writeFlowsOnce(
   db: Db,
   tally: Pick<JobTally, "takeFlows" | "returnFlows">,

@@ -1,6 +1,6 @@
 /**
  * Checks the references to stored values in the payloads that a caller sends. Without this check, a bad reference would be accepted, and
- * fail later for whoever reads the payload.
+ * fail later in the worker or client that reads the payload.
  */
 import { hasOpaque, OPENED_BYTES_MAX, opaqueValuesIn, storedBytesOf } from "@baton/sdk/internal";
 

@@ -53,7 +53,7 @@ export interface NewJobExtra {
   readonly orderedKeys?: readonly string[] | undefined;
   /** All its ordered limits count batches, so consecutive jobs of one key can run in one batch. */
   readonly batchesTickets?: boolean;
-  /** One of its ordered keys is a list, which is probably a mistake. It is reported as the risk `order_list_key`. */
+  /** One of the job's ordered keys is a list, which is probably a mistake. Baton reports that as the risk `order_list_key`. */
   readonly hasListKey?: boolean;
   /** The job is inserted in the state `waiting`, with this value of `waits_for`, unless it is delayed. */
   readonly waitsFor?: string | undefined;
@@ -139,7 +139,7 @@ export function newJobExtra(
   const delayMs =
     delayLeftMs({ delayMs: spec.debounce?.delayMs ?? spec.delayMs, waitedMs: spec.waitedMs }) ||
     // A debounce delay is at least 1 ms, so none is left only if the job has spent it in an outbox (`waitedMs`). The job then keeps 1 ms.
-    // It may have to wait for the job before it, and only scheduled jobs are checked for that. With no delay it would be queued at once,
+    // The job may have to wait for its predecessor, and only scheduled jobs are checked for that. With no delay the job would be queued at once,
     // and could run beside the earlier job of its key.
     (spec.debounce && 1);
   const queueTimeoutMs = (spec.queueTimeoutMs ?? task.queueTimeoutMs) || undefined;

@@ -20,7 +20,7 @@ export interface MixedLevels {
 /**
  * Finds namespaces whose ready jobs have different priorities, by one probe for each lane and priority.
  *
- * Paused lanes are left out. Their urgent jobs keep nobody waiting, and other jobs would be lifted to their priority for no reason.
+ * Paused lanes are left out. Their urgent jobs delay no other job, so other jobs would be lifted to their priority for no reason.
  *
  * @param serverId the calling server. Nothing is found unless it is the leader, so that only one server lifts jobs
  */

@@ -66,7 +66,7 @@ export function close(run: RunDraft): void {
     if (!(error instanceof StepProblem)) throw error;
     const message = `Cannot evaluate the output: ${error.message}`;
     // If the output that the definition asks for cannot be made, the run fails, and `decide` goes on with its compensations. A default
-    // output that nobody asked for must not fail a run whose steps have succeeded.
+    // output, which the definition has not asked for, must not fail a run whose steps have succeeded.
     if (run.program.isOutputDefault !== true) {
       return run.stop({ state: "failed", error: { code: "invalid_output", message } });
     }

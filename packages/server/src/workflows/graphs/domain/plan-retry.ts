@@ -58,7 +58,7 @@ export function planRetry(
     return (items.length === 0 || items.length > ITEMS_MAX ? [undefined] : items).map((branch) => {
       const address = stepAddressOf(run, step, branch);
       // The plan shows a key only if one job will get exactly that key. An `each` that is listed as a whole has a key for each item, and
-      // the jobs of translated workflows use their ids. An operator would look for any other key at the provider in vain.
+      // the jobs of translated workflows use their ids. If the plan showed another key, an operator would not find it at the provider.
       const hasKey =
         kind === "job" &&
         (action.kind === "job" || branch !== undefined) &&

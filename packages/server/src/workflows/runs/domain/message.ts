@@ -132,7 +132,7 @@ export function addressNotFound(to: Address): AppError {
 export function checkMessage({ to, name, id, payload }: Message, bytesMax: number): void {
   refuse(checkFilled("name", name) ?? checkFilled("id", id, ID_CHARACTERS_MAX));
   // A message reaches a wait as a signal, and signals with this prefix decide approvals. A message stays in the mailbox until a step of a
-  // graph waits for it, so it could approve a request that is made later, and that nobody has seen. That danger is only for an approval
+  // graph waits for it, so it could approve a request that is made later, and that no approver has seen. That danger is only for an approval
   // without `approvers`: a message has no sender, so `requireApprover` would refuse it for any other.
   if (name.startsWith("approval:"))
     refuse({ field: "name", message: "A message cannot decide an approval. Use approve." });

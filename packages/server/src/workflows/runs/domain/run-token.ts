@@ -128,7 +128,7 @@ export function tokenExpired(): AppError {
 }
 
 /**
- * The id under which the message of a token's holder is stored. Whoever repeats a message's id gets its reply, so the ids of different
+ * The id under which the message of a token's holder is stored. A sender that repeats a message's id gets its reply, so the ids of different
  * senders must never be equal: the id is combined with the token's subject, or must be a UUID. It does not depend on the token itself,
  * which may be renewed between two tries.
  *
