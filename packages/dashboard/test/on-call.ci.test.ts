@@ -199,6 +199,38 @@ describe("on call", { skip: whyNoBrowser() }, () => {
     assert.deepEqual([(await runs.wait(other.id)).state, chargeCount], ["succeeded", 2]);
   });
 
+  it("shows the question that an answer raises", async (test) => {
+    const keys: string[] = [];
+    const order = workflow({
+      name: "keyed-order",
+      run: async (_: unknown, ctx) => {
+        const key = await ctx.uuid("key");
+        await ctx.step("charge", () => void keys.push(key));
+        try {
+          await ctx.step("ship", () => keys.length > 1 || Promise.reject(new Fatal("Closed.")));
+        } catch (error) {
+          await ctx.step("refund", () => null);
+          throw error;
+        }
+      },
+    });
+    const shop = createWorker({ address: site.address, apiKey: site.apiKey, workflows: [order] });
+    test.after(() => shop.stop());
+    await shop.start();
+    const { id } = await site.client.runs.start(order, null);
+    await site.client.runs.wait(id);
+
+    const page = await site.visit(test, `runs/${id}`);
+    await page.getByRole("button", { name: "Retry failed steps" }).click();
+    await page.getByLabel("Decision about charge").selectOption("not_happened");
+    await page.getByLabel("Decision about refund").selectOption("again");
+    await page.getByLabel("Decision about key").selectOption("again");
+    await page.getByRole("button", { name: "Retry the run" }).click();
+
+    await untilState(page, "succeeded");
+    assert.equal(new Set(keys).size, 2);
+  });
+
   it("asks before a retry of many runs repeats a finished step", async (test) => {
     let wireCount = 0;
     const payOut = workflow({

@@ -60,6 +60,39 @@ def test_a_retry_with_the_count_of_an_old_plan_is_refused(baton):
     assert effects == ["charge", "refund", "charge", "ship"]
 
 
+def test_a_v2_client_is_asked_about_a_uuid_before_a_refunded_charge(baton):
+    bank = {}
+
+    @durable(name="keyed-order")
+    async def order(ctx) -> None:
+        key = await ctx.uuid("key")
+
+        def ship():
+            if len(bank) == 1:
+                raise Fatal("The carrier is down.")
+
+        await ctx.step(
+            "charge",
+            lambda: bank.setdefault(key, "paid"),
+            compensate=lambda _: bank.update({key: "refunded"}),
+        )
+        await ctx.step("ship", ship)
+
+    baton.worker([order])
+    with closing(v2.Client()) as client:
+        run = client.runs.start(order)
+        with pytest.raises(RunFailedError):
+            run.result()
+        assert [one.danger for one in run.plan_retry().steps if one.danger] == ["reused_value"]
+        with pytest.raises(BatonError, match="key: This is a random value"):
+            run.retry()
+
+        run.retry([Decision("key", "again")])
+
+        run.result()
+    assert list(bank.values()) == ["refunded", "paid"]
+
+
 @task(name="act")
 def act(what: str, /) -> None:
     if what == "ship":

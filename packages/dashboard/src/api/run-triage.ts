@@ -36,13 +36,17 @@ export const runHistory = (id: string) =>
     refetchInterval: SLOW_POLL_MS,
   });
 
-/** Read anew for each dialog. */
-export const repairPlan = (id: string, repair: Repair = { kind: "retry" }) =>
+/** Read anew for each dialog. With decisions, the plan lists the questions that are still open. */
+export const repairPlan = (
+  id: string,
+  repair: Repair = { kind: "retry" },
+  decisions: Decisions = new Map(),
+) =>
   queryOptions({
-    queryKey: ["repair plan", id, repair],
+    queryKey: ["repair plan", id, repair, [...decisions]],
     queryFn: async ({ signal }) => {
       const step = repair.kind === "retry" ? undefined : repair.step;
-      const body = bodyWithDecisions({ kind: repair.kind, step });
+      const body = bodyWithDecisions({ kind: repair.kind, step }, decisions);
       const path = `runs/${encodeURIComponent(id)}/repair-plan`;
       return parse<RetryPlan>(await call("POST", path, { body, signal }));
     },

@@ -10,6 +10,7 @@ export const DANGERS = [
   "reaction",
   "maybe_reversed",
   "running",
+  "reused_value",
 ] as const;
 export type Danger = (typeof DANGERS)[number];
 
@@ -45,5 +46,10 @@ export const DANGER_TEXTS: Readonly<
     fact: "The step is running, and may take effect even if it is stopped.",
     advice:
       'If you can, wait until the step has ended. Otherwise look the step up at its service. To rerun the step, answer "again" or "not happened". To skip it, answer "happened" or "not happened".',
+  },
+  reused_value: {
+    fact: "This is a random value, and a later step must take effect again. If that step sends the value as its idempotency key, its service will answer with the old result.",
+    advice:
+      'Check how the function uses the value. If the value is an identifier that must stay, such as an order number, answer "happened". If the value is the key of the repeated step, answer "again": the function then gets a new value. Any other step that sends the value as its key then takes effect again too.',
   },
 };

@@ -55,7 +55,8 @@ export async function toWireDecisions(
   options: RetryOptions = {},
 ): Promise<wire.RetryDecisions | undefined> {
   // An empty list tells the server that this caller can answer its questions.
-  const none = defaultsOf(connection).asksBeforeRetry ? { items: [] } : undefined;
+  const requireDecisions = defaultsOf(connection).asksBeforeRetry || undefined;
+  const none = requireDecisions && { items: [], requireDecisions };
   // `ids.map(runs.retry)` passes an index.
   if (typeof options !== "object") return none;
   checkOptionNames(options, ["decisions", "repairCount"]);
@@ -76,5 +77,5 @@ export async function toWireDecisions(
       return { step, answer, result: sealed?.payload ?? "" };
     }),
   );
-  return items.length === 0 ? none : { items };
+  return items.length === 0 ? none : { items, requireDecisions };
 }

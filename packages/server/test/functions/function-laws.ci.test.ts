@@ -65,23 +65,6 @@ describe("a durable function on a server", () => {
     );
   });
 
-  it("warns that a refunded charge keeps its uuid, and renews that in a rerun", async () => {
-    const keys: string[] = [];
-    const { id } = await start(async (ctx) => {
-      const key = await ctx.uuid();
-      await ctx.step("charge", () => void keys.push(key), { compensate: () => 0 });
-      await ctx.step("ship", () => (keys.length > 1 ? null : Promise.reject(new Fatal("closed"))));
-    });
-    await endOf(id);
-
-    const { warnings } = await baton.client.runs.planRetry(id);
-    await baton.client.runs.rerun(id, "uuid");
-
-    assert.match(warnings.join(), /charge was undone and runs again, but uuid before it keeps/);
-    assert.equal((await baton.client.runs.wait(id)).state, "succeeded");
-    assert.equal(new Set(keys).size, 2);
-  });
-
   it("names what a forced cancel leaves, for an operator to undo or dismiss", async () => {
     const undone: string[] = [];
     const { id } = await start(async (ctx) => {

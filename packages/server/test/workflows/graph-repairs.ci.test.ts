@@ -91,11 +91,15 @@ describe("the repairs of graphs", () => {
     for (const wish of story.repairs) {
       await bench.over(id);
       const kind = isOuter ? "retry" : wish;
-      const plan = await operations.runRepairPlan(id, { kind, step: "ship", decisions: [] });
+      const plan = await operations.runRepairPlan(id, {
+        kind,
+        step: "ship",
+        decisions: { items: [] },
+      });
       const { held } = judge(story, bench.calls);
       const asked = plan.steps.filter(({ action }) => action === "decide");
       const decisions = canAnswer
-        ? asked.map(({ step }) => answerTo(step, story, held))
+        ? { items: asked.map(({ step }) => answerTo(step, story, held)) }
         : undefined;
       if (kind === "retry") await operations.runRetry(id, decisions);
       else await operations.runRerun(id, "ship", undefined, decisions);
@@ -150,14 +154,16 @@ describe("the repairs of graphs", () => {
       message: /charge: A step that ran after the failure/,
     };
 
-    await assert.rejects(operations.runRetry(id, []), refused);
-    await assert.rejects(operations.runRerun(id, "ship", undefined, []), refused);
-    await assert.rejects(operations.runSkip(id, "ship", []), refused);
+    await assert.rejects(operations.runRetry(id, { items: [] }), refused);
+    await assert.rejects(operations.runRerun(id, "ship", undefined, { items: [] }), refused);
+    await assert.rejects(operations.runSkip(id, "ship", { items: [] }), refused);
     const lopsided = [
       { step: "charge", answer: "not_happened" },
       { step: "refund", answer: "happened" },
     ];
-    await assert.rejects(operations.runRetry(id, lopsided), { message: /could never reverse/ });
+    await assert.rejects(operations.runRetry(id, { items: lopsided }), {
+      message: /could never reverse/,
+    });
     assert.deepEqual(bench.ran, ["charge", "ship", "refund"]);
   });
 
@@ -207,7 +213,11 @@ describe("the repairs of graphs", () => {
       const id = await bench.start(graph, null, ["ship"]);
       await bench.over(id);
 
-      const plan = await bench.operations.runRepairPlan(id, { kind, step: "ship", decisions: [] });
+      const plan = await bench.operations.runRepairPlan(id, {
+        kind,
+        step: "ship",
+        decisions: { items: [] },
+      });
 
       assert.deepEqual(
         plan.steps.flatMap(({ step, danger }) => (danger ? `${step}: ${danger}` : [])),
@@ -219,7 +229,7 @@ describe("the repairs of graphs", () => {
     const id = await bench.start(paid, null, ["ship", "ship"]);
     await bench.over(id);
 
-    await bench.operations.runRetry(id, [{ step: "*", answer: "happened" }]);
+    await bench.operations.runRetry(id, { items: [{ step: "*", answer: "happened" }] });
 
     await bench.over(id);
     assert.deepEqual(bench.ran, ["charge", "ship", "refund", "ship"]);
@@ -234,10 +244,13 @@ describe("the repairs of graphs", () => {
       bench.doubted = ["pay"];
       const id = await bench.start({ steps });
       await bench.over(id);
-      const plan = await bench.operations.runRepairPlan(id, { kind: "retry", decisions: [] });
+      const plan = await bench.operations.runRepairPlan(id, {
+        kind: "retry",
+        decisions: { items: [] },
+      });
       assert.equal(plan.steps[0]?.danger, "in_doubt");
 
-      await bench.operations.runRetry(id, [{ step: "pay", answer }]);
+      await bench.operations.runRetry(id, { items: [{ step: "pay", answer }] });
 
       assert.deepEqual([(await bench.over(id)).state, bench.ran], ["succeeded", expected]);
     });

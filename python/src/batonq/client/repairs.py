@@ -50,14 +50,28 @@ async def retry(
     run: Remote, decisions: Sequence[Decision] | None, repair_count: int | None
 ) -> None:
     await run.locate()
-    body = body_of(_count_fields(repair_count), **await _members(run.api, decisions))
-    # If the run had failed again by then, a repeated request would retry it a second time.
-    await run.api.call(Request("POST", f"{run.path}/retry", body, is_repeatable=False))
+    count, members = _count_fields(repair_count), await _members(run.api, decisions)
+
+    async def send(fields: dict[str, Any]) -> None:
+        # If the run had failed again by then, a repeated request would retry it a second time.
+        body = body_of(count | fields, **members)
+        await run.api.call(Request("POST", f"{run.path}/retry", body, is_repeatable=False))
+
+    questions = _question_fields(run.api)
+    try:
+        await send(questions)
+    except BatonError as error:
+        # A server of 0.4 refuses the field as unknown. The list of decisions still gets all the
+        # questions that such a server has.
+        if error.code != "invalid_argument" or not questions:
+            raise
+        await send({})
 
 
 async def plan_retry(run: Remote, decisions: Sequence[Decision] | None) -> RetryPlan:
     await run.locate()
-    body = body_of({"kind": "retry"}, **await _members(run.api, decisions))
+    fields = {"kind": "retry"} | _question_fields(run.api)
+    body = body_of(fields, **await _members(run.api, decisions))
     return view_of(RetryPlan, await run.api.call(Request("POST", f"{run.path}/repair-plan", body)))
 
 
@@ -69,9 +83,7 @@ async def redrive(job: Remote, repair_count: int | None) -> None:
         body = body_of(fields)
         await job.api.call(Request("POST", f"{job.path}/redrive", body, is_repeatable=False))
 
-    checks = _count_fields(repair_count)
-    if defaults_of(job.api.settings).asks_before_retry:
-        checks["requireDecisions"] = True
+    checks = _count_fields(repair_count) | _question_fields(job.api)
     try:
         await send(checks)
     except BatonError as error:
@@ -87,6 +99,10 @@ async def plan_redrive(job: Remote) -> RetryPlan:
     await job.locate()
     query = "?requireDecisions=true" if defaults_of(job.api.settings).asks_before_retry else ""
     return view_of(RetryPlan, await job.api.call(Request("GET", f"{job.path}/redrive-plan{query}")))
+
+
+def _question_fields(api: Api) -> dict[str, Any]:
+    return {"requireDecisions": True} if defaults_of(api.settings).asks_before_retry else {}
 
 
 def _count_fields(repair_count: object) -> dict[str, Any]:

@@ -29,14 +29,13 @@ const WORDS = {
 export function RetryDialog({ runId, repair, onClose }: RetryDialogProps) {
   const { data, error, isPending } = useQuery(repairPlan(runId, repair));
   const { action: actionName, done } = WORDS[repair.kind];
-  const [decisions, setDecisions] = useState<Decisions>(new Map());
+  const { questions, decisions, decide } = useQuestions(runId, repair, data);
   const retry = useChangeRun(runId);
   // It stays open after a refusal, so that the answers are not lost.
   const confirm = () => {
     if (data !== undefined)
       retry.mutate({ ...repair, decisions, repairCount: data.repairCount }, { onSuccess: onClose });
   };
-  const questions = data?.steps.filter(({ action }) => action === "decide") ?? [];
   return (
     <Dialog
       title={
@@ -53,7 +52,7 @@ export function RetryDialog({ runId, repair, onClose }: RetryDialogProps) {
         {questions.length > 0 && (
           <p>A {repair.kind} could repeat or lose an effect. Decide about these steps first.</p>
         )}
-        <StepDecisions steps={questions} decisions={decisions} onChange={setDecisions} />
+        <StepDecisions steps={questions} decisions={decisions} onChange={decide} />
         {data?.warnings.map((text) => (
           <Note key={text} look="warning" title={visibleText(text)} />
         ))}
@@ -68,6 +67,28 @@ export function RetryDialog({ runId, repair, onClose }: RetryDialogProps) {
       </div>
     </Dialog>
   );
+}
+
+/**
+ * The questions of a plan, and the operator's answers. An answer can raise further questions: a charge that runs again outdates the mail
+ * after it. So the repair is planned again after each answer, and the new questions are added to those on the screen.
+ */
+function useQuestions(runId: string, repair: Repair, plan: RetryPlan | undefined) {
+  const [decisions, setDecisions] = useState<Decisions>(new Map());
+  const [answered, setAnswered] = useState<RetryPlan["steps"]>([]);
+  // A result raises no question, and may be half typed.
+  const answers = new Map(
+    [...decisions].map(([step, { answer }]) => [step, { answer, result: "" }]),
+  );
+  const next = useQuery({ ...repairPlan(runId, repair, answers), enabled: answers.size > 0 });
+  const listed = [...(plan?.steps ?? []), ...answered, ...(next.data?.steps ?? [])];
+  const asked = listed.filter(({ action }) => action === "decide");
+  const questions = [...new Map(asked.map((one) => [one.step, one])).values()];
+  const decide = (changed: Decisions) => {
+    setAnswered(questions.filter(({ step }) => changed.has(step)));
+    setDecisions(changed);
+  };
+  return { questions, decisions, decide };
 }
 
 function Plan({ steps, stepCount, isKnown }: RetryPlan) {
@@ -96,7 +117,7 @@ function Plan({ steps, stepCount, isKnown }: RetryPlan) {
 
 function actionText({ action, idempotencyKey, isNewKey }: RetryPlan["steps"][number]): string {
   if (action === "compensate") return "Its compensation runs";
-  if (action === "redeliver") return "Receives the same signal or message again";
+  if (action === "redeliver") return "Receives the same signal, message or value again";
   if (isNewKey) return "Runs with a new key if the run reaches it, so it takes effect again";
   return idempotencyKey === null ? "Runs" : "Runs with the same key";
 }

@@ -33,6 +33,11 @@ const DANGER_LABELS: Readonly<Partial<Record<Danger, Partial<typeof LABELS>>>> =
     not_happened: "Not happened: it had no effect, so run it if the run reaches it",
     again: "Again: run it if the run reaches it, as after another failure",
   },
+  reused_value: {
+    happened: "Happened: keep the value, which is an identifier",
+    not_happened: "Not happened: generate a new value",
+    again: "Again: generate a new value, because it is an idempotency key",
+  },
   running: {
     happened: "Happened: stop it and skip it (only for a skip)",
     not_happened: "Not happened: it has had no effect, so stop it",
@@ -90,7 +95,7 @@ export function StepDecisions({ steps, isBulk = false, decisions, onChange }: St
             <label>
               <span>
                 <strong>{visibleText(step)}</strong>{" "}
-                {hasSucceeded === true ? "succeeded" : "is in doubt"}{" "}
+                {danger !== "reused_value" && (hasSucceeded === true ? "succeeded" : "is in doubt")}{" "}
                 {idempotencyKey && (
                   <>
                     (idempotency key <code>{visibleText(idempotencyKey)}</code>)

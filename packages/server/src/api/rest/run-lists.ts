@@ -23,7 +23,7 @@ import { reason } from "./jobs/job-change.ts";
 import { INSTANT } from "./jobs/job-filter.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
-import { decisions, decisionsOf } from "./repairs/decisions.ts";
+import { decisionFields, decisionsOf } from "./repairs/decisions.ts";
 
 const time = Type.Optional(Type.String({ description: INSTANT }));
 const times = {
@@ -88,7 +88,7 @@ export function runListRoutes(app: HttpApp): void {
       kind: Type.Enum(RUN_CHANGE_KINDS, { type: "string" }),
       filter: closed({ ...RunFilterSchema.properties, ...times }),
       reason,
-      decisions,
+      ...decisionFields,
       isDryRun: optional(
         Type.Boolean({ description: "Lists and counts the runs, and changes nothing." }),
       ),

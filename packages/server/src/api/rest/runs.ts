@@ -37,7 +37,7 @@ import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 import { runJson } from "./run-json.ts";
 import { REPAIR_KINDS } from "../../workflows/runs/domain/retry-plan.ts";
-import { decisions, decisionsOf, repairCount } from "./repairs/decisions.ts";
+import { decisionFields, decisionsOf, repairCount } from "./repairs/decisions.ts";
 
 const Started = Type.Object({
   runId: Type.String({ format: "uuid" }),
@@ -283,7 +283,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     operationId: "retryRun",
     summary: "Retries a run's failed and cancelled steps and their downstream steps",
     calls: ["runRetry"],
-    body: closed({ decisions, repairCount }),
+    body: closed({ ...decisionFields, repairCount }),
     isBodyOptional: true,
     response: done,
     handler: (request) =>
@@ -312,7 +312,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       kind: Type.Enum(REPAIR_KINDS, { type: "string" }),
       step: optional(Type.String({ description: "Of a rerun or a skip." })),
       input: Type.Optional(Type.Unknown({ description: "Of a rerun." })),
-      decisions,
+      ...decisionFields,
       repairCount,
     }),
     response: { 200: viewOf(RetryPlan), ...refusals(400, 404, 409) },
@@ -381,7 +381,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     calls: ["runRerun"],
     body: closed({
       input: Type.Optional(Type.Unknown({ description: "Overrides the step's input." })),
-      decisions,
+      ...decisionFields,
       repairCount,
     }),
     isBodyOptional: true,
@@ -412,7 +412,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     operationId: "skipStep",
     summary: "Skips a step, as if it had succeeded without an output",
     calls: ["runSkip"],
-    body: closed({ decisions, repairCount }),
+    body: closed({ ...decisionFields, repairCount }),
     isBodyOptional: true,
     response: done,
     handler: (request) =>

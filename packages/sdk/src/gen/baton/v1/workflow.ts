@@ -511,6 +511,8 @@ export interface RetryRunRequest {
 
 export interface RetryDecisions {
   items: RetryDecision[];
+  /** Also ask about a random value that a repeated step may send as its key. Otherwise the repair only warns of that value. */
+  requireDecisions?: boolean | undefined;
 }
 
 export interface RetryDecision {
@@ -555,7 +557,7 @@ export interface PlannedStep {
     | undefined;
   /** Its effect was undone, so it takes effect again. */
   isNewKey: boolean;
-  /** Why it needs a decision: in_doubt, outdated, numbered, reaction, maybe_reversed, running. */
+  /** Why it needs a decision: in_doubt, outdated, numbered, reaction, maybe_reversed, running, reused_value. */
   danger?:
     | string
     | undefined;
@@ -5116,13 +5118,16 @@ export const RetryRunRequest: MessageFns<RetryRunRequest> = {
 };
 
 function createBaseRetryDecisions(): RetryDecisions {
-  return { items: [] };
+  return { items: [], requireDecisions: undefined };
 }
 
 export const RetryDecisions: MessageFns<RetryDecisions> = {
   encode(message: RetryDecisions, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.items ?? []) {
       RetryDecision.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.requireDecisions !== undefined) {
+      writer.uint32(16).bool(message.requireDecisions);
     }
     return writer;
   },
@@ -5148,6 +5153,14 @@ export const RetryDecisions: MessageFns<RetryDecisions> = {
             message.items.push(RetryDecision.decode(reader, reader.uint32()));
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.requireDecisions = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5166,6 +5179,7 @@ export const RetryDecisions: MessageFns<RetryDecisions> = {
   fromPartial<I extends Exact<DeepPartial<RetryDecisions>, I>>(object: I): RetryDecisions {
     const message = createBaseRetryDecisions();
     message.items = object.items?.map((e) => RetryDecision.fromPartial(e)) || [];
+    message.requireDecisions = object.requireDecisions ?? undefined;
     return message;
   },
 };

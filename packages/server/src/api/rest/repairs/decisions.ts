@@ -3,7 +3,7 @@ import { ANSWERS } from "@baton/sdk/internal";
 import { Type, type Static } from "@fastify/type-provider-typebox";
 
 import { exactJson } from "../../../base/json/exact-json.ts";
-import type { GivenDecision } from "../../../workflows/repair-rules/domain/decisions.ts";
+import type { GivenDecisions } from "../../../workflows/repair-rules/domain/decisions.ts";
 import { memberOf } from "../../http/json-body.ts";
 import { payloadText, type WithPayloads } from "../../values/body-payloads.ts";
 import { closed } from "../route.ts";
@@ -14,12 +14,21 @@ const Decision = closed({
   result: Type.Optional(Type.Unknown({ description: "Of a step in doubt that has happened." })),
 });
 
-export const decisions = Type.Optional(
-  Type.Array(Decision, {
-    description:
-      "About the steps whose action in the plan of the repair is decide. Without this list, even an empty one, a repair only warns of some of these steps.",
-  }),
-);
+/** The fields with which the body of a repair answers its questions. */
+export const decisionFields = {
+  decisions: Type.Optional(
+    Type.Array(Decision, {
+      description:
+        "About the steps whose action in the plan of the repair is decide. Without this list, even an empty one, a repair only warns of some of these steps.",
+    }),
+  ),
+  requireDecisions: Type.Optional(
+    Type.Boolean({
+      description:
+        "Counts as a list of decisions, and also asks about a random value that a repeated step may send as its key.",
+    }),
+  ),
+};
 
 export const repairCount = Type.Optional(
   Type.Integer({
@@ -31,12 +40,17 @@ export const repairCount = Type.Optional(
 /** Their results keep their exact numbers. */
 export function decisionsOf(
   request: WithPayloads & {
-    readonly body: { readonly decisions?: readonly Static<typeof Decision>[] };
+    readonly body: {
+      readonly decisions?: readonly Static<typeof Decision>[];
+      readonly requireDecisions?: boolean;
+    };
   },
-): readonly GivenDecision[] | undefined {
+): GivenDecisions | undefined {
   const { body, bodyText } = request;
-  const exact = body.decisions && memberOf(exactJson(body, bodyText), "decisions");
-  return body.decisions?.map(({ step, answer }, index) => {
+  const { decisions, requireDecisions } = body;
+  if (decisions === undefined && requireDecisions !== true) return undefined;
+  const exact = decisions && memberOf(exactJson(body, bodyText), "decisions");
+  const items = (decisions ?? []).map(({ step, answer }, index) => {
     const result = memberOf(Array.isArray(exact) ? exact[index] : undefined, "result");
     return {
       step,
@@ -44,4 +58,5 @@ export function decisionsOf(
       result: result === undefined ? undefined : payloadText(request, result),
     };
   });
+  return { items, requireDecisions };
 }

@@ -17,6 +17,7 @@ import {
 } from "../../repair-rules/domain/dangers.ts";
 import type { DecisionFor } from "../../repair-rules/domain/decisions.ts";
 import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
+import { stepsText } from "../../runs/domain/unresolved.ts";
 import {
   affectedSteps,
   causesOf,
@@ -53,6 +54,8 @@ export interface RepairRequest {
   readonly plain?: PlainRetry | undefined;
   /** The caller can answer questions about the steps that a rerun keeps. Otherwise the rerun only warns of them. */
   readonly canAnswer?: boolean | undefined;
+  /** Ask whether a `ctx.uuid` or `ctx.random` before a repeated step must change. Otherwise the value stays, with a warning. */
+  readonly asksAboutValues?: boolean | undefined;
   /**
    * List even the questions that a plain retry would not ask. The dry run of one run does so, because programs of 0.4 and the dashboard
    * answer them.
@@ -98,6 +101,7 @@ export class RepairPlan {
       decidedCount = this.decisions.size;
       this.#affected = this.#findAffected();
       this.#ask();
+      this.#askAboutValues();
     } while (this.decisions.size > decidedCount);
     this.tolerance = this.#tolerate();
     if (this.tolerance !== undefined && request.listsAll !== true) this.dangers.clear();
@@ -137,13 +141,12 @@ export class RepairPlan {
       this.steps.findLast((one) => keyed && isRelisted(one) && order.follows(keyed, one));
     if (keyed && source)
       yield `Step ${source.name} may give another result, but ${keyed.name} keeps its key. If that result decides what ${keyed.name} does, its service may answer for the earlier work.`;
-    // A value directly before an undone step may be the key that this step sends to its service, or an order number that other steps have
-    // used. A new value could repeat those steps, and the old one could lose this step. The records do not say which, so it stays.
-    for (const value of this.steps.filter((one) => isValue(one) && !this.discarded.has(one))) {
-      const user = repeated.find((one) => one.after === value.number);
-      if (user)
-        yield `Step ${user.name} was undone and runs again, but ${value.name} before it keeps its value. If ${user.name} sends that value as an idempotency key, its service may answer with the undone result. A rerun of ${value.name} gives it a new value, and repeats all later steps.`;
-    }
+    const [value, ...others] = this.#reusedValues().filter(
+      (one) => !this.dangers.has(one) && !this.decisions.has(one),
+    );
+    const user = value && this.#repeatedEffects().find((one) => order.follows(one, value));
+    if (value && user)
+      yield `Step ${user.name} takes effect again, but the random value of ${stepsText([value, ...others].map(({ name }) => ({ step: name })))} stays the same. If a repeated step sends such a value as an idempotency key, its service may answer with the old result. To get a new value, answer "again" for it.`;
   }
 
   /** Whether a step is the one that a rerun names, or has started after it. */
@@ -173,6 +176,44 @@ export class RepairPlan {
   /** Whether a step may still have had its effect. Only the answer `not_happened` ends that doubt. */
   staysInDoubt(step: RecordedStep): boolean {
     return this.#isInDoubt(step) && this.decisions.get(step)?.answer !== "not_happened";
+  }
+
+  /**
+   * The numbers of the records directly before the steps that were undone, or that a decision repeats. A `ctx.uuid` or `ctx.random` there
+   * is probably the key that the step sends to its service, so it gets a new value if the repair discards it anyway.
+   */
+  spentNumbers(): ReadonlySet<number | undefined> {
+    const steps = [...this.undone, ...this.decisions.keys()].filter((one) => !isValue(one));
+    return new Set(steps.flatMap((one) => (this.hasNewKey(one) ? one.after : [])));
+  }
+
+  /** The steps that may have taken effect before, and must take effect again. */
+  #repeatedEffects(): readonly RecordedStep[] {
+    return this.steps.filter(
+      (one) =>
+        (this.undone.has(one) || this.#hasEffect(one)) &&
+        this.#affected.all.has(one) &&
+        this.hasNewKey(one),
+    );
+  }
+
+  /**
+   * The random values that stay the same unless an operator decides otherwise, although a step after them takes effect again. Such a value
+   * may be the key that the step sends to its service, or an order number that other steps have used. The old value could lose the
+   * repeated step, and a new one could repeat the others. The records do not say which.
+   */
+  #reusedValues(): readonly RecordedStep[] {
+    const order = this.#order;
+    const lastStart = this.#repeatedEffects().reduce(
+      (latest, one) => Math.max(latest, order.startOf(one)),
+      -Infinity,
+    );
+    const spent = this.spentNumbers();
+    const isRenewed = (one: RecordedStep): boolean =>
+      this.isRerun(one) || (this.#affected.all.has(one) && spent.has(one.number));
+    return this.steps.filter(
+      (one) => isValue(one) && order.endOf(one) <= lastStart && !isRenewed(one),
+    );
   }
 
   #isInDoubt(step: RecordedStep): boolean {
@@ -256,6 +297,18 @@ export class RepairPlan {
     }
   }
 
+  /** A caller that is not asked can still decide about a value by its full name. */
+  #askAboutValues(): void {
+    const { asksAboutValues, decisionFor } = this.#request;
+    if (asksAboutValues === true)
+      for (const value of this.#reusedValues()) this.dangers.set(value, "reused_value");
+    for (const value of this.steps.filter(isValue)) {
+      const isAsked = this.dangers.has(value);
+      const decision = decisionFor({ name: value.name, isAsked, hasSucceeded: true });
+      if (decision !== undefined) this.decisions.set(value, decision);
+    }
+  }
+
   /** Whether a plain retry may go through in spite of dangers. See plain-retry.ts. */
   #tolerate(): Tolerance | undefined {
     const { plain, hasOuterReaction, isAll } = this.#request;
@@ -315,7 +368,8 @@ export class RepairPlan {
     const leading = new Set(open.map(({ target = "" }) => steps.get(target)?.number));
     for (const step of this.steps.toReversed()) {
       const { answer } = this.decisions.get(step) ?? {};
-      if (answer === "happened" && isDone(step)) kept.add(step);
+      // A discarded value needs no place in the history to stay the same: its reset carries it.
+      if (answer === "happened" && isDone(step) && !isValue(step)) kept.add(step);
       if (this.#stays(step) || leading.has(step.number)) leading.add(step.after);
       const isCaught = step.state === "failed" && !unfinished.has(step) && !reactions.has(step);
       const isWanted = this.isRerun(step) || answer === "again" || answer === "happened";
@@ -351,7 +405,8 @@ export class RepairPlan {
           `The compensation of ${name} needs its result. Give the result of ${name} with your answer, or null if the step returns nothing.`,
         );
       // A second result, such as a shorter list, could shift the work of later steps, which would still use their old keys and results.
-      const isRead = answer === "again" && hasResult(step) && !this.undone.has(step);
+      const isRead =
+        answer === "again" && isAction(step) && hasResult(step) && !this.undone.has(step);
       const later = isRead && this.dangers.get(step) !== "reaction" ? laterEffect(step) : undefined;
       if (later !== undefined)
         throw new RefusedChange(

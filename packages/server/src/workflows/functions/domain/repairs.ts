@@ -33,6 +33,7 @@ import {
   isFinal,
   isMarker,
   isUnsettled,
+  isValue,
   owedCompensations,
   STOP,
   TOO_LARGE,
@@ -112,6 +113,7 @@ export function requestOf(
     ...(command.kind === "rerun" ? { rerun: named } : { skipped: named }),
     decisionFor: decisionsOf(command, childId),
     canAnswer: command.isPlain !== true,
+    asksAboutValues: command.requiresDecisions,
     plain: retry.isPlain ? { canPause, isDurable: own?.isDurable === true } : undefined,
     listsAll: retry.isDryRun === true && retry.isBulk !== true,
     hasOuterReaction: command.hasOuterReaction,
@@ -239,7 +241,7 @@ function planAndReset(run: FunctionDraft, request: RepairRequest, isDryRun = fal
 function requireNamedSteps({ facts }: FunctionDraft, { decisions = [], isBulk }: Repair): void {
   for (const { step: name } of isBulk === true ? [] : decisions) {
     const step = facts.steps.get(name);
-    if (step === undefined ? namesOwnStep(name) : !isAction(step))
+    if (step === undefined ? namesOwnStep(name) : !isAction(step) && !isValue(step))
       throw new AppError(
         "step_not_found",
         `The run has recorded no step or call ${JSON.stringify(name)}.`,

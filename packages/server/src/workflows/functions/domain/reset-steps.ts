@@ -45,9 +45,11 @@ export function questionsOf(
   }));
 }
 
-/** The idempotency key under which an operator can look a step up at its service. A child run has none. */
+/** The idempotency key under which an operator can look a step up at its service. A child run and a random value have none. */
 export function usedKeyOf(step: RecordedStep, keyOf: FunctionDraft["keyOf"]): string | undefined {
-  return step.kind === "workflow" ? undefined : (jobKeyOf(step) ?? keyOf(step.name, step.round));
+  return step.kind === "workflow" || isValue(step)
+    ? undefined
+    : (jobKeyOf(step) ?? keyOf(step.name, step.round));
 }
 
 /** Discards the records that the plan names, and lists each step in `run.plan`. @throws RefusedChange */
@@ -61,23 +63,22 @@ export function resetSteps(
   const predecessors = predecessorsOf(steps, run.own.isDurable === true ? discarded : undefined);
   if (run.own.isOutdated && (run.own.isDurable || run.facts.steps.has(INPUT)))
     run.tell({ name: INPUT, kind: "step", state: "reset" });
-  // A `ctx.uuid` or `ctx.random` directly before a step may be the key that the step sends to its service. If the step must take effect
-  // again, that value must change too.
-  const spent = new Set(
-    [...undone, ...decisions.keys()].flatMap((one) => (plan.hasNewKey(one) ? one.after : [])),
-  );
+  const spent = plan.spentNumbers();
   run.own.isOutdated = undefined;
   if (rerun !== undefined) run.own.decisions = undefined;
   keepEffects(run, plan);
   for (const step of discarded) {
     const { answer } = decisions.get(step) ?? {};
     // A step that has happened keeps its record. An unanswered question gets here only in a dry run, which lists it as a question.
-    if (answer === "happened" || (answer === undefined && plan.dangers.has(step))) continue;
+    if (answer === undefined ? plan.dangers.has(step) : answer === "happened" && !isValue(step))
+      continue;
     const isUndo = step.compensates !== undefined;
     // A finished compensation gets a new key too. If the repeated charge must be refunded as well, its service would otherwise answer with
     // the first refund, and keep the money.
     const isNewKey =
-      plan.hasNewKey(step) || (isUndo && isDone(step)) || (isValue(step) && spent.has(step.number));
+      plan.hasNewKey(step) ||
+      (isUndo && isDone(step)) ||
+      (isValue(step) && answer === undefined && spent.has(step.number));
     const isRepeated = (plan.isRerun(step) || answer === "again") && !undone.has(step);
     if (isRepeated && (isNewKey || step.isIdempotent === false)) carryDoubt(run, step);
     const known = isUndo ? step : { ...step, isInDoubt: plan.staysInDoubt(step) };
@@ -118,9 +119,9 @@ export function resetSteps(
 }
 
 /** Records what an operator says has happened. */
-function keepEffects(run: FunctionDraft, { decisions, dangers }: RepairPlan): void {
+function keepEffects(run: FunctionDraft, { decisions, dangers, discarded }: RepairPlan): void {
   for (const [step, { answer, result: output }] of decisions) {
-    if (answer !== "happened") continue;
+    if (answer !== "happened" || (isValue(step) && discarded.has(step))) continue;
     const { name } = step;
     run.plan.push({ step: name, action: "keep", isNewKey: false });
     if (dangers.get(step) === "reaction") accept(run, name, FAILURE);

@@ -17,6 +17,13 @@ const CHARACTERS_MAX = 256 * 1024;
 /** A decision as it was sent. */
 export type GivenDecision = Omit<RetryDecision, "answer"> & { readonly answer: string };
 
+/** The list of decisions that a caller has sent with a repair. */
+export interface GivenDecisions {
+  readonly items: readonly GivenDecision[];
+  /** See `RepairOptions.requiresDecisions`. */
+  readonly requireDecisions?: boolean | undefined;
+}
+
 /** Whether the caller of a repair gets questions. Otherwise the repair is plain, and only warns of some dangers. */
 export function canAnswer(repair: Repair): boolean {
   return repair.kind === "redriven" ? repair.requiresDecisions === true : repair.isPlain !== true;

@@ -18,6 +18,7 @@ export interface Summary {
   readonly hasReaction: boolean;
   /** It goes on only because the retry is a plain one. */
   readonly isPlain: boolean;
+  readonly requiresDecisions: boolean | undefined;
   readonly questions: readonly PlannedStep[];
   readonly decisions: readonly RetryDecision[];
   /** By the child runs of its discarded calls, whether they go on. */
@@ -55,6 +56,7 @@ export async function summaryOf(
   return {
     hasReaction: plan.hasReaction,
     isPlain: plan.tolerance !== undefined,
+    requiresDecisions: repair.requiresDecisions,
     questions: asked.map((one) => ({ ...one, step: nameInChild(one.step, id) })),
     decisions: [...new Set(plan.decisions.values())],
     calls,

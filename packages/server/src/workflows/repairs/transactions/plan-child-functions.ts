@@ -105,14 +105,16 @@ export async function functionsBelow(
 }
 
 function forChildren(repair: Repair): Repair {
-  return repair.kind === "retried" ? repair : { kind: "retried" };
+  return repair.kind === "retried"
+    ? repair
+    : { kind: "retried", requiresDecisions: repair.requiresDecisions };
 }
 
 /** Stores a child's decisions in its state, where its retry finds them when the parent continues it. */
 async function handDown(
   tx: Transaction,
   { id, state }: Row,
-  { decisions, isPlain }: Summary,
+  { decisions, isPlain, requiresDecisions }: Summary,
   hasOuterReaction: boolean,
 ): Promise<void> {
   if (decisions.length === 0 && !isPlain) return;
@@ -120,6 +122,7 @@ async function handDown(
     tx,
     decisions.map(({ result: input }) => ({ id, input })),
   );
-  const own = { ...state.function, fromParent: { decisions, hasOuterReaction, isPlain } };
+  const fromParent = { decisions, hasOuterReaction, isPlain, requiresDecisions };
+  const own = { ...state.function, fromParent };
   await runFinishedStateSet(tx, id, JSON.stringify({ ...state, function: own }));
 }

@@ -144,8 +144,6 @@ type RepairCommand =
       readonly step: number;
       readonly branch?: number | undefined;
       readonly childId?: string;
-      /** The redrive is refused where a retry would ask questions. */
-      readonly requiresDecisions?: boolean | undefined;
       /** Set if the child failed within its recovery. Only interpreted parents receive it. */
       readonly failure?: ChildEnd;
     }
