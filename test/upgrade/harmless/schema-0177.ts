@@ -23,6 +23,19 @@ function aSigningKey(kid: string) {
 }
 
 export const SCHEMA_0177: HarmlessPrograms = {
+  "a server starts on a new database with a URL that has further parameters of libpq": {
+    rows: ["Parameters of libpq are dropped"],
+    isUnmixed: true,
+    outcome: "arrived",
+    async run(shared) {
+      const { url } = await shared.database();
+      const name = new URL(url).pathname.slice(1);
+      const others = "channel_binding=prefer&gssencmode=disable&connect_timeout=10&pgbouncer=false";
+      const site = await shared.withOwnServer({ DATABASE_URL: `${url}&dbname=${name}&${others}` });
+      await site.work({ tasks: [same(site)] });
+      return site.endOfJob(site.client.enqueue("same", "arrived"));
+    },
+  },
   "a server that has only adopted the bucket of its predecessor stores a large value there": {
     rows: ["Any database that names an S3 bucket"],
     needs: "SeaweedFS",

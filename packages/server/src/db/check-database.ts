@@ -8,6 +8,7 @@ import { checkPublications } from "./application/publications.ts";
 import { CONNECTIONS_MIN, connectionsTaken, connectionsWanted } from "./connection-budget.ts";
 import type { Database, Db } from "./db.ts";
 import { isWithheld } from "./errors.ts";
+import { checkUrl } from "./login/check-url.ts";
 import { SharedSessions } from "./pooler.ts";
 import { providerRemedy } from "./providers.ts";
 import { sql, type Statement } from "./sql.ts";
@@ -76,6 +77,7 @@ async function examine(
           : `Connections are scarce, so this server uses only ${connectionCount}.`,
       remedy: `For full throughput, raise the pool size or connection limit so that each server can have at least ${wantedCount}, or lower BATON_DATABASE_CONNECTIONS.`,
     }),
+    ...(await checkUrl(db, facts.is_installed)),
     ...checkSettings(facts, db.url()),
     ...warning(isLimitLow, {
       check: "max_connections",
@@ -87,11 +89,6 @@ async function examine(
     ...(await checkPublications(db, facts.is_installed)),
     ...checkStandbys(facts),
     ...checkOldSnapshots(facts),
-    ...warning(db.unverifiedSslMode !== undefined, {
-      check: "sslmode",
-      message: `sslmode=${db.unverifiedSslMode} does not verify that the server is the one in DATABASE_URL.`,
-      remedy: "Use sslmode=verify-full, with sslrootcert if its CA is private.",
-    }),
   ];
   return { findings, connectionCount };
 }

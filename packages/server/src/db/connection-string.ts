@@ -5,11 +5,12 @@
  * @see https://www.postgresql.org/docs/current/libpq-ssl.html
  */
 import { existsSync } from "node:fs";
-import path from "node:path";
 
 import pg from "pg";
 
 import { readDatabaseUrl } from "./login/database-url.ts";
+import { SERVER_NAME, UrlParameters } from "./login/libpq-parameters.ts";
+import { revocationFiles } from "./login/tls-options.ts";
 import { AppError } from "../base/errors.ts";
 import { errorCode } from "./error-code.ts";
 
@@ -21,7 +22,11 @@ export interface Host {
   readonly unverifiedSslMode?: string;
   /** That its sessions assume, from `options=-c role=…`. The ways lack it, because poolers refuse startup options. */
   readonly role?: string | undefined;
+  /** A sentence for each of its parameters that has no effect. */
+  readonly ignored: readonly string[];
 }
+
+type Ways = Pick<Host, "ways" | "unverifiedSslMode">;
 
 const URL_PARTS = /^(postgres(?:ql)?:\/\/(?:[^@/?#]*@)?)([^@/?#]*)(.*)$/s;
 const CREDENTIALS = /^postgres(?:ql)?:\/\/[^/]*@|[?&]password=[^&]*/g;
@@ -54,12 +59,32 @@ export function hostsOf(
   );
   const [, start = "", hosts = "", end = ""] = URL_PARTS.exec(connectionString) ?? [];
   const urls = hosts.includes(",")
-    ? hosts.split(",").map((host) => `${start}${host}${end}`)
+    ? hosts.split(",").map((host, index) => `${start}${host}${withOwnName(end, index)}`)
     : [connectionString];
   // The driver takes no host for localhost, where a login that works by the socket's peer needs a password.
   const socket = start && hosts === "" ? defaultSocket(end, environment) : undefined;
   if (socket !== undefined) urls.push(`${start}${encodeURIComponent(socket)}${end}`);
-  return urls.map((url) => Object.assign(hostOf(url, environment), { role }));
+  return urls.map((url) => {
+    const found = waysOf(url, environment);
+    return Object.assign(found, { role, ignored: ignoredOf(url, found, environment) });
+  });
+}
+
+/** Keeps only one host's entry in the list of the names that certificates must have. */
+function withOwnName(rest: string, index: number): string {
+  const names = new RegExp(`(?<=[?&]${SERVER_NAME}=)[^&]*`);
+  return rest.replace(names, (list) => list.split("%2C")[index] ?? "");
+}
+
+function ignoredOf(url: string, { ways }: Ways, environment: NodeJS.ProcessEnv): readonly string[] {
+  const parameters = new UrlParameters(url, environment);
+  const isChecked =
+    revocationFiles(parameters).length > 0 &&
+    ways.some((way) => /[?&](sslrootcert=|sslmode=verify-)/.test(way));
+  const isAsked = (parameters.get("sslcrl") ?? parameters.get("sslcrldir")) !== undefined;
+  const unchecked =
+    "sslcrl and sslcrldir have no effect: they need an existing revocation list, and a CA in sslrootcert.";
+  return [...parameters.ignored(), ...(isAsked && !isChecked ? [unchecked] : [])];
 }
 
 function withoutRole(url: string): { connectionString: string; role: string | undefined } {
@@ -79,7 +104,7 @@ function defaultSocket(rest: string, environment: NodeJS.ProcessEnv): string | u
   return SOCKET_DIRECTORIES.find((directory) => existsSync(`${directory}/.s.PGSQL.${port}`));
 }
 
-function hostOf(url: string, environment: NodeJS.ProcessEnv): Host {
+function waysOf(url: string, environment: NodeJS.ProcessEnv): Ways {
   const [, address = "", query = ""] = /^([^?]*)\??(.*)$/s.exec(url) ?? [];
   const given = new URLSearchParams(query);
   // Not encoded anew: the driver guesses from the whole text whether it is encoded.
@@ -95,13 +120,25 @@ function hostOf(url: string, environment: NodeJS.ProcessEnv): Host {
   const setting = (name: string): string | undefined =>
     given.get(name) ?? environment[`PG${name.toUpperCase()}`];
   const plain = way({ sslmode: "disable" });
-  if (isSocket(address, given.get("host"))) return { ways: [plain] };
+  const parameters = new UrlParameters(url, environment);
+  const isLocal = isSocket(address, given.get("host"));
+  parameters.requireSupported(isLocal);
+  if (isLocal) return { ways: [plain] };
   // The driver's own spellings, such as `ssl=true` and `sslmode=no-verify`, keep their meaning.
   if (given.has("ssl") && !given.has("sslmode")) return { ways: [url] };
 
-  const root = setting("sslrootcert") ?? defaultRoot(environment);
-  const asked = setting("sslmode") ?? (root === "system" ? "verify-full" : undefined);
+  const root = setting("sslrootcert") ?? defaultRoot(parameters);
+  // `requiressl=1` is the older spelling of `sslmode=require`. In the URL, it takes precedence over PGSSLMODE.
+  const older = parameters.get("requiressl")?.startsWith("1") ? "require" : undefined;
+  const asked =
+    given.get("sslmode") ??
+    (given.has("requiressl") && !/^verify-/.test(setting("sslmode") ?? "") ? older : undefined) ??
+    setting("sslmode") ??
+    (root === "system" ? "verify-full" : older);
   const mode = SSL_MODES.find((known) => known === asked);
+  // The driver verifies fully if the URL has a misspelt mode, but would use no TLS at all if the variable has one.
+  if (asked && mode === undefined && asked !== "no-verify" && !given.has("sslmode"))
+    throw new AppError("invalid_config", `PGSSLMODE must be one of ${SSL_MODES.join(", ")}.`);
   // For the driver, each of its parameters about TLS demands it. The default below would weaken that.
   if (mode === undefined && (asked || given.keys().some((name) => DRIVER_TLS.test(name))))
     return { ways: [url] };
@@ -160,9 +197,8 @@ function isSocket(address: string, hostParameter: string | null): boolean {
   }
 }
 
-function defaultRoot(environment: NodeJS.ProcessEnv): string | undefined {
-  const home = environment["HOME"];
-  const file = home && path.join(home, ".postgresql", "root.crt");
+function defaultRoot(parameters: UrlParameters): string | undefined {
+  const file = parameters.homeFile("root.crt");
   return file && existsSync(file) ? file : undefined;
 }
 

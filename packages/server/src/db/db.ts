@@ -61,6 +61,8 @@ export interface Database extends Db {
   unlessDown<Result>(work: Promise<Result>): Promise<Result>;
   /** The `sslmode` of its connection string, if that does not fully verify the server. */
   readonly unverifiedSslMode: string | undefined;
+  /** A sentence for each parameter of its connection string that has no effect. */
+  readonly ignoredParameters: readonly string[];
   readonly refusedWrites: RefusedWrites;
   /** Aborted by {@link abandon}. */
   readonly abandoned: AbortSignal;
@@ -292,6 +294,7 @@ export function openDatabase(options: DatabaseOptions): Database {
     },
     refusedWrites,
     unverifiedSslMode: hosts.find((host) => host.unverifiedSslMode)?.unverifiedSslMode,
+    ignoredParameters: hosts[0]?.ignored ?? [],
     abandoned,
     abandon: () => {
       abandonment.abort();

@@ -43,6 +43,15 @@ export function withRemedy<Failure>(error: Failure, url: string | undefined): Fa
   const isUnreachable = /^(ENOTFOUND|E(NET|HOST)UNREACH|EADDRNOTAVAIL|EAI_)/.test(errorCode(error));
   const remedy = /no encryption|SSL (off|(connection is )?required)|is insecure/.test(error.message)
     ? "If the server requires TLS, add sslmode=require or sslmode=verify-full to DATABASE_URL."
-    : providerRemedy(url, isUnreachable ? "unreachable" : "user");
+    : (parameterRemedy(error, url) ?? providerRemedy(url, isUnreachable ? "unreachable" : "user"));
   return remedy === undefined ? error : Object.assign(error, { remedy });
+}
+
+/** The URL may work for psql, because psql follows a parameter that Baton does not. See other-target.ts. */
+function parameterRemedy(error: Error, url = ""): string | undefined {
+  if (errorCode(error) === "3D000" && /[?&]dbname=/.test(url))
+    return "Name the database in the path of the URL: Baton does not follow the parameter dbname there.";
+  return /^E[A-Z_]+$/.test(errorCode(error)) && /[?&](hostaddr|service)=/.test(url)
+    ? "Baton follows neither hostaddr nor service in a URL. Put the address into the URL's host, or write keywords: host=NAME hostaddr=ADDRESS."
+    : undefined;
 }

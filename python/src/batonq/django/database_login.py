@@ -9,7 +9,12 @@ from django.db import connections
 
 from . import settings
 
-_TLS_PARAMETERS = ("sslmode", "sslrootcert", "sslcert", "sslkey")
+# Django's demands for security must hold for the embedded server's connections too.
+_TLS_PARAMETERS = (
+    *("sslmode", "sslrootcert", "sslcert", "sslkey", "sslcertmode", "sslcrl", "sslcrldir"),
+    *("ssl_min_protocol_version", "ssl_max_protocol_version", "channel_binding", "gssencmode"),
+)
+_LOGIN_PARAMETERS = ("require_auth", "requirepeer")
 # Earlier releases assumed no role, so their schema belongs to the login, which must keep it.
 _ROLE = """
     select role from coalesce(%s, nullif(current_user, session_user)) as role
@@ -26,7 +31,10 @@ def login_options() -> dict[str, Any]:
         if "," in given.get("host", ""):
             raise ImproperlyConfigured('With several hosts, set BATON["embed"]["database_url"].')
         tls = {"sslmode": "prefer", **{it: given[it] for it in _TLS_PARAMETERS if it in given}}
+        if password := database.settings_dict["OPTIONS"].get("sslpassword"):
+            tls["sslpassword"] = password  # libpq does not report it.
         query = {"host": info.host, "port": info.port, **({} if info.host[0] == "/" else tls)}
+        query.update({it: given[it] for it in _LOGIN_PARAMETERS if it in given})
         cursor.execute(_ROLE, [database.settings_dict["OPTIONS"].get("assume_role")])
         if (row := cursor.fetchone()) and row[0]:
             query["options"] = "-c role=" + row[0].replace("\\", "\\\\").replace(" ", "\\ ")

@@ -20,6 +20,7 @@ export const FINDING_PAGES: ReadonlyMap<string, string> = new Map([
   ["publication", "postgresql.md#logical-replication"],
   ["read_replica", "postgresql.md#read-replica"],
   ["outbox", "server-reference.md#checks-at-start"],
+  ["database_url", "server-reference.md#parameters-of-libpq"],
   ["connection", "postgresql.md#your-own-postgresql"],
   ...["pooler", "pool_size", "max_connections"].map(
     (check) => [check, "postgresql.md#connections"] as const,

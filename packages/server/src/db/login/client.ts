@@ -1,10 +1,13 @@
-/** The driver's client, with a current password. Every connection to a user's database is one of these. */
+/** The driver's client, with a current password and the parameters that the driver lacks. Every connection to a user's database is one of these. */
 import { readFile } from "node:fs/promises";
 
 import pg from "pg";
 
 import { isLoginRefused } from "../errors.ts";
+import { SERVER_NAME, UrlParameters } from "./libpq-parameters.ts";
+import { guardLogin } from "./login-guard.ts";
 import type { CurrentPassword } from "./password.ts";
+import { tlsOptionsOf } from "./tls-options.ts";
 
 export interface Login extends pg.ClientConfig {
   /** Takes precedence over any other password. The driver's own function would be ignored beside a connection string. */
@@ -21,7 +24,9 @@ export class LoginClient extends pg.Client {
     // The driver leaves the socket open when it gives a login up itself, as for a missing password.
     const close = (): void => void setImmediate(() => this.connection.stream.destroy());
     this.connection.once("error", close);
-    const file = new URLSearchParams(connectionString?.split("?")[1]).get("passfile");
+    if (connectionString !== undefined) applyParameters(this, new UrlParameters(connectionString));
+    const query = new URLSearchParams(connectionString?.split("?")[1]);
+    const file = query.get("passfile");
     if (currentPassword !== undefined) {
       Reflect.set(this, "password", async () => {
         this.lacksPassword = true;
@@ -32,13 +37,27 @@ export class LoginClient extends pg.Client {
       this.connection.once("errorMessage", (error) => {
         if (isLoginRefused(error)) currentPassword.forget();
       });
-    } else if (file && !this.password) Reflect.set(this, "password", () => lookUp(file, this));
+    } else if (file && !this.password)
+      Reflect.set(this, "password", () => lookUp(file, this, query.get(SERVER_NAME)));
   }
 }
 
+function applyParameters(client: pg.Client, parameters: UrlParameters): void {
+  guardLogin(client, parameters);
+  if (!client.ssl) return;
+  const own: unknown = client.ssl;
+  const options = Object.assign(
+    typeof own === "object" && own ? own : {},
+    tlsOptionsOf(parameters),
+  );
+  Reflect.set(client.connection, "ssl", options);
+}
+
 /** The driver reads only the file of PGPASSFILE. @see https://www.postgresql.org/docs/current/libpq-pgpass.html */
-async function lookUp(file: string, client: pg.Client): Promise<string> {
-  const hosts = client.host.startsWith("/") ? [client.host, "localhost"] : [client.host];
+async function lookUp(file: string, client: pg.Client, name: string | null): Promise<string> {
+  const hosts = client.host.startsWith("/")
+    ? [client.host, "localhost"]
+    : [client.host, name ?? client.host];
   const wanted = [hosts, [String(client.port)], [client.database], [client.user]];
   const lines = (await readFile(file, "utf8")).replace(/^\uFEFF/, "").split(/\r?\n/);
   const password = lines

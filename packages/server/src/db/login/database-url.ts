@@ -3,6 +3,7 @@
  *
  * @see https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-CONNSTRING
  */
+import { SERVER_NAME, UrlParameters } from "./libpq-parameters.ts";
 
 export const DATABASE_URL_RULE =
   "must begin with postgres:// or postgresql://, with any +driver, or be pairs such as host=db dbname=shop, without a service";
@@ -50,11 +51,21 @@ function urlOf(
   // That is asyncpg's name.
   const ssl = take("ssl").toLowerCase();
   if (ssl) parameters.set("sslmode", { true: "verify-full", false: "disable" }[ssl] ?? ssl);
+  // Baton connects to the address, and the certificate must still have the name. Applications get this URL too, and libpq refuses an unknown
+  // parameter, so the name is added only where it is verified.
+  if (addresses && names && isVerified(parameters)) parameters.set(SERVER_NAME, names);
   const query = Array.from(parameters, ([name, value]) => `${name}=${encodeURIComponent(value)}`);
   const port = hosts === given.hosts || /:\d+$/.test(hosts) ? "" : /:\d+$/.exec(given.hosts)?.[0];
   return `postgresql://${given.login}${hosts}${port ?? ""}/${database}?${query.join("&")}`.replace(
     /\?$/,
     "",
+  );
+}
+
+function isVerified(given: URLSearchParams): boolean {
+  const parameters = new UrlParameters(`?${given.toString()}`);
+  return (
+    /^verify-/.test(parameters.get("sslmode") ?? "") || parameters.get("sslrootcert") === "system"
   );
 }
 

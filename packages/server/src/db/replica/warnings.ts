@@ -17,11 +17,20 @@ interface Row {
   readonly old_snapshot: string | null;
 }
 
-export function hostWarnings({ unverifiedSslMode }: Host): readonly Warning[] {
-  return warning(unverifiedSslMode !== undefined, {
+export function hostWarnings({ unverifiedSslMode, ignored }: Host): readonly Warning[] {
+  const unverified = warning(unverifiedSslMode !== undefined, {
     message: `has sslmode=${unverifiedSslMode}, which does not verify its identity`,
     remedy: "Use sslmode=verify-full, with sslrootcert if its CA is private.",
   });
+  // `target_session_attrs=standby` says what Baton does anyway with this URL.
+  const others = ignored.filter((text) => !text.startsWith("target_session_attrs "));
+  return [
+    ...unverified,
+    ...warning(others.length > 0, {
+      message: `has parameters that Baton ignores. ${others.join(" ")}`,
+      remedy: "Correct or remove them in BATON_READ_DATABASE_URL.",
+    }),
+  ];
 }
 
 /** @param tx with the role that reads */

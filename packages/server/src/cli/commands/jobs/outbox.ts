@@ -5,7 +5,8 @@ import { reasonOf } from "../../../base/error-reason.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isUuid } from "../../../base/job-id.ts";
 import { sdkLogger } from "../../../base/sdk-logger.ts";
-import { openPlainPool } from "../../../db/plain-pool.ts";
+import { urlWarnings } from "../../../db/login/check-url.ts";
+import { openPlainPool, type PlainPool } from "../../../db/plain-pool.ts";
 import { tlsOf, withConnectionOptions, type ConnectionFlags } from "../../client.ts";
 import { parseDuration, parseInteger } from "../../input/option-values.ts";
 import { note, writeJson, writeLine, writeRawLine, writeView } from "../../output/output.ts";
@@ -113,7 +114,7 @@ async function relay(
   const { address, namespace, pollIntervalMs } = flags;
   const connection = await connectionOf(flags);
   const log = createLogger("info");
-  const pool = poolOf(flags);
+  const pool = await poolOf(flags);
   const lifetime = openLifetime(() => process.exit(1));
   try {
     log.info({ address, namespace }, "outbox relay started");
@@ -135,13 +136,14 @@ async function connectionOf(flags: ConnectionFlags) {
   return { address, namespace, apiKey: await apiKeyFor(address), tls: tlsOf(flags) };
 }
 
-function poolOf({ databaseUrl }: Flags): ReturnType<typeof openPlainPool> {
+async function poolOf({ databaseUrl }: Flags): Promise<PlainPool> {
   if (!databaseUrl)
     throw usageError(`Name your application's database with --database-url or ${URL_VARIABLE}.`);
   try {
     // This can be another database than Baton's, which must not get the password of that.
     const hasOwn = /\/\/[^/]*:[^/]+@|password\s*=/.test(databaseUrl);
     const command = hasOwn ? undefined : process.env["BATON_DATABASE_PASSWORD_COMMAND"];
+    for (const text of await urlWarnings(databaseUrl)) note(`Warning: ${text}`);
     return openPlainPool(databaseUrl, passwordByCommand(command));
   } catch (error) {
     if (!(error instanceof AppError)) throw error;
@@ -153,7 +155,7 @@ async function useOutbox<Result>(
   flags: Flags,
   work: (outbox: Outbox) => Promise<Result>,
 ): Promise<Result> {
-  const pool = poolOf(flags);
+  const pool = await poolOf(flags);
   try {
     return await work(createOutbox(pool));
   } catch (error) {
