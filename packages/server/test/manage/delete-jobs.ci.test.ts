@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { Fatal, type HandlerContext } from "@baton/sdk";
+import { Fatal, type HandlerContext, type JobFailure } from "@baton/sdk";
 
 import { BULK_DELETE_STEP_JOBS } from "../../src/base/limits.ts";
 import { suiteCleanup } from "../suite.ts";
@@ -176,6 +176,35 @@ describe("a deletion of finished jobs", () => {
     await job.delete();
 
     await assert.rejects(job.get(), { code: "job_not_found" });
+  });
+
+  it("keeps a job until its failure hook has ended, and then deletes the hook's copy too", async () => {
+    const [started, mayEnd] = [Promise.withResolvers(), Promise.withResolvers()];
+    const onFailure = ({ input }: JobFailure) => (started.resolve(input), mayEnd.promise);
+    const task = await aServedTask({ run: fatal, onFailure });
+    // Until this trigger is dropped, the loop cannot take the pending hook.
+    await baton.pool.query(`
+      create function public.keep() returns trigger language plpgsql as 'begin return null; end';
+      create trigger keep before delete on baton.failure_hook for each row execute function public.keep()`);
+    const job = await baton.client.enqueue(task, PERSON);
+    await baton.reaches(job.id, "dead");
+    const skipped = { jobId: job.id, reason: "hook_unfinished" };
+
+    const whilePending = await deleteAll(task.name);
+    await baton.pool.query("drop function public.keep cascade");
+    assert.deepEqual(whilePending.skipped, [skipped]);
+    assert.equal(await started.promise, PERSON);
+    await assert.rejects(job.delete(), { code: "change_refused", details: skipped });
+    mayEnd.resolve(null);
+    await until(async () => !(await tablesWith(PERSON)).includes("job"));
+    const namesake = await baton.client.enqueue(await aServedTask(), 1, {
+      tags: [`failure-of:${job.id}`],
+    });
+    await namesake.result();
+
+    assert.deepEqual((await deleteAll(task.name)).changedIds, [job.id]);
+    assert.deepEqual(await tablesWith(PERSON), []);
+    assert.equal((await namesake.get()).state, "succeeded");
   });
 
   it("keeps the job of a run, and deletes that of a schedule", async () => {

@@ -1,4 +1,4 @@
-/** Deletes finished jobs whose own retention is over, by the same rules as a deletion on request. */
+/** Deletes finished jobs whose own retention is over, by the same rules as a deletion on request, except that hooks do not hold it up. */
 import { BULK_DELETE_STEP_JOBS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import type { DueWork } from "../../background/dispatch/due-batches.ts";
@@ -21,7 +21,7 @@ export function expiredDeletions(db: Database): DueWork {
         const effects: Effects[] = [];
         for (const [namespaceId, own] of Map.groupBy(due, (job) => job.namespaceId)) {
           const jobIds = own.map(({ jobId }) => jobId);
-          const deleted = await deleteJobs(tx, jobIds, { namespaceId, deletesInDoubt: false });
+          const deleted = await deleteJobs(tx, jobIds, { namespaceId, deletesInDoubt: false, leavesHooks: true });
           // A job that was redriven meanwhile is neither deleted nor refused. Its next end inserts a new row.
           const doneIds = jobIds.filter((id) => !deleted.refusals.has(id));
           await expiryDelete(tx, doneIds);

@@ -37,6 +37,7 @@ export const SKIP_REASONS = [
   "limit_reached",
   "system_queue",
   "blocks_key",
+  "hook_unfinished",
 ] as const;
 export type SkipReason = (typeof SKIP_REASONS)[number];
 

@@ -5,11 +5,13 @@
  * A deleted job leaves a row in `baton.job_deleted` for a day, with its id, lane and state. A repeated write of its submit looks there, or
  * it would find no job, and insert and run it again (submit/transactions/repeats.ts).
  */
-import { uuidArray } from "../../../db/array-parameter.ts";
+import { FAILURE_HOOK_PREFIX } from "@baton/sdk/internal";
+
+import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobFilter } from "../../jobs/domain/job-filter.ts";
-import type { JobState } from "../../jobs/domain/job.ts";
+import { hookTagOf, type JobState } from "../../jobs/domain/job.ts";
 import { filterConditions, isInDoubt } from "../../jobs/store/job-change.ts";
 import { isOfNamespace } from "../../jobs/store/namespace.ts";
 
@@ -69,6 +71,38 @@ export function finishedUses(tx: Db, jobIds: readonly string[]): Promise<readonl
            (job.state = 'dead' and ${isInDoubt}) is true as is_in_doubt
       from baton.job_finished as job
      where id = any(${uuidArray(jobIds)}::uuid[])`);
+}
+
+/** A copy of a job's input that its failure hook has got. */
+export interface HookCopy {
+  /** The job that has died. */
+  readonly jobId: string;
+  /** The hook's job. Null while the hook is pending, or its job is unfinished. */
+  readonly finishedId: string | null;
+}
+
+/**
+ * The pending hooks and the hook jobs of these finished jobs. One statement reads all three tables, so a hook that moves from one to the
+ * next cannot be missed. Any caller can use the tag, so a hook job must also belong to the hook task in the same namespace.
+ */
+export function hookCopies(tx: Db, jobIds: readonly string[]): Promise<readonly HookCopy[]> {
+  const ids = sql`${uuidArray(jobIds)}::uuid[]`;
+  const tags = sql`${textArray(jobIds.map(hookTagOf))}::text[]`;
+  return tx.query(sql`
+    with tagged as materialized (
+      select null::uuid as id, lane_id, tags from baton.job where tags && ${tags}
+      union all
+      select id, lane_id, tags from baton.job_finished where tags && ${tags}
+    )
+    select job_id as "jobId", null::uuid as "finishedId" from baton.failure_hook where job_id = any(${ids})
+    union all
+    select given.id, tagged.id
+      from tagged
+      join unnest(${ids}, ${tags}) as given (id, tag) on given.tag = any(tagged.tags)
+      join baton.lane as hook_lane on hook_lane.id = tagged.lane_id
+      join baton.job_finished as job on job.id = given.id
+      join baton.lane on lane.id = job.lane_id
+     where hook_lane.namespace_id = lane.namespace_id and hook_lane.task = ${FAILURE_HOOK_PREFIX}::text || lane.task`);
 }
 
 /**

@@ -5,7 +5,7 @@ import { storableText } from "../../../base/cut-text.ts";
 import { asSecretText } from "../../../base/secret-text.ts";
 import { splitCodeVersions } from "../../jobs/domain/code-versions.ts";
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
-import type { JobError } from "../../jobs/domain/job.ts";
+import { hookTagOf, type JobError } from "../../jobs/domain/job.ts";
 import { HIDDEN_LABELS, readSelector } from "../../jobs/domain/worker-selector.ts";
 import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 
@@ -42,7 +42,7 @@ export function hookJobOf(dead: DeadJob, hook: TaskDefinition | undefined): JobS
     inputContentType: dead.inputContentType ?? undefined,
     priority: dead.priority,
     maxAttempts: hook?.maxAttempts,
-    tags: [...(dead.tags ?? []), `failure-of:${jobId}`],
+    tags: [...(dead.tags ?? []), hookTagOf(jobId)],
     traceParent: dead.traceParent ?? undefined,
     // The hook's job has a copy of the input, which must not be kept longer than the task has declared.
     retentionMs: dead.retentionMs ?? undefined,

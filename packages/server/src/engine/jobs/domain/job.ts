@@ -113,3 +113,8 @@ export const TICK_AWAITED = {
 
 /** How often a job or run that waits for a tick checks by itself. Normally the schedule wakes it, but a deleted schedule cannot. */
 export const TICK_AWAITED_POLL_MS = 30_000;
+
+/** The tag by which the jobs of a failure hook name their dead job. */
+export function hookTagOf(deadJobId: string): string {
+  return `failure-of:${deadJobId}`;
+}
