@@ -25,6 +25,7 @@ const TABLES = [
   "idempotency",
   "function_rollout",
   "app_delivery",
+  "job_deleted",
 ];
 
 /** @param prepare runs before the engine starts */
@@ -117,6 +118,44 @@ describe("one bad item", { concurrency: 3 }, () => {
     await until(are(good, "dead"));
     await hasSetAside("expire_jobs", bad);
     await heals(are([bad], "dead"));
+  });
+
+  it("does not stop the failure hooks of other jobs, and its own is not lost", async (t) => {
+    const { db, engine, operations, trap, submit, hasSetAside, heals } = await aBench(t);
+    await operations.taskPut({ name: "on-failure:noop" });
+    // Only a worker can declare a hook, and a worker would run the jobs.
+    await db.query(
+      sql`update baton.task set definition = '{"hasFailureHook":true}' where name = 'noop'`,
+    );
+    const { bad, good } = await submit({ deadlineMs: HOUR_MS });
+    await trap.set("job", `failure-of:${bad}`);
+    const haveOneHookEach = (ids: readonly string[]) => async () => {
+      const tags = ids.map((id) => `failure-of:${id}`);
+      const hooks = await db.query(sql`select from baton.job where tags && ${tags}::text[]`);
+      return hooks.length === ids.length;
+    };
+
+    await engine.skipTime(HOUR_MS);
+
+    await until(haveOneHookEach(good));
+    await hasSetAside("start_failure_hooks", bad);
+    await heals(haveOneHookEach([bad]));
+  });
+
+  it("does not keep other jobs beyond their own retention", async (t) => {
+    const { db, engine, operations, trap, submit, hasSetAside, heals } = await aBench(t);
+    const { bad, good } = await submit({ retentionMs: HOUR_MS });
+    await operations.cancelMany({ task: "noop" }, undefined, undefined);
+    await trap.set("job_deleted", bad);
+    const areDeleted = (ids: readonly string[]) => async () =>
+      (await db.query(sql`select from baton.job_finished where id = any(${ids}::uuid[])`))
+        .length === 0;
+
+    await engine.skipTime(HOUR_MS);
+
+    await until(areDeleted(good));
+    await hasSetAside("delete_expired_jobs", bad);
+    await heals(areDeleted([bad]));
   });
 
   for (const code of ["P0001", "22P05", "XX001"])
