@@ -224,7 +224,7 @@ export type BulkChangeWithJobs = {
   /** The first 1000 skipped jobs. */
   readonly skipped: readonly ({
     readonly jobId: string;
-    readonly reason: "changed_meanwhile" | "step_of_run" | "unique_key_in_use" | "set_aside" | "in_doubt" | "past_deadline" | "ordered" | "limit_reached" | "system_queue" | "blocks_key";
+    readonly reason: "changed_meanwhile" | "step_of_run" | "unique_key_in_use" | "set_aside" | "in_doubt" | "past_deadline" | "ordered" | "limit_reached" | "system_queue" | "blocks_key" | "hook_unfinished";
   })[];
 };
 

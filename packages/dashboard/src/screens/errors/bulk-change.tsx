@@ -130,7 +130,8 @@ const SKIP_WORDS: Readonly<Record<BulkChangeWithJobs["skipped"][number]["reason"
   limit_reached: "A limit of the new queue refuses the job",
   system_queue: "The job is in the queue system, whose jobs only servers run",
   blocks_key: "The job blocks an ordered key. Redrive or skip the job first",
-  hook_unfinished: "The job's failure hook has not finished. Delete the job when the hook has ended",
+  hook_unfinished:
+    "The job's failure hook has not finished. Delete the job when the hook has ended",
   set_aside: "Changing the job failed, and baton doctor shows the error",
 };
 

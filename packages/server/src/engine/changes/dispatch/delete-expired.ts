@@ -21,7 +21,11 @@ export function expiredDeletions(db: Database): DueWork {
         const effects: Effects[] = [];
         for (const [namespaceId, own] of Map.groupBy(due, (job) => job.namespaceId)) {
           const jobIds = own.map(({ jobId }) => jobId);
-          const deleted = await deleteJobs(tx, jobIds, { namespaceId, deletesInDoubt: false, leavesHooks: true });
+          const deleted = await deleteJobs(tx, jobIds, {
+            namespaceId,
+            deletesInDoubt: false,
+            leavesHooks: true,
+          });
           // A job that was redriven meanwhile is neither deleted nor refused. Its next end inserts a new row.
           const doneIds = jobIds.filter((id) => !deleted.refusals.has(id));
           await expiryDelete(tx, doneIds);

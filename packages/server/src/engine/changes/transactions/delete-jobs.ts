@@ -34,7 +34,8 @@ export async function deleteJobs(
   const isAccepted = (id: string): boolean => !refusals.has(id);
   const hooks = leavesHooks ? [] : await lockHooks(tx, namespaceId, lockedIds.filter(isAccepted));
   for (const { jobId, finishedId } of hooks)
-    if (finishedId === null) refusals.set(jobId, refused(jobId, "hook_unfinished", HOOK_UNFINISHED));
+    if (finishedId === null)
+      refusals.set(jobId, refused(jobId, "hook_unfinished", HOOK_UNFINISHED));
   const changedIds = lockedIds.filter(isAccepted);
   const hookIds = hooks.flatMap(({ jobId, finishedId }) =>
     finishedId !== null && isAccepted(jobId) ? finishedId : [],
@@ -60,8 +61,12 @@ async function lockHooks(
   const hooks = jobIds.length === 0 ? [] : await store.hookCopies(tx, jobIds);
   const finishedIds = hooks.flatMap(({ finishedId }) => finishedId ?? []);
   if (finishedIds.length === 0) return hooks;
-  const lockedIds = new Set<string | null>(await store.finishedLockMany(tx, namespaceId, finishedIds));
-  return hooks.map((hook) => (lockedIds.has(hook.finishedId) ? hook : { ...hook, finishedId: null }));
+  const lockedIds = new Set<string | null>(
+    await store.finishedLockMany(tx, namespaceId, finishedIds),
+  );
+  return hooks.map((hook) =>
+    lockedIds.has(hook.finishedId) ? hook : { ...hook, finishedId: null },
+  );
 }
 
 function refusalOf(job: store.FinishedUse, deletesInDoubt: boolean): Refusal | undefined {
@@ -74,7 +79,11 @@ function refusalOf(job: store.FinishedUse, deletesInDoubt: boolean): Refusal | u
   if (job.is_blocking)
     return refused(job.id, "blocks_key", "it blocks an ordered key. Redrive or skip it first.");
   if (job.is_in_doubt && !deletesInDoubt)
-    return refused(job.id, "in_doubt", "it may have had its effect. Check that, and delete it by its id.");
+    return refused(
+      job.id,
+      "in_doubt",
+      "it may have had its effect. Check that, and delete it by its id.",
+    );
   return undefined;
 }
 
