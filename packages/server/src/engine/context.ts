@@ -10,6 +10,7 @@ import type { WaitReasonReader } from "./diagnosis/dispatch/wait-reason-reader.t
 import type { JobSpans } from "./workers/dispatch/job-spans.ts";
 import type { Lanes } from "./queues/dispatch/lanes.ts";
 import type { SharedReads } from "./background/dispatch/shared-reads.ts";
+import type { ChangeTurns } from "./changes/dispatch/change-turns.ts";
 import type { Quotas } from "./submit/dispatch/quotas.ts";
 import type { Submissions } from "./submit/dispatch/submit.ts";
 import type { QueueHealthList, WorkHealthList } from "./diagnosis/domain/work-health.ts";
@@ -38,6 +39,7 @@ export interface EngineDependencies {
   readonly submissions: Submissions;
   readonly aroundSubmit: AroundSubmit | undefined;
   readonly quotas: Quotas;
+  readonly changeTurns: ChangeTurns;
   readonly watchers: Watchers;
   /** Explains why jobs wait. The API calls a wait reason a hold. */
   readonly holds: WaitReasonReader;

@@ -2,6 +2,7 @@
  * The engine as a module of the server: jobs, queues, workers, limits, pauses and secrets. All other modules build on it. This file
  * collects the operations, loops and risks of the features, and defines the steps of a shutdown: `retire`, `drain`, `stop` and `close`.
  */
+import { ChangeTurns } from "./changes/dispatch/change-turns.ts";
 import { engineRisks } from "./diagnosis/dispatch/engine-risks.ts";
 import { RiskReader } from "./risks/dispatch/risk-reader.ts";
 import { Untidy } from "./jobs/domain/untidy.ts";
@@ -130,6 +131,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     aroundSubmit: options.aroundSubmit,
     databaseConnections: core.databaseConnections,
     connectionCount: core.connectionCount,
+    changeTurns: new ChangeTurns(core.databaseConnections),
     loopReports: new LoopReports(core),
     risks: new RiskReader(reads),
     summaries: summariesOf(core),

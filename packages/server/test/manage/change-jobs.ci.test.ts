@@ -276,27 +276,46 @@ describe("a change of waiting jobs", () => {
     const changes = [{ priority: 3 }, { queue: "second" }, { delayMs: 5 }, { delayMs: 0 }];
     await baton.worker({ tasks: [task], queues: ["default", "second"] });
 
-    // Each change is a transaction, so all 400 at once would only queue for the server's connections.
-    const tries = [];
-    for (let end = jobs.length; end > 0; end -= 10) {
-      const racing = [...jobs]
-        .slice(end - 10, end)
-        .flatMap((job) => changes.map((one) => job.change(one)));
-      tries.push(...(await Promise.allSettled(racing)));
-    }
+    const racing = [...jobs].toReversed().flatMap((job) => changes.map((one) => job.change(one)));
+    const tries = await Promise.allSettled(racing);
     await jobs.results();
 
     const messages = tries.flatMap((one) =>
       one.status === "rejected" ? String(one.reason.message) : [],
     );
+    // On a very busy machine, the last changes can give up their wait for a turn.
+    const expected = /is already running|has already succeeded|has changed nothing/;
     assert.deepEqual(
-      messages.filter((message) => !/is already running|has already succeeded/.test(message)),
+      messages.filter((message) => !expected.test(message)),
       [],
     );
     assert.deepEqual(
       ran.toSorted((a, b) => Number(a) - Number(b)),
       inputs,
     );
+  });
+
+  it("keeps running other jobs while a burst of changes waits for a lock", async () => {
+    const { task, ran } = await aRecorder();
+    await baton.worker({ tasks: [task] });
+    const locked = await baton.client.enqueue(task, "later", { delay: "1h" });
+    await using holder = new AsyncDisposableStack();
+    const connection = holder.adopt(await baton.pool.connect(), (one) => one.release(true));
+    await connection.query("begin");
+    await connection.query("select from baton.job where id = $1 for update", [locked.id]);
+
+    const burst = Promise.all(Array.from({ length: 40 }, () => locked.change({ priority: 1 })));
+    await until(async () => {
+      const { rowCount } = await baton.pool.query(
+        "select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'",
+      );
+      return (rowCount ?? 0) >= 2;
+    });
+    await (await baton.client.enqueue(task, "now")).result();
+    await connection.query("commit");
+    await burst;
+
+    assert.deepEqual([ran, (await locked.get()).priority], [["now"], 1]);
   });
 
   it("finds, changes and deletes jobs from the CLI", async () => {

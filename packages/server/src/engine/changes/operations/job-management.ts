@@ -33,6 +33,7 @@ export const JOB_MANAGEMENT = {
       const { db, lanes, namespaceId, caller } = context;
       checkJobId(jobId);
       refuse(checkChange(change) ?? checkReason(reason));
+      using _ = await context.changeTurns.enter(caller.name);
       const request = { namespaceId, change, reason, by: caller.name };
       const result = await withConflictRetry(db, () =>
         db.transaction((tx) => changeWaiting(tx, moveToQueueBy(lanes), [jobId], request)),
@@ -45,7 +46,7 @@ export const JOB_MANAGEMENT = {
       throw new AppError("job_finished", message, { jobId, state: then });
     },
   }),
-  /** Deletes a finished job. A repeat within a day succeeds too. @throws AppError job_not_found, change_refused */
+  /** Deletes a finished job. A repeat within a day succeeds too. @throws AppError job_not_found, change_refused, resource_exhausted */
   jobDelete: operation({
     ...OF_JOB,
     permission: "jobs:delete",
@@ -53,6 +54,7 @@ export const JOB_MANAGEMENT = {
     run: async (context: EngineContext, jobId: string): Promise<void> => {
       const { db, namespaceId } = context;
       checkJobId(jobId);
+      using _ = await context.changeTurns.enter(context.caller.name);
       const result = await withRetry(db, () =>
         db.transaction((tx) => deleteJobs(tx, [jobId], { namespaceId, deletesInDoubt: true })),
       );
