@@ -11,6 +11,8 @@ import { aPlace, type Place } from "./a-place.ts";
 const OWN_JOBS = "lane_id in (select id from baton.lane where namespace_id = OWN)";
 
 const kinds = async ({ client }: Place) => (await client.risks()).map(({ kind }) => kind);
+const messageOf = async ({ client }: Place) =>
+  (await client.risks())[0]?.subjects[0]?.message ?? "";
 const untilCount = ({ query }: Place, rows: string, count: number) =>
   until(async () => (await query(`select from ${rows}`)).rowCount === count);
 
@@ -43,6 +45,7 @@ describe("the list of risks", () => {
     await ageLeases(place, "2 hours");
 
     assert.deepEqual(await kinds(place), ["jobs_stalled"]);
+    assert.match(await messageOf(place), /^The job .* timed out\..* Restart the worker/);
   });
 
   it("has jobs that are prefetched behind a hung handler, but not a long job alone", async (t) => {
@@ -61,6 +64,7 @@ describe("the list of risks", () => {
     };
 
     assert.deepEqual([await addAndAge(1), await addAndAge(2)], [[], ["jobs_stalled"]]);
+    assert.match(await messageOf(place), /^The worker .* has prefetched .* lower its `prefetch`/);
   });
 
   it("has a step that fails in many runs", async (t) => {

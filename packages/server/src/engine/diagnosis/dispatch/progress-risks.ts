@@ -11,6 +11,7 @@ import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import { taskList } from "../../queues/store/lane.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { keepsFailing, keepsSnoozing } from "../domain/returned-jobs.ts";
+import { prefetchCause, STALL_CAUSES } from "../domain/stall-causes.ts";
 import { returnedCounts, returnedLanes } from "../store/returned-job.ts";
 import {
   attemptsLong,
@@ -98,14 +99,9 @@ function stalledJobs(workers: Workers): RiskSource {
     const { runningMs, silentMs } = attempt;
     const timeoutMs =
       attempt.timeoutMs ?? task?.attemptTimeoutMs ?? workers.usualTimeoutMs(attempt);
-    if (timeoutMs === 0)
-      return silentMs > SILENT_MS_MIN
-        ? "It has no timeout, and has run for over a day without a heartbeat."
-        : undefined;
+    if (timeoutMs === 0) return silentMs > SILENT_MS_MIN ? STALL_CAUSES.silent : undefined;
     const graceMs = attempt.cancelGraceMs ?? task?.cancelGraceMs ?? 0;
-    return runningMs > timeoutMs + graceMs + STALLED_MS_MIN
-      ? "It still runs, long after its attempt has timed out."
-      : undefined;
+    return runningMs > timeoutMs + graceMs + STALLED_MS_MIN ? STALL_CAUSES.timedOut : undefined;
   };
   return {
     kinds: ["jobs_stalled"],
@@ -113,14 +109,9 @@ function stalledJobs(workers: Workers): RiskSource {
     find: async (db, query) => {
       const attempts = await attemptsLong(db, query);
       const stalled = [
-        ...(await jobsOverdue(db, query)).map((row) =>
-          stalledJob(row, "Its delay, queue timeout or deadline has passed, but it still waits."),
-        ),
+        ...(await jobsOverdue(db, query)).map((row) => stalledJob(row, STALL_CAUSES.overdue)),
         ...(await jobsHeldWithoutPause(db, query)).map((row) =>
-          stalledJob(
-            row,
-            "It is held back although nothing is paused. Pause its queue, and resume it.",
-          ),
+          stalledJob(row, STALL_CAUSES.heldWithoutPause),
         ),
         ...behindPrefetch(attempts),
       ];
@@ -151,10 +142,7 @@ function behindPrefetch(attempts: readonly LongAttempt[]): readonly Found[] {
     const callCount = new Set(own.map(({ callId }) => callId)).size;
     const waitingCount = callCount - (row?.workerSlots ?? Infinity);
     if (row === undefined || waitingCount <= 0) return [];
-    return stalledJob(
-      row,
-      `Its worker ${row.worker} has prefetched ${waitingCount} more, which wait for a slot.`,
-    );
+    return stalledJob(row, prefetchCause(row.worker, waitingCount));
   });
 }
 
@@ -172,8 +160,6 @@ function stalledJob(
 /** The other sources find jobs through the same indexes as the loops do. A job that has dropped out of all of them needs a sweep. */
 function untrackedJobs(): RiskSource {
   const sweep = new Sweep(JOBS_PER_READ);
-  const message =
-    "Its row is damaged, so nothing will start or end it. Check whether it had an effect before you submit it again.";
   return {
     kinds: ["jobs_stalled"],
     find: (db, query) =>
@@ -183,7 +169,7 @@ function untrackedJobs(): RiskSource {
           new Map(
             (await jobsUntracked(db, query, ids)).map((row) => [
               row.jobId,
-              stalledJob(row, message),
+              stalledJob(row, STALL_CAUSES.damaged),
             ]),
           ),
       }),

@@ -364,7 +364,7 @@ const RULES = {
     harm: "stalled",
     what: "Jobs should have started or ended minutes ago",
     remedy:
-      "Run `baton explain` on a job, and `baton doctor` for the server's loops. If a handler hangs, restart its worker or cancel the job.",
+      "The remedy depends on the cause. `baton risks` and `baton explain` show both for each job.",
     ...OF_TASKS,
     blocks: "These jobs, and their runs",
   },
