@@ -4,13 +4,13 @@ import type { Explanation, Forecast, Hold } from "@baton/sdk";
 import { countText } from "../../base/count-text.ts";
 import { relationTexts } from "./relations.ts";
 import { riskText } from "./risk-text.ts";
-import { paint, printable, withCommandName } from "./terminal.ts";
+import { paint, printable, printableBlock, withCommandName } from "./terminal.ts";
 import { agoText, durationText } from "./time-text.ts";
 
 export function explanationText(explanation: Explanation, now = new Date()): string {
   const { summary, holds, forecast, waitingCount, kind } = explanation;
   const parts = [
-    paint("bold", printable(withCommandName(summary))),
+    paint("bold", printableBlock(withCommandName(summary), "  ")),
     ...explanation.risks.map((risk) => riskText(risk, now)),
     ...holds.map((hold) => holdText(hold, now)),
     ...relationTexts(explanation, now),
@@ -34,7 +34,7 @@ function holdText(hold: Hold, now: Date): string {
     since === undefined ? undefined : `for ${durationText(now.getTime() - since.getTime())}`,
     until === undefined ? undefined : `ends ${agoText(until, now)}`,
   ].filter((time) => time !== undefined);
-  const lines = [`${paint("yellow", "●")} ${printable(reasonOf(hold))}`];
+  const lines = [`${paint("yellow", "●")} ${printableBlock(reasonOf(hold), "    ")}`];
   if (times.length > 0) lines.push(`  ${paint("dim", times.join(", "))}`);
   if (command !== undefined) {
     lines.push(`  ${paint("dim", "→")} ${paint("cyan", printable(withCommandName(command)))}`);

@@ -11,7 +11,12 @@ import { cutText } from "../../../base/cut-text.ts";
 import type { JobError, JobState } from "../../jobs/domain/job.ts";
 import { blockerRepairs, type Blocker } from "../../ordering/domain/blocker.ts";
 import { mayHaveWorked } from "../../jobs/domain/at-most-once.ts";
-import { resumeCommand, type Pausable, type Pause } from "../../pauses/domain/pause.ts";
+import {
+  PAUSED_BY_BATON,
+  resumeCommand,
+  type Pausable,
+  type Pause,
+} from "../../pauses/domain/pause.ts";
 import { RUNNING_QUOTA } from "../../limits/domain/running-quota.ts";
 import type { JobLimit } from "../../limits/domain/limit-view.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
@@ -286,6 +291,12 @@ function blockerReason(rule: string, blocker: Blocker, namespace: string): WaitR
 /** The wait reason for a pause. */
 export function pauseWaitReason(pause: Pause, namespace: string): WaitReason {
   const { at, by, until } = pause;
+  if (pause.kind === "run" && by === PAUSED_BY_BATON) {
+    // It has no command, because after a resume the same code would pause the run again. The reason comes last: it can end in a command.
+    const advice = `The run "${pause.name}" is paused, because its code cannot continue it. Deploy code that fits the run's history, and the run continues by itself.`;
+    const message = pause.reason === undefined ? advice : `${advice}\n${pause.reason}`;
+    return { kind: "run_paused", message, since: at, by };
+  }
   const command = commandText(resumeCommand(pause), namespace);
   return {
     kind: KIND_OF_PAUSE[pause.kind],

@@ -16,6 +16,9 @@ export const PAUSABLE_KINDS = [
 ] as const;
 export type PausableKind = (typeof PAUSABLE_KINDS)[number];
 
+/** The `by` of a run that has paused itself, because the code does not fit its history. */
+export const PAUSED_BY_BATON = "baton";
+
 export const PauseSchema = resource(
   {
     kind: Type.Enum(PAUSABLE_KINDS, { type: "string" }),

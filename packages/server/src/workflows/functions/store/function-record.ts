@@ -13,6 +13,7 @@ import { ms } from "../../../db/clock.ts";
 import type { Db } from "../../../db/db.ts";
 import { readableJson, sql, type Statement } from "../../../db/sql.ts";
 import { FUNCTION_TASK_PREFIX } from "../../../engine/jobs/domain/job.ts";
+import { PAUSED_BY_BATON } from "../../../engine/pauses/domain/pause.ts";
 import type { Checkpoint } from "../domain/checkpoint.ts";
 import {
   HISTORY_BYTES_MAX,
@@ -359,7 +360,7 @@ export async function recordListForDecider(db: Db, runId: string): Promise<reado
 }
 
 /** The name under which a run pauses itself when the code does not fit its history. */
-export const SELF = "baton";
+export const SELF = PAUSED_BY_BATON;
 
 export async function runIsMismatched(db: Db, id: string): Promise<boolean> {
   return (

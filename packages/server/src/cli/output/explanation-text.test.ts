@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { pauseWaitReason } from "../../engine/diagnosis/domain/wait-reasons.ts";
+import { explanationText } from "./explanation-text.ts";
+
+const NOW = new Date(0);
+
+function textOfRun(summary: string, pause?: { by: string; reason: string }): string {
+  const holds = pause && [
+    pauseWaitReason({ kind: "run", name: "r", at: NOW, ...pause }, "default"),
+  ];
+  const none = { risks: [], events: [], batches: [] };
+  return explanationText({ kind: "run", name: "r", summary, holds: holds ?? [], ...none }, NOW);
+}
+
+describe("the text of an explanation", () => {
+  it("indents the further lines of a message, and escapes other control characters", () => {
+    assert.equal(textOfRun("Failed: a\nb\u001b"), "Failed: a\n  b\\x1b");
+    assert.match(textOfRun("Waits.", { by: "ops", reason: "a\nb" }), /\(a\n {4}b\)/);
+  });
+
+  it("suggests a resume for a run that a person has paused, and a deployment after a mismatch", () => {
+    const mismatch = textOfRun("Waits.", { by: "baton", reason: "The code starts b before a." });
+
+    assert.match(textOfRun("Waits.", { by: "ops", reason: "audit" }), /baton resume run r/);
+    assert.doesNotMatch(mismatch, /resume run/);
+    assert.match(mismatch, /Deploy code that fits.*\n +The code starts b before a\./);
+  });
+});
