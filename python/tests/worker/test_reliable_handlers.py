@@ -114,6 +114,21 @@ def test_a_checkpoint_reaches_the_next_attempt(serve, is_async):
     assert made.enqueue().result(60) is True
 
 
+def test_a_job_shows_its_checkpoint_as_it_was_saved(serve):
+    saved = {"row": 7, "$batonq": {"value": 1}}
+
+    @task
+    def saving() -> None:
+        current_job().save_checkpoint(saved)
+        raise Fatal("so that it shows")
+
+    serve([saving])
+    job = saving.enqueue()
+    until(lambda: job.get().state == "dead")
+
+    assert job.get().checkpoint == saved
+
+
 def test_a_bad_checkpoint_changes_nothing(serve):
     @task
     def saving() -> list[object]:

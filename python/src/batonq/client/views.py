@@ -67,6 +67,8 @@ class Job(NamedTuple):
     error: Failure | None
     holds: list[Hold]
     attempts: list[Attempt]
+    checkpoint: Any = None
+    """What a handler has saved for later attempts. None in lists, and after a success."""
 
 
 class RunStep(NamedTuple):

@@ -160,6 +160,8 @@ class _EagerServer:
             "progress": context.last_progress,
             "error": error,
         }
+        if checkpoint and stored["state"] != "succeeded":
+            stored["checkpoint"] = read_marked(checkpoint)
         return stored
 
 
