@@ -14,7 +14,7 @@ from ..secret_text import with_references
 from ..tasks import DEFINED, Call, Task
 from ..typed.earlier import earlier_of
 from ..typed.shape import EXACT_TAG
-from ..untidy import warn_once
+from ..untidy import tolerate, warn_once
 from .api import Payload
 from .settings import Settings
 
@@ -57,11 +57,22 @@ def take_detour(
     return next(filter(None, (detour(settings, kind, submissions) for detour in DETOURS)), None)
 
 
-def ask_for_exact_result(options: dict[str, Any], *more_tags: str) -> None:
-    """Adds those that fit."""
-    for tag in (EXACT_TAG, *more_tags):
-        if tag not in (given := options.get("tags", ())) and len(given) < _TAGS_MAX:
-            options["tags"] = [*given, tag]
+def ask_for_exact_result(
+    task: str, options: dict[str, Any], *more_tags: str, is_read: bool = True
+) -> None:
+    """Adds the SDK's own tags. Without room for them, the result may arrive changed.
+
+    That is untidy, unless the result is never read. Raises `invalid_argument` if strict.
+    """
+    own, given = (EXACT_TAG, *more_tags), options.get("tags", ())
+    wanted = [*given, *(tag for tag in own if tag not in given)]
+    if len(wanted) > _TAGS_MAX and is_read:
+        tolerate(
+            f'a job of task "{task}" should have at most {_TAGS_MAX - len(own)} tags, got '
+            f"{len(given)}. Baton needs room for {' and '.join(own)}, or the result may arrive "
+            "with other types or fields than the task has returned. Remove a tag."
+        )
+    options["tags"] = wanted[: max(_TAGS_MAX, len(given))]
 
 
 def job_of(
@@ -81,7 +92,8 @@ def job_of(
     options = read_options(JobOptions, _through_middleware(settings, "job", name, input, given))
     options = with_unique_scope(options, settings, task)
     if isinstance(task, Task) and task.signature.result.is_composed:
-        ask_for_exact_result(options)
+        with checked_under(settings, task):
+            ask_for_exact_result(name, options)
     if options.get("inputContentType", "application/json").lower() != "application/json":
         if not isinstance(input, bytes):
             refuse(f"input with a content type must be bytes, got {shown(input)}")

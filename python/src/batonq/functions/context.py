@@ -206,15 +206,17 @@ class WorkflowContext:
                 refuse(f"the prepared call {name} has its input, got {shown(input)} too")
             target, input = target.task if isinstance(target, Call) else target.workflow, target
         text = self._encode(lambda: specs.input_of(target, input))
-        spec = specs.call_of(
-            target,
-            text,
-            options,
-            fills_secrets=fill_secrets,
-            is_durable=self._steps.is_durable,
-            idempotent=idempotent,
-            key_on_failure=key_on_failure,
-        )
+        with checked_under(self._signature):
+            spec = specs.call_of(
+                target,
+                text,
+                options,
+                fills_secrets=fill_secrets,
+                is_durable=self._steps.is_durable,
+                is_read=True,
+                idempotent=idempotent,
+                key_on_failure=key_on_failure,
+            )
         spec.result = specs.result_of_target(target) if returns is None else result_type(returns)
         if returns is None and not self._steps.is_durable:
             spec.wrap = specs.warning_of_former_text(target)

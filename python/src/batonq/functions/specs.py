@@ -221,10 +221,11 @@ def call_of(
     *,
     fills_secrets: bool = False,
     is_durable: bool = False,
+    is_read: bool = False,
     idempotent: bool | None = None,
     key_on_failure: str | None = None,
 ) -> Spec:
-    """The call of a task or workflow with this input."""
+    """The call of a task or workflow with this input. `is_read` is false for a compensation."""
     if key_on_failure not in (None, "release", "keep"):
         refuse(f"key_on_failure must be release or keep, got {shown(key_on_failure)}")
     if isinstance(target, Task | Workflow):
@@ -236,9 +237,10 @@ def call_of(
         if declared_for(target, idempotent) is False:
             request["idempotent"] = False
         if isinstance(target, Task) and target.signature.result.is_composed:
-            ask_for_exact_result(request, *() if is_durable else (DECLARED_TAG,))
+            more_tags = () if is_durable else (DECLARED_TAG,)
+            ask_for_exact_result(name, request, *more_tags, is_read=is_read)
         elif isinstance(target, Task) and _keeps_untyped(target):
-            ask_for_exact_result(request)
+            ask_for_exact_result(name, request, is_read=is_read)
     elif isinstance(target, Workflow | WorkflowName):
         kind, name = "workflow", target.name
         for option in sorted(options.keys() - {"version"}):
