@@ -1,17 +1,38 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
+import type { Hold } from "@baton/sdk";
+
 import { pauseWaitReason } from "../../engine/diagnosis/domain/wait-reasons.ts";
 import { explanationText } from "./explanation-text.ts";
 
 const NOW = new Date(0);
 
 function textOfRun(summary: string, pause?: { by: string; reason: string }): string {
-  const holds = pause && [
-    pauseWaitReason({ kind: "run", name: "r", at: NOW, ...pause }, "default"),
-  ];
-  const none = { risks: [], events: [], batches: [] };
-  return explanationText({ kind: "run", name: "r", summary, holds: holds ?? [], ...none }, NOW);
+  const absent = {
+    since: undefined,
+    until: undefined,
+    by: undefined,
+    blocker: undefined,
+    slots: undefined,
+  };
+  const holds = (pause === undefined ? [] : [pause]).map((one): Hold => {
+    const { kind, message, command } = pauseWaitReason(
+      { kind: "run", name: "r", at: NOW, ...one },
+      "default",
+    );
+    return { ...absent, kind, message, command };
+  });
+  const none = {
+    risks: [],
+    events: [],
+    batches: [],
+    forecast: undefined,
+    waitingCount: undefined,
+    startedPerSecond: undefined,
+    arrivedPerSecond: undefined,
+  };
+  return explanationText({ kind: "run", name: "r", summary, holds, ...none }, NOW);
 }
 
 describe("the text of an explanation", () => {
