@@ -7,12 +7,15 @@ import { pause } from "../base/timeout.ts";
 import { tolerate } from "../base/untidy.ts";
 import { parseTrusted } from "../jobs/from-wire.ts";
 import { Fatal } from "../jobs/control-errors.ts";
+import { JOB_RESULT_OFFSET } from "../outbox/job-result.ts";
 import { firstId, type OutboxTransaction } from "../outbox/transaction.ts";
 import { messageOf } from "../worker/job-error.ts";
 
 interface Attempt {
   readonly idempotencyKey: string;
   readonly signal: AbortSignal;
+  /** The transaction belongs to a job's handler, and not to a step. */
+  readonly isOfJob?: boolean;
 }
 
 type Work<Tx> = (tx: Tx) => Promise<unknown>;
@@ -37,7 +40,7 @@ export type TransactionSource<Tx extends OutboxTransaction> =
 /** The row is claimed first, so an attempt that overlaps with another one waits for it, and then reads its result. */
 export async function runOnce(
   source: unknown,
-  { idempotencyKey: key, signal }: Attempt,
+  { idempotencyKey: key, signal, isOfJob = false }: Attempt,
   run: (tx: unknown, transactionId: string) => unknown,
 ): Promise<unknown> {
   let finishedId: string | undefined;
@@ -46,7 +49,7 @@ export async function runOnce(
     if (transactionId === undefined)
       throw misuse("needs the table baton_outbox.step_result; run baton outbox install");
     let text: string | undefined;
-    if ((await firstId(tx, CLAIM, [key, transactionId])) === undefined) {
+    if ((await firstId(tx, isOfJob ? CLAIM_OF_JOB : CLAIM, [key, transactionId])) === undefined) {
       text = await firstId(tx, READ, [key]);
     } else {
       const own = encode(await run(tx, transactionId));
@@ -124,10 +127,12 @@ const NO_LIMIT_MS = 2 ** 31 - 1;
 const BEGIN = `select pg_current_xact_id()::text as id,
          set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)
    where to_regclass('baton_outbox.step_result') is not null`;
-const CLAIM = `with claimed as (
-    insert into baton_outbox.step_result (key) select $1::text where pg_current_xact_id()::text = $2::text
+const claim = (columns: string, values: string): string => `with claimed as (
+    insert into baton_outbox.step_result (${columns}) select ${values} where pg_current_xact_id()::text = $2::text
         on conflict do nothing returning key)
   select key as id from claimed`;
+const CLAIM = claim("key", "$1::text");
+const CLAIM_OF_JOB = claim("key, created_at", `$1::text, clock_timestamp() + ${JOB_RESULT_OFFSET}`);
 const READ = "select result as id from baton_outbox.step_result where key = $1::text";
 const READ_KEY = "select key as id from baton_outbox.step_result where key = $1::text";
 const READ_COMMITTED = `${READ} and pg_xact_status($2::text::xid8) = 'committed'`;

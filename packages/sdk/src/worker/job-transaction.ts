@@ -32,7 +32,7 @@ export function jobTransactions(attempt: Owner): HandlerContext["transaction"] {
     used.add(name);
     // The key begins with what keeps its row from being pruned. The Python SDK makes the same key.
     const key = `${runId ?? jobId}:job:${idempotencyKey}:${name}`;
-    const own = { idempotencyKey: key, signal: attempt.watchSignal() };
+    const own = { idempotencyKey: key, signal: attempt.watchSignal(), isOfJob: true };
     try {
       return trusted(await runOnce(database, own, (tx) => run(trusted(tx))));
     } catch (error) {

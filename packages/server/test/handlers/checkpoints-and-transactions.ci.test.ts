@@ -187,7 +187,7 @@ describe("the transaction of a job", () => {
     const job = await baton.client.enqueue(one, null);
     await assert.rejects(job.result(), /after the commit/);
     await baton.pool.query(
-      "update baton_outbox.step_result set created_at = now() - interval '2 days'",
+      "update baton_outbox.step_result set created_at = created_at - interval '2 days'",
     );
     assert.equal(await prune(), 0);
 

@@ -22,6 +22,12 @@ _BEGIN = """select cast(pg_current_xact_id() as text),
 _CLAIM = """insert into baton_outbox.step_result (key)
             select cast(%(key)s as text) where cast(pg_current_xact_id() as text) = %(id)s
                 on conflict do nothing returning key"""
+# `baton outbox prune` of release 0.4 deletes every old row whose run does not exist, and a redriven
+# job would then write again. So a job's row is dated into the future, as in the TypeScript SDK.
+_CLAIM_OF_JOB = """insert into baton_outbox.step_result (key, created_at)
+                   select cast(%(key)s as text), clock_timestamp() + interval '10000000 hours'
+                    where cast(pg_current_xact_id() as text) = %(id)s
+                       on conflict do nothing returning key"""
 _READ = "select result from baton_outbox.step_result where key = %(key)s"
 _READ_KEY = "select key from baton_outbox.step_result where key = %(key)s"
 _WRITE = """update baton_outbox.step_result set result = %(result)s
@@ -60,7 +66,7 @@ class Database:
         is_async: bool,
         attempt: Keyed | None = None,
     ) -> None:
-        """Without an `attempt`, it is that of the current step."""
+        """`attempt` is that of a job. Without it, the transaction belongs to the current step."""
         self._attempt = attempt
         self._begin = begin
         self._result = result
@@ -103,11 +109,12 @@ class Database:
         """The row is claimed first, so an overlapping attempt waits, and then reads the result."""
         step, text = self._attempt or current_attempt.get(), None
         key = step.idempotency_key
+        claim = _CLAIM if self._attempt is None else _CLAIM_OF_JOB
         async with AsyncExitStack() as stack:
             tx = await self._enter(stack)
             if (id := await self._value(tx, _BEGIN)) is None:
                 raise _misuse("needs the table baton_outbox.step_result; run baton outbox install")
-            if await self._value(tx, _CLAIM, key=key, id=id) is None:
+            if await self._value(tx, claim, key=key, id=id) is None:
                 text = await self._value(tx, _READ, key=key)
             else:
                 result = await work(tx, id)
