@@ -128,6 +128,44 @@ begin
   return null;
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.failure_hook_skip_member()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  return case when not exists (select from baton.job where id = new.job_id and options ? 'failure') then new end;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.failure_hook_skip_ticket()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+declare
+  hook_lane_id integer := (select lane_id from baton.job where id = new.job_id and options ? 'failure');
+begin
+  if hook_lane_id is null then
+    return new;
+  end if;
+  -- An ordered limit that names the hook's task does apply, and so does its shared order.
+  if exists (select from baton.lane
+               join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
+               join baton.job_limit as given on given.id = split_part(new.key, ':', 1)::integer
+              where lane.id = hook_lane_id and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)')) then
+    return new;
+  end if;
+  update baton.job set permits = (permits::jsonb - new.key)::json where id = new.job_id and state <> 'running';
+  if found then
+    delete from baton.job_turn where job_id = new.job_id and key = new.key;
+    return null;
+  end if;
+  -- That server counts the key's permit for a running job, so the job must keep the key in order to give the permit back. Its ticket goes
+  -- before all others, whose positions are at least -2^61, so that a retry does not wait behind the dead job.
+  if new.position >= -(1::bigint << 61) then
+    new.position := new.position - (1::bigint << 62);
+  end if;
+  return new;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.instance_id()
  RETURNS text
  LANGUAGE sql
@@ -2507,9 +2545,13 @@ CREATE TRIGGER job_expiry_note AFTER INSERT ON baton.job_finished FOR EACH ROW W
 
 CREATE TRIGGER note_failure_hooks AFTER INSERT ON baton.job_finished REFERENCING NEW TABLE AS ended FOR EACH STATEMENT EXECUTE FUNCTION baton.failure_hook_note();
 
+CREATE TRIGGER skip_failure_hooks BEFORE INSERT ON baton.job_turn FOR EACH ROW EXECUTE FUNCTION baton.failure_hook_skip_ticket();
+
 CREATE TRIGGER lane_id_set BEFORE INSERT ON baton.lane FOR EACH ROW WHEN ((new.namespace_id >= 2000)) EXECUTE FUNCTION baton.lane_id_set();
 
 CREATE TRIGGER limit_change_release BEFORE UPDATE ON baton.limit_change FOR EACH ROW WHEN ((new.is_again AND (new.held_tasks <> '{}'::text[]))) EXECUTE FUNCTION baton.limit_change_release();
+
+CREATE TRIGGER skip_failure_hooks BEFORE INSERT ON baton.limit_member FOR EACH ROW EXECUTE FUNCTION baton.failure_hook_skip_member();
 
 CREATE TRIGGER require_home BEFORE INSERT ON baton.namespace FOR EACH ROW EXECUTE FUNCTION baton.namespace_require_home();
 

@@ -1,12 +1,21 @@
-/** Servers are rolled back to a release without failure hooks and checkpoints. Neither may be lost in silence. */
+/** Servers are rolled back to a release without failure hooks, checkpoints and transactions of jobs. None may be lost in silence. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import path from "node:path";
-import { it } from "node:test";
+import { it, type TestContext } from "node:test";
 import { promisify } from "node:util";
 
-import { createClient, createWorker, task } from "@baton/sdk";
+import {
+  createClient,
+  createOutbox,
+  createWorker,
+  Fatal,
+  task,
+  type JobLimit,
+  type Task,
+} from "@baton/sdk";
 
+import { aPool } from "../../packages/server/test/a-pool.ts";
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
 import { until } from "../../packages/server/test/until.ts";
 import { missingHistory } from "../../scripts/revisions.ts";
@@ -71,12 +80,7 @@ it(`Python's outlast a rollback to ${commit} too`, { skip: skip || lacksPython()
   const release = await Release.build(stage, commit);
   const DATABASE_URL = databaseUrl(await anEmptyDatabaseConnection(stage));
   const server = await release.server({ DATABASE_URL, BATON_METRICS_PORT: "off" }, TODAY);
-  const run = async (...phase: string[]) => {
-    const program = path.join(import.meta.dirname, "handlers_program.py");
-    const env = { BATON_URL: server.origin, BATON_ADDRESS: server.origin };
-    const options = { env, timeout: 60_000 };
-    return (await promisify(execFile)(pythonEnvironment(), [program, ...phase], options)).stdout;
-  };
+  const run = (...phase: string[]) => runPython(server.origin, ...phase);
   const jobId = (await run("before")).trim();
 
   await server.replace(release.directory);
@@ -87,3 +91,181 @@ it(`Python's outlast a rollback to ${commit} too`, { skip: skip || lacksPython()
   assert.match(refusals, /^checkpoint: .*too old.*checkpoint/m);
   assert.equal(await run("after", jobId), "half queue_timed_out\n");
 });
+
+it(`the prune of ${commit} keeps the transactions of jobs`, { skip }, async (t) => {
+  const stage = aStage(t);
+  const release = await Release.build(stage, commit);
+  const DATABASE_URL = databaseUrl(await anEmptyDatabaseConnection(stage));
+  const { address, origin } = await release.server(
+    { DATABASE_URL, BATON_METRICS_PORT: "off" },
+    TODAY,
+  );
+  const client = createClient({ address });
+  stage.after(() => client.close());
+  const pool = aPool(stage, { connectionString: DATABASE_URL });
+  await createOutbox(pool).install();
+  await pool.query("create table ledger (sdk text)");
+  const booking = task({
+    name: "booking",
+    maxAttempts: 1,
+    run: async (_input: null, ctx) => {
+      await ctx.transaction("book", pool, async (tx) => {
+        await tx.query("insert into ledger values ('typescript')");
+      });
+      if (ctx.job.attempt === 1) throw new Error("after the commit");
+      return null;
+    },
+  });
+  const worker = createWorker({ address, tasks: [booking] });
+  stage.after(() => worker.stop());
+  await worker.start();
+  const job = await client.enqueue(booking, null);
+  await assert.rejects(job.result(), /after the commit/);
+  const pythonIds = lacksPython() ? [] : [(await runPython(origin, "book", DATABASE_URL)).trim()];
+  const everything = { address, olderThanMs: 0 };
+
+  await release.sdk.createOutbox(pool).prune(everything);
+
+  await client.redrive(job.id);
+  await client.job(job.id).result();
+  for (const id of pythonIds) await runPython(origin, "book", DATABASE_URL, id);
+  const { rows } = await pool.query("select sdk from ledger order by sdk desc");
+  assert.deepEqual(rows, [{ sdk: "typescript" }, ...pythonIds.map(() => ({ sdk: "python" }))]);
+  assert.equal(await createOutbox(pool).prune(everything), 0);
+  for (const id of [job.id, ...pythonIds]) await client.job(id).delete();
+  assert.equal(await createOutbox(pool).prune({ address, olderThan: "1h" }), 0);
+  assert.equal(await createOutbox(pool).prune(everything), rows.length);
+});
+
+/** A hook's job waits in a paused queue with this limit, and then the server is rolled back. */
+async function aRolledBackHook(t: TestContext, limit: Omit<JobLimit, "name">) {
+  const stage = aStage(t);
+  const release = await Release.build(stage, commit);
+  const DATABASE_URL = databaseUrl(await anEmptyDatabaseConnection(stage));
+  const server = await release.server({ DATABASE_URL, BATON_METRICS_PORT: "off" }, TODAY);
+  const client = createClient({ address: server.address });
+  stage.after(() => client.close());
+  const told: string[] = [];
+  const pay = task({
+    name: "pay",
+    run: async (_input: { account: string }) => {
+      await client.queues.pause("default");
+      throw new Fatal("declined");
+    },
+    onFailure: ({ jobId }) => void told.push(jobId),
+  });
+  const start = async (one: Task = pay) => {
+    const worker = createWorker({ address: server.address, tasks: [one] });
+    stage.after(() => worker.stop());
+    await worker.start();
+    return worker;
+  };
+  await client.limits.set({
+    name: "accounts",
+    queue: "default",
+    key: "${input.account}",
+    ...limit,
+  });
+  const worker = await start();
+  const dead = await client.enqueue(pay, { account: "A1" });
+  await until(async () => (await client.listJobs({ task: "on-failure:pay" })).jobs.length > 0);
+  await worker.drain();
+  await server.replace(release.directory);
+  const old = release.client({ address: server.address });
+  // A change of any limit makes the old server compute the limits of all jobs again.
+  await old.limits.set({ name: "other", queue: "other", count: 1 });
+  await old.tasks.put({ name: "deposit" });
+  return {
+    old,
+    start,
+    deadId: dead.id,
+    upgradeAndAwaitHook: async () => {
+      await server.replace(TODAY);
+      await start();
+      await client.queues.resume("default");
+      await until(() => told.length > 0);
+      return told;
+    },
+  };
+}
+
+it(`a server of ${commit} replaces no job of a hook at a full limit`, { skip }, async (t) => {
+  const { old, deadId, upgradeAndAwaitHook } = await aRolledBackHook(t, {
+    count: 1,
+    whenFull: "replace",
+  });
+
+  await old.enqueue("deposit", { account: "A1" });
+
+  const { jobs } = await old.listJobs({ task: "on-failure:pay" });
+  assert.notEqual(jobs[0]?.state, "cancelled");
+  assert.deepEqual(await upgradeAndAwaitHook(), [deadId]);
+});
+
+it(`a server of ${commit} orders no job of a hook with other jobs`, { skip }, async (t) => {
+  const { old, deadId, start, upgradeAndAwaitHook } = await aRolledBackHook(t, { ordered: true });
+  await start(task({ name: "deposit", run: () => "done" }));
+  await old.queues.resume("default");
+  assert.deepEqual(await old.limits.skip(deadId), { wasBlocking: true });
+
+  // The hook has no worker until the upgrade. With a place in the order, its job would block the key for that long.
+  const deposit = await old.enqueue("deposit", { account: "A1" });
+
+  assert.equal(await deposit.result({ timeoutMs: 20_000 }), "done");
+  assert.deepEqual(await upgradeAndAwaitHook(), [deadId]);
+});
+
+it(
+  `a server of ${commit} keeps no running hook from its retry, and leaks no permit`,
+  { skip },
+  async (t) => {
+    const stage = aStage(t);
+    const release = await Release.build(stage, commit);
+    const DATABASE_URL = databaseUrl(await anEmptyDatabaseConnection(stage));
+    const settings = { DATABASE_URL, BATON_METRICS_PORT: "off" };
+    const { address } = await release.server(settings, TODAY);
+    const old = release.client({ address: (await release.server(settings)).address });
+    const changed = Promise.withResolvers<void>();
+    let callCount = 0;
+    const pay = task({
+      name: "pay",
+      run: ({ amount }: { account: string; amount: number }) => {
+        if (amount < 0) throw new Fatal("declined");
+        return amount;
+      },
+      onFailure: {
+        retry: { baseMs: 1 },
+        run: async () => {
+          if ((callCount += 1) > 1) return;
+          await changed.promise;
+          throw new Error("interrupted");
+        },
+      },
+    });
+    const worker = createWorker({ address, tasks: [pay] });
+    stage.after(() => (changed.resolve(), worker.stop()));
+    await worker.start();
+    await old.limits.set({
+      name: "accounts",
+      queue: "default",
+      key: "${input.account}",
+      ordered: true,
+    });
+    const dead = await old.enqueue("pay", { account: "A1", amount: -1 });
+    await until(() => callCount === 1);
+
+    await old.limits.set({ name: "other", queue: "other", count: 1 });
+    changed.resolve();
+
+    await until(() => callCount === 2);
+    assert.deepEqual(await old.limits.skip(dead.id), { wasBlocking: true });
+    const next = await old.enqueue("pay", { account: "A1", amount: 5 });
+    assert.equal(await next.result({ timeoutMs: 20_000 }), 5);
+  },
+);
+
+async function runPython(origin: string, ...phase: string[]): Promise<string> {
+  const program = path.join(import.meta.dirname, "handlers_program.py");
+  const options = { env: { BATON_URL: origin, BATON_ADDRESS: origin }, timeout: 60_000 };
+  return (await promisify(execFile)(pythonEnvironment(), [program, ...phase], options)).stdout;
+}

@@ -1,9 +1,10 @@
-"""Hooks and checkpoints before, during and after a rollback. See handlers.slow.test.ts."""
+"""Hooks, checkpoints and transactions around a rollback. See handlers.slow.test.ts."""
 
 import queue
 import sys
 from contextlib import suppress
 
+import psycopg
 from batonq import BatonError, Client, JobFailedError, Worker, current_job, task
 
 told = queue.Queue()
@@ -50,7 +51,33 @@ def after(job):
         print(job.result(), told.get(timeout=30))
 
 
+def book(database_url, job_id=None):
+    """The first call leaves a dead job that has committed. The second call redrives that job."""
+
+    def write(tx) -> None:
+        tx.execute("insert into ledger values ('python')")
+
+    @task(name="python-booking", max_attempts=1)
+    def booking() -> None:
+        current_job().transaction("book", lambda: psycopg.connect(database_url), write)
+        if job_id is None:
+            raise OSError("after the commit")
+
+    with Worker([booking]):
+        if job_id is None:
+            job = booking.enqueue()
+            print(job.id)
+            with suppress(JobFailedError):
+                job.result()
+        else:
+            job = Client().job(job_id)
+            job.redrive()
+            job.result()
+
+
 if sys.argv[1] == "before":
     before()
+elif sys.argv[1] == "book":
+    book(*sys.argv[2:])
 else:
     {"rolled-back": rolled_back, "after": after}[sys.argv[1]](Client().job(sys.argv[2]))

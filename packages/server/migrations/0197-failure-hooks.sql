@@ -60,3 +60,45 @@ end $$;
 create trigger note_failure_hooks after insert on baton.job_finished
   referencing new table as ended
   for each statement execute function baton.failure_hook_note();
+
+-- The job of a hook is no member of a cap, so no new job replaces it. A new job does not do the hook's work, which would be lost. A trigger,
+-- because a server of release 0.4 adds members too, and takes the job of a hook for an ordinary job.
+create function baton.failure_hook_skip_member() returns trigger language plpgsql as $$
+begin
+  return case when not exists (select from baton.job where id = new.job_id and options ? 'failure') then new end;
+end $$;
+
+create trigger skip_failure_hooks before insert on baton.limit_member
+   for each row execute function baton.failure_hook_skip_member();
+
+-- The job of a hook has no ticket in the order of its queue or namespace. A server of release 0.4 gives it one after any change of a limit,
+-- and in a redrive. The hook would then wait behind its own dead job, and block the later jobs of that key. This trigger takes the key back.
+create function baton.failure_hook_skip_ticket() returns trigger language plpgsql as $$
+declare
+  hook_lane_id integer := (select lane_id from baton.job where id = new.job_id and options ? 'failure');
+begin
+  if hook_lane_id is null then
+    return new;
+  end if;
+  -- An ordered limit that names the hook's task does apply, and so does its shared order.
+  if exists (select from baton.lane
+               join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
+               join baton.job_limit as given on given.id = split_part(new.key, ':', 1)::integer
+              where lane.id = hook_lane_id and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)')) then
+    return new;
+  end if;
+  update baton.job set permits = (permits::jsonb - new.key)::json where id = new.job_id and state <> 'running';
+  if found then
+    delete from baton.job_turn where job_id = new.job_id and key = new.key;
+    return null;
+  end if;
+  -- That server counts the key's permit for a running job, so the job must keep the key in order to give the permit back. Its ticket goes
+  -- before all others, whose positions are at least -2^61, so that a retry does not wait behind the dead job.
+  if new.position >= -(1::bigint << 61) then
+    new.position := new.position - (1::bigint << 62);
+  end if;
+  return new;
+end $$;
+
+create trigger skip_failure_hooks before insert on baton.job_turn
+   for each row execute function baton.failure_hook_skip_ticket();

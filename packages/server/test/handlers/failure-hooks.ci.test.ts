@@ -259,6 +259,29 @@ describe("a failure hook", { concurrency: true }, () => {
     assert.equal((await second.get()).state, "waiting");
   });
 
+  it("has its tickets in an ordered limit of its own task, and in the shared order of that limit", async () => {
+    const { options } = aHook();
+    const queue = options.name;
+    await baton.worker({ tasks: [task({ ...options, queue, run: () => null })] });
+    await baton.client.limits.set({
+      name: queue,
+      task: `on-failure:${queue}`,
+      ordered: true,
+      sharedAs: queue,
+    });
+    await baton.client.queues.pause(queue);
+
+    const dead = await baton.client.enqueue(options.name, null, { queueTimeoutMs: 1 });
+
+    await until(async () => (await hookJobsOf(dead.id)).length > 0);
+    const [hook] = await hookJobsOf(dead.id);
+    const tickets = await baton.pool.query(
+      "select from baton.job_turn where job_id = $1 and position > 0",
+      [hook?.id],
+    );
+    assert.equal(tickets.rowCount, 2);
+  });
+
   it("waits in a paused queue, where a new job at a full limit does not replace it", async () => {
     const { told, next, options } = aHook();
     const queue = options.name;

@@ -316,6 +316,7 @@ function needsOtherPermits(limit: JobLimit, before: readonly JobLimit[]): boolea
 
 function covers(limit: JobLimit, queue: string, task: string): boolean {
   // A hook's job has the input of its dead job, and so the same ordered key. It would wait behind that dead job, which blocks the key.
+  // The trigger `skip_failure_hooks` only repairs what a server of release 0.4 writes: an insert also parks jobs by their ordered keys.
   if (limit.ordered === true && limit.task === undefined && task.startsWith(FAILURE_HOOK_PREFIX))
     return false;
   return (limit.queue ?? queue) === queue && (limit.task ?? task) === task;

@@ -39,7 +39,7 @@ export interface CapMember {
   readonly jobId: string;
   readonly task?: string | undefined;
   readonly permits: number;
-  /** Whether a new job may replace it. Steps of workflows and jobs of schedules belong to their owners, and are never replaced. Nor are the jobs of failure hooks. */
+  /** Whether a new job may replace it. Steps of workflows and jobs of schedules belong to their owners, and are never replaced. */
   readonly isReplaceable: boolean;
   /** Whether its cancellation has been requested. */
   readonly isStopping: boolean;

@@ -4,8 +4,6 @@
  * The end of a job does not delete its rows in `baton.limit_member`. A row counts only while its job is in `baton.job`, and readers and
  * pruning delete the others.
  */
-import { FAILURE_HOOK_PREFIX } from "@baton/sdk/internal";
-
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
@@ -54,9 +52,7 @@ export async function memberGet(
   return rows.flatMap((row) => {
     const { key, job_id: jobId, task, permits, is_stopping: isStopping } = row;
     if (isStopping === null) return [];
-    // A new job does not do the work of a failure hook, so replacing the hook's job would lose that work.
-    const isReplaceable = row.is_replaceable === true && !task.startsWith(FAILURE_HOOK_PREFIX);
-    return [{ key, jobId, task, permits, isStopping, isReplaceable }];
+    return [{ key, jobId, task, permits, isStopping, isReplaceable: row.is_replaceable === true }];
   });
 }
 
@@ -82,7 +78,7 @@ async function memberDelete(
 
 /**
  * Makes these jobs members of their caps. Jobs without a cap, and jobs that are already members, are left alone. The stored definition
- * omits `whenFull: "wait"`, so only caps have that field.
+ * omits `whenFull: "wait"`, so only caps have that field. The trigger `skip_failure_hooks` leaves out the jobs of failure hooks.
  */
 export async function memberAdd(tx: Db, jobIds: readonly string[]): Promise<void> {
   await tx.query(
