@@ -1,8 +1,8 @@
-/** Unique keys of tasks, and the later kinds of bulk change, across an upgrade from 0.4 and a rollback to it. */
+/** Unique keys of tasks, retentions, and the later kinds of bulk change, across an upgrade from 0.4 and a rollback to it. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { createClient } from "@baton/sdk/v2";
+import { createClient, createOutbox } from "@baton/sdk/v2";
 import { createFetchClient } from "@baton/sdk/v2/fetch";
 
 import { aPool } from "../../packages/server/test/a-pool.ts";
@@ -74,3 +74,108 @@ it(
     assert.deepEqual((await client.bulkChanges.wait(id)).changedIds, [backlog.id]);
   },
 );
+
+it(
+  `the options of subscriptions lose no job and no retention beside a server of ${commit}`,
+  { skip },
+  async (t) => {
+    const stage = aStage(t);
+    const release = await Release.build(stage, commit);
+    const DATABASE_URL = databaseUrl(await anEmptyDatabaseConnection(stage));
+    const settings = { DATABASE_URL, BATON_METRICS_PORT: "off" };
+    const client = createClient({ address: (await release.server(settings, TODAY)).address });
+    stage.after(() => client.close());
+    const oldServer = await release.server(settings);
+    const old = release.client({ address: oldServer.address });
+    const tasks = ["metadata", "thumbnail"];
+    for (const task of tasks) {
+      await old.tasks.put({ name: task });
+      await client.appEvents.subscribe({ event: "added", task, uniqueKey: "asset-1" });
+    }
+    const short = { event: "reset", task: "metadata", retention: "1h" } as const;
+
+    await assert.rejects(
+      client.appEvents.subscribe(short),
+      /with a retention while a server of an older/,
+    );
+    await old.emit("added", 1, { id: "first" });
+
+    // The old server shares the key between the tasks. It must not take the second job for a duplicate of the first.
+    const { deliveries } = await old.appEvents.get("added", "first");
+    assert.deepEqual(deliveries.map(({ state }) => state).sort(), ["delivered", "quarantined"]);
+    await oldServer.stop();
+    await client.appEvents.retry("added", "first");
+    assert.deepEqual((await client.listJobs({})).jobs.map(({ task }) => task).sort(), tasks);
+    await client.appEvents.subscribe(short);
+  },
+);
+
+it(`a server of ${commit} accepts no job whose retention it would ignore`, { skip }, async (t) => {
+  const stage = aStage(t);
+  const release = await Release.build(stage, commit);
+  const DATABASE_URL = databaseUrl(await anEmptyDatabaseConnection(stage));
+  const server = await release.server({ DATABASE_URL, BATON_METRICS_PORT: "off" });
+  const client = createClient({ address: server.address });
+  stage.after(() => client.close());
+  await client.tasks.put({ name: "mail" });
+  const short = { retention: "1h" } as const;
+  const keyed = { ...short, uniqueKey: "a", onConflict: "return_existing" } as const;
+  const tooOld = { code: "route_not_found", message: /too old for .*retention/ };
+
+  await assert.rejects(client.enqueue("mail", 1, short), tooOld);
+  await assert.rejects(client.enqueue("mail", 1, { deadRetention: "1h" }), tooOld);
+  await assert.rejects(client.enqueue("mail", 1, keyed), tooOld);
+  await assert.rejects(client.enqueueMany("mail", [1, 2], short), tooOld);
+  await Promise.all([1, 2, 3].map((n) => assert.rejects(client.enqueue("mail", n, short), tooOld)));
+  await assert.rejects(
+    client.tasks.put({ name: "reset", retentionMs: 60_000 }),
+    /too old for .*retention/,
+  );
+  await assert.rejects(
+    createFetchClient({ url: server.origin }).enqueue("mail", 1, short),
+    /retentionMs/,
+  );
+
+  // The Python SDK defines tasks through REST.
+  const put = await fetch(`${server.origin}/v1/tasks/reset`, {
+    method: "PUT",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify({ retentionMs: 60_000 }),
+  });
+  assert.match(`${put.status} ${await put.text()}`, /^400 .*retentionMs/);
+
+  // An old relay quarantines the entry of an outbox. A current relay keeps it until the upgrade.
+  const pool = aPool(stage, {
+    connectionString: databaseUrl(await anEmptyDatabaseConnection(stage)),
+  });
+  const outbox = createOutbox(pool);
+  await outbox.install();
+  await pool.query(
+    `select baton_outbox.enqueue('job', 'mail', '1'::text, '{"retentionMs": 3600000}')`,
+  );
+  const stopOld = new AbortController();
+  const oldRelaying = release.sdk
+    .createOutbox(pool)
+    .relay({ address: server.address, signal: stopOld.signal });
+  stage.after(() => (stopOld.abort(), oldRelaying));
+  await until(async () => (await outbox.list())[0]?.state === "set_aside");
+  stopOld.abort();
+  await oldRelaying;
+  await outbox.retry((await outbox.list()).map(({ id }) => id));
+  const stop = new AbortController();
+  const relaying = outbox.relay({ address: server.address, signal: stop.signal });
+  stage.after(() => (stop.abort(), relaying));
+  await until(async () => (await outbox.list())[0]?.error?.code === tooOld.code);
+  assert.partialDeepStrictEqual(await outbox.list(), [
+    { state: "pending", error: { code: tooOld.code } },
+  ]);
+  assert.deepEqual((await client.listJobs({})).jobs, []);
+
+  await server.replace(TODAY);
+  await client.enqueue("mail", 1, keyed);
+  await until(async () => (await outbox.list()).length === 0);
+  const { rows } = await aPool(stage, { connectionString: DATABASE_URL }).query(
+    "select options->'retentionMs' as ms from baton.job",
+  );
+  assert.deepEqual(rows, [{ ms: 3_600_000 }, { ms: 3_600_000 }]);
+});

@@ -31,6 +31,7 @@ import type {
 import type { JobSpec, SubmitResponse } from "./gen/baton/v1/job.ts";
 import type { TaskDefinition as WireTaskDefinition } from "./gen/baton/v1/worker.ts";
 import { makeBulkChanges } from "./jobs/bulk-changes.ts";
+import { requireRetentionStored } from "./jobs/option-guards.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import { waitExplainer } from "./jobs/explain-wait.ts";
 import { toChangeFilter, toWireFilter } from "./jobs/filter.ts";
@@ -274,7 +275,12 @@ export class BatonClient implements Client {
       list: async () => (await this.#ask(tasks.list, {})).tasks.map(toTask),
       get: async (name) => toTask(await this.#ask(tasks.get, { name })),
       delete: (name) => this.#ask(tasks.delete, { name }),
-      put: async (task) => toTask(await this.#ask(tasks.put, toWireTaskDefinition(task))),
+      put: async (task) => {
+        const definition = toWireTaskDefinition(task);
+        const stored = await this.#ask(tasks.put, definition);
+        requireRetentionStored(definition, stored);
+        return toTask(stored);
+      },
     };
     const calls: Calls = {
       services: this.#services,

@@ -163,4 +163,4 @@ export {
   socketFile,
 } from "./platform/private-socket.ts";
 export { AS_TREE, signalTree } from "./platform/process-tree.ts";
-export { withoutScopeGuard } from "./jobs/unique-scope.ts";
+export { withoutGuards } from "./jobs/option-guards.ts";

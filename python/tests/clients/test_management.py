@@ -53,6 +53,17 @@ def test_a_relay_sends_a_key_of_a_task_so_that_older_servers_refuse_it():
     assert (job.unique_scope, job.on_conflict) == ("task", "reject_in_task")
 
 
+def test_a_relay_sends_a_retention_so_that_older_servers_refuse_it():
+    def on_conflict(options):
+        entry = Entry("id", "job", "t", "1", options, "request", 0, 0)
+        return rpc_of(entry, lambda one: one.json).request.on_conflict
+
+    assert on_conflict('{"deadRetentionMs": 60000}') == "_with_retention"
+    keyed = '{"retentionMs": 60000, "uniqueKey": "a", "uniqueScope": "task"}'
+    assert on_conflict(keyed) == "_in_task_with_retention"
+    assert on_conflict("{}") == ""
+
+
 def test_finds_and_cancels_a_job_by_its_key(client):
     job = client.enqueue(thumbnail, {"asset": 2}, unique_key="Łódź & 2", delay="1h")
 

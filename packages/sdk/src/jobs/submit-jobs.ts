@@ -6,7 +6,7 @@ import { checkBulkBytes, checkJobBytes, jobBytesMost } from "../transport/messag
 import type { Services } from "../transport/services.ts";
 import type { CallLimits } from "../transport/unary.ts";
 import { submitOnce, type Submission } from "./submit-once.ts";
-import { explainScopeRefusal, withScopeGuard } from "./unique-scope.ts";
+import { explainGuardRefusal, withGuards } from "./option-guards.ts";
 
 /** Submits one job whose input is sealed. @see submitOnce */
 export const SUBMIT: GroupedMethod<JobSpec, SubmitResponse> = {
@@ -20,15 +20,16 @@ export const SUBMIT: GroupedMethod<JobSpec, SubmitResponse> = {
 
 function submitJob(services: Services, job: JobSpec, limits: CallLimits): Promise<SubmitResponse> {
   checkJobBytes(job);
+  const request = withGuards(job);
   const submission = {
     method: services.jobs.submit,
-    request: withScopeGuard(job),
+    request,
     items: [job],
     recover: services.jobs.recover,
     responseOf: (receipt: SubmitManyResponse) => receipt.jobs[0],
   };
   const submitted = submitOnce(services, submission, limits);
-  return job.uniqueScope === undefined ? submitted : submitted.catch(explainScopeRefusal);
+  return request === job ? submitted : submitted.catch(explainGuardRefusal);
 }
 
 async function submitGroup(
@@ -38,7 +39,7 @@ async function submitGroup(
 ): Promise<readonly SubmitResponse[]> {
   const call = {
     method: services.jobs.submitGroup,
-    request: { jobs: jobs.map(withScopeGuard) },
+    request: { jobs: jobs.map(withGuards) },
     declined: { jobs: [] },
     ...recovery(services, jobs),
   };
@@ -66,15 +67,15 @@ async function submitSealed(
   checkBulkBytes(jobs);
   const submission = {
     method: services.jobs.submitMany,
-    request: { jobs: jobs.map(withScopeGuard), reportRefused: true },
+    request: { jobs: jobs.map(withGuards), reportRefused: true },
     ...recovery(services, jobs),
   };
   const { jobs: submitted, refused } = await submitOnce(services, submission, limits).catch(
-    explainScopeRefusal,
+    explainGuardRefusal,
   );
   if (refused === undefined) return submitted;
   const items = refused.jobs.map(({ index, code, message }) => ({ index, code, message }));
-  return explainScopeRefusal(
+  return explainGuardRefusal(
     new BatonError("bulk_rejected", refused.message, {
       items,
       itemCount: items.length,

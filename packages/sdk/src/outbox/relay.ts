@@ -5,7 +5,7 @@ import { pause } from "../base/timeout.ts";
 import { JobSpec } from "../gen/baton/v1/job.ts";
 import { StartRunRequest } from "../gen/baton/v1/workflow.ts";
 import type { Services } from "../transport/services.ts";
-import { explainScopeRefusal, withScopeGuard } from "../jobs/unique-scope.ts";
+import { explainGuardRefusal, withGuards } from "../jobs/option-guards.ts";
 import { callUnary, type UnaryOptions } from "../transport/unary.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { deliverDue, type Route } from "./delivery.ts";
@@ -94,8 +94,8 @@ function routeOf({ pool, services, logger }: Relay): Route {
       const start = "to" in request ? request.to?.start : request;
       if (start !== undefined && "workflow" in start) StartRunRequest.encode(start);
       if ("task" in request)
-        await callUnary(services, services.jobs.submit, withScopeGuard(request), options).catch(
-          explainScopeRefusal,
+        await callUnary(services, services.jobs.submit, withGuards(request), options).catch(
+          explainGuardRefusal,
         );
       else if ("event" in request)
         await callUnary(services, services.appEvents.emit, request, options);

@@ -11,6 +11,8 @@ export function jobBytesMost(spec: JobSpec): number {
   const keys = idempotencyKey.length + uniqueKey.length + (spec.debounce?.key.length ?? 0);
   const policy = (retry?.strategy.length ?? 0) + (retry?.jitter.length ?? 0);
   const scopeBytes = spec.uniqueScope === undefined ? 0 : SCOPE_BYTES;
+  const retentionBytes =
+    (spec.retentionMs ?? spec.deadRetentionMs) === undefined ? 0 : RETENTION_BYTES;
   const tagCharacters = tags.reduce((sum, tag) => sum + tag.length, 0);
   const characters = names + keys + policy + tagCharacters;
   return (
@@ -18,6 +20,7 @@ export function jobBytesMost(spec: JobSpec): number {
     characters * CHARACTER_BYTES_MAX +
     tags.length * FIELD_BYTES +
     scopeBytes +
+    retentionBytes +
     JOB_BYTES_AROUND
   );
 }
@@ -57,6 +60,8 @@ export function checkBulkBytes(jobs: readonly JobSpec[]): void {
 const CHARACTER_BYTES_MAX = 3;
 /** `unique_scope`, and its guard in `on_conflict`. */
 const SCOPE_BYTES = 48;
+/** Both retentions, and their guard in `on_conflict`. */
+const RETENTION_BYTES = 48;
 /** Tag and length of a field. */
 const FIELD_BYTES = 6;
 /** Tags, lengths, numbers and instants of a job: fewer than 22 fields of at most 12 bytes. */

@@ -1,6 +1,6 @@
 /** From JobSpec messages to the domain's job specs. */
 import type { JobSpec as JobSpecMessage, Wants as WantsMessage } from "@baton/sdk/contract";
-import { JOB_OPTIONS, withoutScopeGuard } from "@baton/sdk/internal";
+import { JOB_OPTIONS, withoutGuards } from "@baton/sdk/internal";
 import { AppError } from "../base/errors.ts";
 import { parseJsonText } from "../base/json/json-text.ts";
 import { BULK_JOBS_MAX } from "../base/limits.ts";
@@ -24,7 +24,7 @@ export function jobSpecFromMessage(message: JobSpecMessage, payloadBytesMax: num
   const spec: { -readonly [Name in keyof JobSpec]: JobSpec[Name] } = {
     task: message.task,
     input: inputFromBytes(input, isJson, payloadBytesMax),
-    ...readOptions(JOB_OPTIONS, withoutScopeGuard(message), "message"),
+    ...readOptions(JOB_OPTIONS, withoutGuards(message), "message"),
   };
   // Only what is set: the checks visit every field.
   if (isJson && inputContentType !== "") spec.inputContentType = undefined;

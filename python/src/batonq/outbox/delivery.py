@@ -24,7 +24,7 @@ from ..rpc import error_of_rpc, open_channel
 from ..values import Codec, Sealer, ValueLimits
 from ..values.opaque import as_opaque
 from .line import Keys
-from .requests import SCOPE_GUARD, rpc_of
+from .requests import GUARDS, rpc_of
 from .store import LEASE_SECONDS, PARKED, Entry, Outline, Refusal, new_request_id
 
 _CALL_SECONDS = 10
@@ -151,9 +151,10 @@ class Sender:
                 raise BatonError("route_not_found", f"the server lacks {method}") from None
             refusal = error_of_rpc(error)
             # The entry is valid, so it must wait for the upgrade instead of being quarantined.
-            if refusal.details.get("field") == "onConflict" and SCOPE_GUARD in refusal.message:
-                message = "the server is too old for unique keys that belong to their task"
-                raise BatonError("route_not_found", f"{message}; upgrade it") from None
+            for guard, feature in GUARDS.items():
+                if refusal.details.get("field") == "onConflict" and guard in refusal.message:
+                    message = f"the server is too old for {feature}; upgrade it"
+                    raise BatonError("route_not_found", message) from None
             raise refusal from None
 
 

@@ -22,9 +22,15 @@ from .store import ENTRY_BYTES_MAX, Entry
 
 Seal = Callable[[Payload], bytes]
 
-SCOPE_GUARD = "_in_task"
-"""A server of 0.4 ignores `unique_scope`, and could answer with the job of another task. It refuses
-an `on_conflict` that ends in this."""
+_SCOPE_GUARD = "_in_task"
+_RETENTION_GUARD = "_with_retention"
+GUARDS = {
+    _RETENTION_GUARD: "the retention of a job",
+    _SCOPE_GUARD: "unique keys that belong to their task",
+}
+"""Suffixes of `on_conflict`, with the features that they stand for. A server of 0.4 refuses them.
+Otherwise it would ignore the feature: it would keep the job for too long, or could answer with the
+job of another task."""
 
 _NOT_OPTIONS = {
     *("task", "workflow", "definition", "input", "wants"),
@@ -80,7 +86,9 @@ def _job(entry: Entry, options: dict[str, Any], seal: Seal) -> wire.JobSpec:
         _fill(job.wants, wants)
     _fill(job, options)
     if job.unique_key and job.unique_scope == "task":
-        job.on_conflict += SCOPE_GUARD
+        job.on_conflict += _SCOPE_GUARD
+    if job.HasField("retention_ms") or job.HasField("dead_retention_ms"):
+        job.on_conflict += _RETENTION_GUARD
     text, is_compared = entry.input.encode(), bool(job.idempotency_key)
     if job.input_content_type.lower() in ("", "application/json"):
         job.input = seal(Payload("input", text, is_compared, names_secrets=True))

@@ -15,7 +15,7 @@ import { withRetry } from "../../db/retry.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import type { EngineContext } from "../../engine/context.ts";
 import { systemJobNeeds } from "../../engine/jobs/operations/job-policy.ts";
-import { requireStartOptions } from "../../engine/jobs/store/old-server.ts";
+import { requireRetentions, requireStartOptions } from "../../engine/jobs/store/old-server.ts";
 import { fullLimitWarning } from "../dispatch/full-limit-warning.ts";
 import { fillStartOptions, isDebounced } from "../domain/start-options.ts";
 import type { SubscriptionSpec, SubscriptionView } from "../domain/app-event.ts";
@@ -40,6 +40,13 @@ import {
   SUBSCRIPTIONS_MAX,
 } from "../transactions/change-subscriptions.ts";
 import { targetOf } from "../../engine/deployments/domain/manifest.ts";
+
+/** The options that a subscription is checked by. None can be a template. */
+const CHECKED_OPTIONS = {
+  queue: JOB_OPTIONS.queue,
+  retentionMs: JOB_OPTIONS.retentionMs,
+  deadRetentionMs: JOB_OPTIONS.deadRetentionMs,
+};
 
 export interface Applied {
   /** For the worker's log. */
@@ -165,7 +172,9 @@ export async function problemOf(
   if (problem !== undefined) return problem;
   if (options !== undefined) await withRetry(db, () => requireStartOptions(db));
   if (task === undefined) return undefined;
-  const { queue } = fillStartOptions({ queue: JOB_OPTIONS.queue }, options, {});
+  const { queue, retentionMs, deadRetentionMs } = fillStartOptions(CHECKED_OPTIONS, options, {});
+  if ((retentionMs ?? deadRetentionMs) !== undefined)
+    await withRetry(db, () => requireRetentions(db));
   if ((await systemJobNeeds(context, [{ task, queue }])).length > 0)
     return problemAt("task", `must not be one that servers run, got ${show(task)}`);
   const lane = queueOf({ queue }, lanes.task(namespaceId, task));

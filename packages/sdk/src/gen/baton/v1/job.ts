@@ -80,6 +80,7 @@ export interface JobSpec {
   /**
    * What to do when another unfinished job holds the key: "return_existing" (default) or "reject".
    * Append "_in_task", also to the empty value, for the unique_scope "task". A server that lacks unique_scope then refuses the job.
+   * Likewise, append "_with_retention" last if the job has retention_ms or dead_retention_ms.
    */
   onConflict: string;
   /** W3C Trace Context: the span that the job belongs to. Anything else is ignored. */
@@ -108,7 +109,7 @@ export interface JobSpec {
   uniqueScope?:
     | string
     | undefined;
-  /** Deletes the job this long after its end; at least a minute. Servers of 0.4 and before ignore it. */
+  /** Deletes the job this long after its end; at least a minute. Servers of 0.4 and before ignore it; see on_conflict. */
   retentionMs?:
     | number
     | undefined;

@@ -65,6 +65,19 @@ export async function requireStartOptions(db: Db): Promise<void> {
   if (await hasServerWithoutAtMostOnce(db)) throw upgradeUnfinished("subscribe with options");
 }
 
+/**
+ * Refuses a subscription with a retention while a server runs that would start its jobs without that retention. Retentions came in the same
+ * release as renewals of leases, so the flag of that feature identifies the older servers.
+ *
+ * @throws AppError unavailable
+ */
+export async function requireRetentions(db: Db): Promise<void> {
+  const old = await db.query(
+    sql`select from baton.server where stopped_at is null and not honours_renewals`,
+  );
+  if (old.length > 0) throw upgradeUnfinished("subscribe with a retention");
+}
+
 /** @param what continues "Cannot" */
 export function upgradeUnfinished(what: string): AppError {
   return new AppError(
