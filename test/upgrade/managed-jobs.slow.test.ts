@@ -137,7 +137,7 @@ it(`a server of ${commit} accepts no job whose retention it would ignore`, { ski
   );
 
   // The Python SDK defines tasks through REST.
-  const put = await fetch(`${server.origin}/v1/tasks/reset`, {
+  const put = await fetch(`${server.origin}/api/v1/tasks/reset`, {
     method: "PUT",
     headers: { "content-type": "application/json" },
     body: JSON.stringify({ retentionMs: 60_000 }),
