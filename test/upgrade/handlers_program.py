@@ -5,6 +5,7 @@ import sys
 from contextlib import suppress
 
 import psycopg
+
 from batonq import BatonError, Client, JobFailedError, Worker, current_job, task
 
 told = queue.Queue()
