@@ -16,6 +16,7 @@ type Cleanup = { readonly after: (cleanup: () => Promise<void>) => void };
 interface Wanted extends Pick<DatabaseOptions, "planning" | "statementMsMax"> {
   /** "all" for tests of the schema and of retention. */
   readonly partitions?: Partitions;
+  readonly connectionsMax?: number;
 }
 
 interface Clone {

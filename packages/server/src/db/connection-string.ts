@@ -132,7 +132,7 @@ function waysOf(url: string, environment: NodeJS.ProcessEnv): Ways {
   const older = parameters.get("requiressl")?.startsWith("1") ? "require" : undefined;
   const asked =
     given.get("sslmode") ??
-    (given.has("requiressl") && !/^verify-/.test(setting("sslmode") ?? "") ? older : undefined) ??
+    (given.has("requiressl") && !setting("sslmode")?.startsWith("verify-") ? older : undefined) ??
     setting("sslmode") ??
     (root === "system" ? "verify-full" : older);
   const mode = SSL_MODES.find((known) => known === asked);

@@ -217,16 +217,18 @@ function open(connectionString: string): Database {
 
 async function findingsOf(url: string) {
   const db = open(url);
-  const findings = await checkDatabase(db, { connectionCount: 12 }).finally(() => db.close());
+  const findings = await checkDatabase(db, { connectionCount: 12 });
+  await db.close();
   return findings.filter(({ check }) => check === "database_url");
 }
 
 async function byBaton(text: string): Promise<string> {
   try {
     const db = open(text);
-    const [row] = await db
-      .query<{ ssl: boolean }>(sql`select ssl from pg_stat_ssl where pid = pg_backend_pid()`)
-      .finally(() => db.close());
+    await using _ = { [Symbol.asyncDispose]: () => db.close() };
+    const [row] = await db.query<{ ssl: boolean }>(
+      sql`select ssl from pg_stat_ssl where pid = pg_backend_pid()`,
+    );
     return row?.ssl ? "encrypted" : "plain";
   } catch {
     return "refused";

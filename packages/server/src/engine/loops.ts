@@ -295,11 +295,19 @@ export function listen(core: Core, dispatch: Dispatch): Promise<void> {
   return runListener({
     db: core.listening ?? db,
     serverId: () => lease.id,
-    onWakeUp: ({ lanes, stops, isHoldChanged, isLimitChanged, tasks, hints, outbox }) => {
+    onWakeUp: (wakeUp) => {
+      const { lanes, stops, isHoldChanged, isLimitChanged, tasks, hints, outbox } = wakeUp;
       if (outbox !== undefined) return core.outbox.wake?.(outbox);
       announcer.hear({
         hints,
         queuedLaneIds: lanes,
+        requeuedLaneIds: wakeUp.requeued,
+        returned: wakeUp.returned?.map(([laneId, priority, first, last]) => ({
+          laneId,
+          priority,
+          first,
+          last,
+        })),
         stops: stops?.map(([jobId, attempt, workerId, message]) => ({
           jobId,
           attempt,

@@ -14,7 +14,8 @@ import { sql } from "../db/sql.ts";
 import { jobLockMany } from "./jobs/store/job-change.ts";
 import { jobInsert } from "./submit/store/job-insert.ts";
 import { attemptOwned, jobFinish, jobReschedule, jobSucceed } from "./outcomes/store/job-finish.ts";
-import { jobInputs, jobLease, jobRunning, laneReady } from "./lease/store/job-lease.ts";
+import { jobInputs, jobLease, jobRunning } from "./lease/store/job-lease.ts";
+import { laneReady } from "./lease/store/ready-survey.ts";
 import { jobProgress } from "./outcomes/store/job-notes.ts";
 import { leaseBatchTidy } from "./jobs/store/lease-batch.ts";
 

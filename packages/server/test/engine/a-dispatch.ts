@@ -104,6 +104,8 @@ export async function aDispatch(
     watchers: { hint: (jobIds) => told.changed.push(...jobIds), hintEvents: () => undefined },
     otherServers: {
       lanes: () => undefined,
+      requeued: () => undefined,
+      returned: () => undefined,
       stop: () => undefined,
       tasks: () => undefined,
       hints: () => undefined,

@@ -65,7 +65,8 @@ function urlOf(
 function isVerified(given: URLSearchParams): boolean {
   const parameters = new UrlParameters(`?${given.toString()}`);
   return (
-    /^verify-/.test(parameters.get("sslmode") ?? "") || parameters.get("sslrootcert") === "system"
+    parameters.get("sslmode")?.startsWith("verify-") === true ||
+    parameters.get("sslrootcert") === "system"
   );
 }
 

@@ -11,7 +11,7 @@ const BOUND_MECHANISM = "SCRAM-SHA-256-PLUS";
 /** Makes the client's login fail, before any password is sent, if the server asks for a method that the parameters forbid. */
 export function guardLogin(client: pg.Client, parameters: UrlParameters): void {
   const [binding, methods] = [parameters.get("channel_binding"), parameters.get("require_auth")];
-  const mayBind = Boolean(client.ssl) && (binding === "prefer" || binding === "require");
+  const mayBind = client.ssl && (binding === "prefer" || binding === "require");
   Reflect.set(client, "enableChannelBinding", mayBind);
   if (binding !== "require" && methods === undefined) return;
 

@@ -14,18 +14,24 @@ import { isOutage } from "../../../db/errors.ts";
 import type { LoopDependencies } from "../../background/dispatch/due-batches.ts";
 import { BadJobs } from "./bad-jobs.ts";
 import { BatchMeasure } from "../../../base/batch-measure.ts";
-import { BATCH_BYTES_MAX, LEASE_BATCH_MAX, LEASE_LANES_MAX } from "../../../base/limits.ts";
+import {
+  BATCH_BYTES_MAX,
+  LEASE_BATCH_MAX,
+  LEASE_LANES_MAX,
+  SLOW_POLL_MS,
+} from "../../../base/limits.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
 import {
   jobLease,
   LANE_HEAD,
-  laneReady,
   laneQuotas,
   type LanePosition,
   type LaneQuota,
   type LeaseRow,
   type TimedSearch,
 } from "../../lease/store/job-lease.ts";
+import { restMsAfter } from "../../lease/dispatch/ready-ranges.ts";
+import { laneReady } from "../../lease/store/ready-survey.ts";
 import { leaseLimited } from "../../limits/transactions/lease-limited.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
@@ -64,6 +70,7 @@ export class Leaser {
   readonly #woken = new Set<WorkerGroup>();
   #isScheduled = false;
   #isStopped = false;
+  #pollRestsUntilMs = 0;
   /** Lanes that count as empty while reads from their heads are slow, with the timer that wakes each for its next such read. */
   readonly #restingHeads = new Map<Lane, NodeJS.Timeout>();
   readonly #running = new Set<Promise<void>>();
@@ -111,10 +118,17 @@ export class Leaser {
   /** Finds lanes with ready jobs whose wake-up never reached this server. */
   async pollOnce(): Promise<void> {
     await this.#bad.retry();
+    const { db, now } = this.#options;
+    // Behind a long snapshot, a poll reads the dead entries of all lanes.
+    if (now() < this.#pollRestsUntilMs) return;
     const large = [...this.#options.lanes.all()].filter((lane) => lane.slots > 1);
     const wakeUps = large.map((lane) => lane.wakeUps);
-    const rows = await laneReady(this.#options.db);
-    const lanes = await this.#options.lanes.resolve(rows.map((row) => row.lane_id));
+    const { laneIds, entryCount } = await laneReady(db);
+    const restMs = restMsAfter(entryCount);
+    this.#pollRestsUntilMs = restMs > SLOW_POLL_MS ? now() + restMs : 0;
+    const lanes = await this.#options.lanes.resolve(laneIds);
+    // The last lease has found no job in these lanes, so their jobs may be where no lease looks.
+    for (const lane of lanes) if (!lane.hasBacklog) lane.readyRanges.lookFromHead();
     // A worker keeps slots free while a lane of multi-slot jobs has a backlog. If another server has leased these jobs, no lease here would
     // find that out until enough slots are free, and the kept slots would idle.
     large.forEach((lane, index) => {
@@ -209,7 +223,7 @@ export class Leaser {
     const fit = group.deadline?.fit(looked);
     const searches = looked.map((lane): LaneQuota => ({
       laneId: lane.id,
-      // A job that has waited for a limit returns to its old position, which may be before the end of the last lease.
+      // A job that has waited for a limit returns to its old position, which may be before the end of the last lease. See `#withRanges`.
       from: lane.isLimited ? LANE_HEAD : lane.leaseStart.next(startMs),
       most: slots.length,
       crashes,
@@ -219,7 +233,7 @@ export class Leaser {
     let quotas;
     let leased;
     try {
-      quotas = await this.#quotas(searches, slots.length);
+      quotas = await this.#quotas(await this.#withRanges(looked, searches), slots.length);
       leased = await this.#lease(quotas.rows, slots);
     } catch (error) {
       return this.#recover(error, looked, slots);
@@ -390,6 +404,23 @@ export class Leaser {
     }, Math.ceil(restMs));
     timer.unref();
     this.#restingHeads.set(lane, timer);
+  }
+
+  /** Narrows the searches in lanes with limits to the parts that have jobs, while those lanes have many dead entries. */
+  #withRanges(
+    lanes: readonly Lane[],
+    searches: readonly LaneQuota[],
+  ): Promise<readonly LaneQuota[]> | readonly LaneQuota[] {
+    const { db, now } = this.#options;
+    if (!lanes.some(({ isLimited }) => isLimited)) return searches;
+    return Promise.all(
+      searches.map(async (search, index) => {
+        const lane = lanes[index];
+        return lane?.isLimited
+          ? { ...search, ranges: await lane.readyRanges.next(db, now) }
+          : search;
+      }),
+    );
   }
 
   /** The lease quota of each lane, so that the first jobs across all lanes are leased and no other rows are locked. */

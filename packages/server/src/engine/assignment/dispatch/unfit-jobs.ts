@@ -29,7 +29,7 @@ export class UnfitJobs {
       const fit = deadline.fit([view]);
       const keys = await unfitKeys(db, view.id, fit, LEASE_BATCH_MAX);
       const news = keys.filter(({ key, version }) => this.#passed.get(view)?.get(key) !== version);
-      if (news.length > 0) announce({ requeuedLaneIds: await waitingWake(db, news, fit) });
+      if (news.length > 0) announce({ returned: await waitingWake(db, news, fit) });
       this.#passed.set(view, new Map(keys.map(({ key, version }) => [key, version])));
     }
   }

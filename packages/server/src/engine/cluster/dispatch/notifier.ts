@@ -9,6 +9,7 @@ import { z } from "zod";
 
 import { NOTIFY_DEBOUNCE_MS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
+import type { LaneRange } from "../../jobs/domain/position-ranges.ts";
 import { listen, notify } from "../../jobs/store/event.ts";
 
 /** The payload of one NOTIFY. */
@@ -16,6 +17,10 @@ const WakeUp = z.object({
   server: z.number(),
   /** Lanes that have ready jobs. */
   lanes: z.array(z.number()).optional(),
+  /** Lanes whose jobs are ready again at unknown positions. Servers of 0.4 know neither this field nor the next, so `lanes` has them too. */
+  requeued: z.array(z.number()).optional(),
+  /** Jobs that are ready again at known positions: lane, priority, first position, last position. */
+  returned: z.array(z.tuple([z.number(), z.number(), z.number(), z.number()])).optional(),
   /** Running attempts that should stop: job, attempt, worker, message. */
   stops: z.array(z.tuple([z.string(), z.number(), z.number(), z.string()])).optional(),
   /** See `Effects`. */
@@ -48,6 +53,8 @@ export interface NotifierOptions {
 export class Notifier {
   readonly #options: NotifierOptions;
   #lanes = new Set<number>();
+  #requeued = new Set<number>();
+  #returned: [number, number, number, number][] = [];
   #stops: [string, number, number, string][] = [];
   #tasks = new Map<string, [number, string]>();
   #hints = new Set<string>();
@@ -63,6 +70,21 @@ export class Notifier {
     if (!this.#options.hasOthers()) return;
     for (const id of laneIds) this.#lanes.add(id);
     this.#schedule();
+  }
+
+  requeued(laneIds: readonly number[]): void {
+    if (!this.#options.hasOthers()) return;
+    for (const id of laneIds) this.#requeued.add(id);
+    this.lanes(laneIds);
+  }
+
+  returned(ranges: readonly LaneRange[]): void {
+    if (!this.#options.hasOthers()) return;
+    for (const { laneId, priority, first, last } of ranges) {
+      if (this.#returned.length === RETURNED_PER_MESSAGE) this.#requeued.add(laneId);
+      else this.#returned.push([laneId, priority, first, last]);
+    }
+    this.lanes(ranges.map(({ laneId }) => laneId));
   }
 
   stop(jobId: string, attempt: number, workerId: number, message: string): void {
@@ -109,7 +131,11 @@ export class Notifier {
   async #send(): Promise<void> {
     const server = this.#options.serverId();
     const wakeUps: WakeUp[] = [
-      ...chunks([...this.#lanes], LANES_PER_MESSAGE).map((lanes) => ({ server, lanes })),
+      ...chunks([...this.#lanes], LANES_PER_MESSAGE).map((lanes, index) => {
+        const requeued = lanes.filter((id) => this.#requeued.has(id));
+        const returned = index === 0 && this.#returned.length > 0 ? this.#returned : undefined;
+        return { server, lanes, requeued: requeued.length > 0 ? requeued : undefined, returned };
+      }),
       ...chunks(this.#stops, STOPS_PER_MESSAGE).map((stops) => ({ server, stops })),
       ...chunks([...this.#tasks.values()], TASKS_PER_MESSAGE).map((tasks) => ({ server, tasks })),
       ...chunks([...this.#hints], HINTS_PER_MESSAGE).map((hints) => ({ server, hints })),
@@ -117,6 +143,8 @@ export class Notifier {
       ...(this.#isPauseChanged ? [{ server, isHoldChanged: true }] : []),
     ];
     this.#lanes = new Set();
+    this.#requeued = new Set();
+    this.#returned = [];
     this.#stops = [];
     this.#hints = new Set();
     this.#tasks = new Map();
@@ -126,8 +154,10 @@ export class Notifier {
   }
 }
 
-// Each keeps a message below PAYLOAD_BYTES_MAX: a lane id takes 11 bytes, a stop 80 and its message, a task 145.
-const LANES_PER_MESSAGE = Math.floor(PAYLOAD_BYTES_MAX / 11);
+// Each keeps a message below PAYLOAD_BYTES_MAX: a lane id takes 11 bytes, a range 52, a stop 80 and its message, a task 145. Ranges and
+// lanes share a message, in which a lane can appear twice.
+const RETURNED_PER_MESSAGE = 100;
+const LANES_PER_MESSAGE = Math.floor((PAYLOAD_BYTES_MAX - RETURNED_PER_MESSAGE * 52) / 22);
 const STOP_MESSAGE_CHARACTERS = 80;
 const STOPS_PER_MESSAGE = Math.floor(PAYLOAD_BYTES_MAX / (80 + STOP_MESSAGE_CHARACTERS * 6));
 const HINTS_PER_MESSAGE = Math.floor(PAYLOAD_BYTES_MAX / 63);

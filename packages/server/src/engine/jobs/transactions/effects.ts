@@ -4,6 +4,7 @@
  * loop would not see the change yet. A lost effect only delays work, because polls find the same changes. Lost `arrivals` and `endings`
  * are missing from metrics and charts.
  */
+import type { LaneRange } from "../domain/position-ranges.ts";
 import type { AttemptRef, FinalState, Outcome } from "../domain/job.ts";
 
 /** A running attempt whose worker must be told to stop. */
@@ -34,13 +35,15 @@ export interface TaskNames {
 }
 
 export interface Effects {
-  /** Lanes that have new ready jobs. */
+  /** Lanes that have ready jobs at new queue positions. */
   readonly queuedLaneIds?: readonly number[] | undefined;
   /**
    * Lanes with jobs that returned from workers. These keep their old queue positions, so the next lease must search the lane from its
    * start.
    */
   readonly requeuedLaneIds?: readonly number[] | undefined;
+  /** Jobs that are ready again at their old queue positions, where these are known. Their lanes need no search from the start. */
+  readonly returned?: readonly LaneRange[] | undefined;
   /** Milliseconds until something scheduled is due; 0 when that is not known. */
   readonly dueInMs?: number | undefined;
   /** The same for a timer of a run. It is a separate field because timers are frequent, and should not wake the other timed loops. */
@@ -76,6 +79,7 @@ export function mergeEffects(effects: readonly Effects[]): Effects {
   return {
     queuedLaneIds: all.flatMap((one) => one.queuedLaneIds ?? []),
     requeuedLaneIds: all.flatMap((one) => one.requeuedLaneIds ?? []),
+    returned: all.flatMap((one) => one.returned ?? []),
     dueInMs: earliest(all.flatMap((one) => one.dueInMs ?? [])),
     timerInMs: earliest(all.flatMap((one) => one.timerInMs ?? [])),
     changedJobIds: all.flatMap((one) => one.changedJobIds ?? []),

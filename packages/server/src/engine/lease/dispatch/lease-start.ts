@@ -9,7 +9,7 @@
  * While searches from the head are slow, a look-back decides whether the lane is empty. It starts where leases ended a few seconds ago,
  * because a job can commit after jobs with later positions have been leased.
  *
- * The leaser does not use this position for lanes with limits or for poison jobs, which it always searches from the head.
+ * Lanes with limits use ready-ranges.ts instead. Poison jobs have their own index, and are always searched from the head.
  */
 import { LANE_HEAD, type LanePosition } from "../store/job-lease.ts";
 
@@ -18,9 +18,9 @@ const SLOW_MS = 50;
 /** The rest between two searches from the head, as a multiple of their duration. */
 const REST_TIMES = 10;
 /** The longest such rest. */
-const REST_MS_MAX = 30_000;
+export const REST_MS_MAX = 30_000;
 /** A statement that queues jobs seldom takes longer than this from drawing a queue position to its commit. */
-const WRITE_MS_MAX = 2_000;
+export const WRITE_MS_MAX = 2_000;
 
 export class LeaseStart {
   /** The position of the last job that was leased. */

@@ -14,7 +14,8 @@ import { pauseQueue, resumeQueue } from "../../../../test/engine/pause-queue.ts"
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { BATCH_BYTES_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
-import { jobLease, laneReady, laneQuotas } from "./job-lease.ts";
+import { jobLease, laneQuotas } from "./job-lease.ts";
+import { laneReady } from "./ready-survey.ts";
 import { jobGet } from "../../jobs/store/job-read.ts";
 
 describe("jobLease", () => {
@@ -183,9 +184,6 @@ describe("laneReady", () => {
 
     const ready = await laneReady(db);
 
-    assert.deepEqual(
-      ready.map((row) => row.lane_id),
-      [lanes[0], lanes[2]],
-    );
+    assert.deepEqual(ready.laneIds, [lanes[0], lanes[2]]);
   });
 });

@@ -22,6 +22,7 @@ import type { Membership } from "../../jobs/domain/batch-membership.ts";
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import type { Permits } from "../../limits/domain/job-limit.ts";
 import type { JobError } from "../../jobs/domain/job.ts";
+import type { PositionRange } from "../../jobs/domain/position-ranges.ts";
 import { BLOCKED } from "../domain/poison-jobs.ts";
 import { membershipText, runningBatch } from "../../jobs/store/batch-membership.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "../../jobs/store/fence.ts";
@@ -85,6 +86,8 @@ export interface LaneQuota {
   readonly laneId: number;
   /** The search starts here, and does not see earlier jobs. */
   readonly from: LanePosition;
+  /** Only these parts of the lane are searched, and `from` does not count. Only {@link firstReady} reads them. */
+  readonly ranges?: readonly PositionRange[] | undefined;
   /** The most jobs to take from this lane. */
   readonly most: number;
   /** A number: only poison jobs with this crash count. "any": all jobs. Absent: no poison jobs. The same in all quotas of a statement. */
@@ -125,21 +128,9 @@ export async function laneQuotas(
     )
   >(
     sql`
-    with ${openLane(quotas)},
-    counted as (
+    with counted as (
       select first.lane_id, count(*) as count
-        from (select ready.lane_id
-                from open_lane
-               cross join lateral (
-                       select job.lane_id, job.priority, job.queue_position
-                         from baton.job
-                        where ${isReadyIn(quotas)}
-                        order by - job.priority, job.queue_position
-                        limit open_lane.most
-                     ) as ready
-               order by - ready.priority, ready.queue_position
-               limit ${limit}
-             ) as first
+        from (${firstReady(quotas, limit, { columns: sql`job.lane_id`, lock: sql`` })}) as first
        group by first.lane_id
     )
     -- One row at least: what the search cost counts also when it found nothing.
@@ -150,6 +141,62 @@ export async function laneQuotas(
     rows: rows.filter((row) => row.lane_id !== null),
     searchMs: rows[0]?.search_ms ?? 0,
   };
+}
+
+/**
+ * Selects the first `limit` ready jobs of these lanes, in the order of leases. Besides `columns`, each has `priority` and `queue_position`.
+ * The name of its statement must come from {@link nameFor}.
+ */
+export function firstReady(
+  quotas: readonly LaneQuota[],
+  limit: number,
+  { columns, lock }: { readonly columns: Statement; readonly lock: Statement },
+): Statement {
+  const search = (lanes: Statement, bounds: Statement): Statement => sql`
+      (with ${lanes}
+       select ready.*
+         from open_lane
+        cross join lateral (
+                select ${columns}, job.priority, job.queue_position
+                  from baton.job
+                 where ${isReadyIn(quotas)} ${bounds}
+                 order by - job.priority, job.queue_position
+                 limit open_lane.most
+                 ${lock}
+              ) as ready)`;
+  const whole = search(openLane(quotas.filter(({ ranges }) => ranges === undefined)), sql``);
+  // With an equality on the priority, the index scan ends at the range's last position.
+  const inRange = sql`and - job.priority = open_lane.urgency::smallint
+                   and job.queue_position between open_lane.position and open_lane.last`;
+  const all = hasRanges(quotas)
+    ? sql`${whole} union all ${search(openRanges(quotas), inRange)}`
+    : whole;
+  return sql`
+    select ready.*
+      from (${all}) as ready
+     order by - ready.priority, ready.queue_position
+     limit ${limit}`;
+}
+
+function hasRanges(quotas: readonly LaneQuota[]): boolean {
+  return quotas.some(({ ranges }) => ranges !== undefined);
+}
+
+/** As {@link openLane}, with one row for each range of the quotas. */
+function openRanges(quotas: readonly LaneQuota[]): Statement {
+  const parts = quotas.flatMap((quota) => (quota.ranges ?? []).map((range) => ({ quota, range })));
+  return sql`open_lane as (
+      select lane.id, part.most, part.urgency, part.position, part.last
+        from unnest(
+               ${integerArray(parts.map(({ quota }) => quota.laneId))}::integer[],
+               ${integerArray(parts.map(({ quota }) => quota.most))}::integer[],
+               ${integerArray(parts.map(({ range }) => -range.priority))}::integer[],
+               ${bigintArray(parts.map(({ range }) => range.first))}::bigint[],
+               ${bigintArray(parts.map(({ range }) => range.last))}::bigint[]
+             ) as part(lane_id, most, urgency, position, last)
+        join baton.lane on lane.id = part.lane_id
+       where not lane.is_held
+    )`;
 }
 
 /** A leased job, with its worker and its queue position. */
@@ -354,7 +401,8 @@ export function isReadyIn(quotas: readonly LaneQuota[]): Statement {
  */
 export function nameFor(quotas: readonly LaneQuota[], statement: string): string {
   const { crashes, among, fit } = quotas[0] ?? {};
-  const stem = fit === undefined ? statement : `${statement}_fit`;
+  const base = hasRanges(quotas) ? `${statement}_ranges` : statement;
+  const stem = fit === undefined ? base : `${base}_fit`;
   const name = among === undefined ? stem : `${stem}_among`;
   if (crashes === undefined) return name;
   return crashes === "any" ? `${name}_any` : `${name}_suspects`;
@@ -502,24 +550,4 @@ export function jobCancelRequested(
       from baton.job
      where ${runsLongWith(sql`${workerIds}::bigint[]`, leasedMs)}
        and cancel_requested_at is not null`);
-}
-
-/** Lanes that have ready jobs, found by skipping through the ready index: costs one probe a lane, not one a job. */
-export function laneReady(db: Db): Promise<readonly { readonly lane_id: number }[]> {
-  return db.query(
-    sql`
-    with recursive ready as (
-      (select lane_id from baton.job where is_in_line and state = 'queued' order by lane_id limit 1)
-      union all
-      select (select job.lane_id
-                from baton.job
-               where job.is_in_line and job.state = 'queued' and job.lane_id > ready.lane_id
-               order by job.lane_id
-               limit 1)
-        from ready
-       where ready.lane_id is not null
-    )
-    select lane_id from ready where lane_id is not null`,
-    "lane_ready",
-  );
 }

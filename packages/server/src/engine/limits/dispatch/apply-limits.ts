@@ -349,10 +349,11 @@ async function apply(
   if (orderedIds.length > 0) await ticketTake(tx, orderedIds, placement);
   if (cappedIds.length > 0) await memberAdd(tx, cappedIds);
   const running = moved.filter((job) => job.is_running);
-  const { requeuedLaneIds = [] } =
-    running.length === 0 ? NO_EFFECTS : await countChanged(tx, running);
+  const { returned = [] } = running.length === 0 ? NO_EFFECTS : await countChanged(tx, running);
   const ready = moved.filter((job) => !job.is_running);
-  return [...new Set([...ready.map((job) => job.lane_id), ...requeuedLaneIds])];
+  return [
+    ...new Set([...ready.map((job) => job.lane_id), ...returned.map(({ laneId }) => laneId)]),
+  ];
 }
 
 /** Writes the new permits of jobs, and moves each job to the matching lane. Jobs with and without limits are in different lanes. */

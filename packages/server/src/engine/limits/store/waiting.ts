@@ -15,7 +15,8 @@ import { sql } from "../../../db/sql.ts";
 import type { Permits } from "../domain/job-limit.ts";
 import { jobsForBatches } from "./batch-permit.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
-import { isReadyIn, nameFor, openLane, type LaneQuota } from "../../lease/store/job-lease.ts";
+import { rangesOf, type LaneRange, type PlacedJob } from "../../jobs/domain/position-ranges.ts";
+import { firstReady, nameFor, type LaneQuota } from "../../lease/store/job-lease.ts";
 import { fitsInto, type TimeFit } from "../../lease/store/time-fit.ts";
 import { isAnyReserved, keepersOf } from "./reservation.ts";
 import type { KeyChange } from "./permit.ts";
@@ -35,21 +36,9 @@ export function readyLock(
   quotas: readonly LaneQuota[],
   limit: number,
 ): Promise<readonly ReadyJob[]> {
+  const columns = sql`job.id, job.lane_id, job.permits, octet_length(job.input) as input_bytes`;
   return tx.query<ReadyJob>(
-    sql`
-    with ${openLane(quotas)}
-    select ready.id, ready.lane_id, ready.queue_position, ready.input_bytes, ready.permits
-      from open_lane
-     cross join lateral (
-             select job.id, job.lane_id, job.priority, job.queue_position, job.permits, octet_length(job.input) as input_bytes
-               from baton.job
-              where ${isReadyIn(quotas)}
-              order by - job.priority, job.queue_position
-              limit open_lane.most
-                for update skip locked
-           ) as ready
-     order by - ready.priority, ready.queue_position
-     limit ${limit}`,
+    firstReady(quotas, limit, { columns, lock: sql`for update skip locked` }),
     nameFor(quotas, "ready_lock"),
   );
 }
@@ -64,14 +53,14 @@ export function readyLock(
  *
  * @param changes distinct keys
  * @param fit for a worker with a deadline: wakes only jobs that fit into its remaining time
- * @returns the lanes of the woken jobs
+ * @returns where the woken jobs are
  */
 export async function waitingWake(
   tx: Db,
   changes: readonly Pick<KeyChange, "key" | "wake">[],
   fit?: TimeFit,
-): Promise<readonly number[]> {
-  const rows = await tx.query<{ readonly lane_id: number }>(
+): Promise<readonly LaneRange[]> {
+  const rows = await tx.query<PlacedJob>(
     sql`
     with change as materialized (
       select unnest(${textArray(changes.map(({ key }) => key))}::text[]) as key,
@@ -130,14 +119,14 @@ export async function waitingWake(
       update baton.job
          set state = 'queued', is_in_line = true, waits_for = null
        where job.id = any(array(select id from returning_job union select id from keeping_job))
-      returning job.id, job.lane_id, job.attempt
+      returning job.id, job.lane_id, job.attempt, job.priority, job.queue_position
     ),
     told as (${insertJobEvents(sql`moved`, "queued")}
     )
-    select distinct lane_id from moved`,
+    select lane_id, priority, queue_position from moved`,
     fit ? "waiting_return_fit" : "waiting_return",
   );
-  return rows.map((row) => row.lane_id);
+  return rangesOf(rows);
 }
 
 /** Parks ready jobs that this transaction has locked. @param jobs each with the key that blocks it */

@@ -249,12 +249,12 @@ export async function changeKeys(
   const blocked = new Set(blockedKeys);
   for (const { key } of counted) blocked.delete(key);
   const all = [...counted, ...Array.from(blocked, (key) => ({ key, freed: 0 }))];
-  const [, laneIds] = await Promise.all([
+  const [, returned] = await Promise.all([
     all.length === 0 ? undefined : store.limitKeyCount(tx, all, new Set(blockedKeys)),
     // Sent after the update of the counts, so that it wakes jobs only for the permits that are still free.
     woken.length === 0 ? [] : waitingWake(tx, woken),
   ]);
-  return laneIds.length === 0 ? NO_EFFECTS : { requeuedLaneIds: laneIds };
+  return returned.length === 0 ? NO_EFFECTS : { returned };
 }
 
 function sumOf(jobs: readonly Taking[]): ReadonlyMap<string, number> {

@@ -80,7 +80,7 @@ export async function wakeWaitingJobs(
   const effects = [await wakeOrderedKeys(db, limitId)];
   for (let woken = 0; woken < most; woken += LEASE_BATCH_MAX) {
     const round = await wakeOnce(db, limitId);
-    if ((round.requeuedLaneIds ?? []).length === 0) break;
+    if ((round.returned ?? []).length === 0) break;
     effects.push(round);
   }
   return mergeEffects(effects);

@@ -37,7 +37,7 @@ export async function wakeOrderedKeys(db: Database, limitId?: number): Promise<E
     const woken = await wakeFirst(db, keys);
     effects.push(woken);
     // If a limit is no longer ordered, one statement wakes only some of each key's jobs. Repeat this page until it wakes none.
-    if (limitId !== undefined && woken.requeuedLaneIds?.length) continue;
+    if (limitId !== undefined && woken.returned?.length) continue;
     const last = rows.at(-1);
     if (last === undefined || rows.length < KEYS_MAX) return mergeEffects(effects);
     after = last.key;

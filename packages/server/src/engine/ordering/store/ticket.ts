@@ -15,6 +15,7 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobState } from "../../jobs/domain/job.ts";
 import { ticketsBatchedWith } from "./batched-ticket.ts";
+import { rangesOf, type LaneRange, type PlacedJob } from "../../jobs/domain/position-ranges.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 
 /** Subtracting this from a position moves the ticket to the front: the position becomes negative, and moved tickets keep their order. */
@@ -234,8 +235,8 @@ export async function ticketWake(
   db: Db,
   keys: readonly string[],
   most: number,
-): Promise<readonly number[]> {
-  const rows = await db.query<{ readonly lane_id: number }>(
+): Promise<readonly LaneRange[]> {
+  const rows = await db.query<PlacedJob>(
     sql`
     with line as materialized (
       select given.key, '~' || given.key as awaited, case when ${whenDeadOf(sql`given.key`)} is not null then ${firstOf(sql`given.key`)} end as first_id
@@ -258,12 +259,12 @@ export async function ticketWake(
       update baton.job
          set state = 'queued', is_in_line = true, waits_for = null
        where job.id = any(array(select id from next))
-      returning job.id, job.lane_id, job.attempt
+      returning job.id, job.lane_id, job.attempt, job.priority, job.queue_position
     ),
     told as (${insertJobEvents(sql`moved`, "queued")}
     )
-    select distinct lane_id from moved`,
+    select lane_id, priority, queue_position from moved`,
     "turn_wake",
   );
-  return rows.map((row) => row.lane_id);
+  return rangesOf(rows);
 }

@@ -20,5 +20,5 @@ export async function passTickets(tx: Db, ends: readonly store.TicketEnd[]): Pro
 /** Wakes the job with the first ticket in each of these keys, if it is parked. */
 export async function wakeFirst(db: Db, keys: readonly string[]): Promise<Effects> {
   if (keys.length === 0) return NO_EFFECTS;
-  return { requeuedLaneIds: await store.ticketWake(db, [...new Set(keys)], LEASE_BATCH_MAX) };
+  return { returned: await store.ticketWake(db, [...new Set(keys)], LEASE_BATCH_MAX) };
 }

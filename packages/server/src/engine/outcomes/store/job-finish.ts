@@ -18,6 +18,7 @@ import { hasTicket } from "../../ordering/store/ticket.ts";
 import { incidentInsert } from "../../risks/store/risk.ts";
 import { fenceRows, runsUnder, type AttemptKey } from "../../jobs/store/fence.ts";
 import { startByBeforeLease } from "../../lease/store/lease-transition.ts";
+import type { PlacedJob } from "../../jobs/domain/position-ranges.ts";
 import { hasNoOwner, isPlain, ownerColumns, type OwnerColumns } from "../../jobs/store/owner.ts";
 import { hasCode } from "../../jobs/store/error-fingerprint.ts";
 
@@ -305,6 +306,8 @@ export interface RescheduleResult extends AttemptKey {
   /** True when the job was left as it is because its cancellation was requested, or it is superseded. */
   readonly is_cancelled: boolean;
   readonly lane_id: number | null;
+  /** Of a job that is retried at once. */
+  readonly queued: PlacedJob | null;
 }
 
 /**
@@ -358,6 +361,8 @@ export function jobReschedule(
     told as (${insertJobEvents(sql`moved`)}
     )
     select ended.id, ended.attempt, moved.lane_id,
+           case when moved.state = 'queued'
+                then json_build_object('lane_id', moved.lane_id, 'priority', moved.priority, 'queue_position', moved.queue_position) end as queued,
            held.id is null as is_stale, held.id is not null and moved.id is null as is_cancelled
       from ended
       left join held using (id, attempt)
@@ -399,7 +404,7 @@ const moveBack: Statement = sql`
        where job.id = held.id
          and job.id = any(array(select id from held))
          and held.cancel_requested_at is null and job.options->'isSuperseded' is null
-      returning job.id, job.state, job.lane_id, job.attempt`;
+      returning job.id, job.state, job.lane_id, job.attempt, job.priority, job.queue_position`;
 
 function errorJson(error: JobError | undefined): string | null {
   return error === undefined ? null : JSON.stringify(error);

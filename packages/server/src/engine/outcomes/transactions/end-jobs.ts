@@ -7,6 +7,7 @@
  *
  * Locks are taken in this order: worker, owners, jobs, everything else.
  */
+import { rangesOf } from "../../jobs/domain/position-ranges.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { readingAfter, type Transaction } from "../../../db/transaction.ts";
@@ -344,6 +345,7 @@ async function reschedule(
     effects: {
       queuedLaneIds:
         delays.length === ends.length ? [] : [...new Set(rows.flatMap((row) => row.lane_id ?? []))],
+      returned: rangesOf(rows.flatMap((row) => row.queued ?? [])),
       dueInMs: delays.length === 0 ? undefined : Math.min(...delays),
       // This makes every server run its poison job leaser. Ordinary leases skip poison jobs, which would otherwise wait for a poll.
       ...(ends.some(mayBePoison) && { isHoldChanged: true }),

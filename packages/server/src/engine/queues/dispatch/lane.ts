@@ -9,6 +9,7 @@ import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
 import { readSelector, type WorkerSelector } from "../../jobs/domain/worker-selector.ts";
 import type { LaneRow } from "../store/lane.ts";
 import { LeaseStart } from "../../lease/dispatch/lease-start.ts";
+import { ReadyRanges } from "../../lease/dispatch/ready-ranges.ts";
 
 /** Counts lanes that have a backlog. */
 export interface BacklogCounter {
@@ -31,6 +32,8 @@ export class Lane {
   /** The worker groups that can run this lane. Each counts its lanes with a backlog. */
   readonly counters = new Set<BacklogCounter>();
   readonly leaseStart = new LeaseStart();
+  /** Takes the place of `leaseStart` in a lane with limits. */
+  readonly readyRanges: ReadyRanges;
   readonly outage: Outage;
   /** The lane that this one is a view of, or else the lane itself. See {@link openView}. */
   readonly whole: Lane;
@@ -51,6 +54,7 @@ export class Lane {
     this.#row = row;
     this.whole = whole ?? this;
     this.outage = whole?.outage ?? new Outage();
+    this.readyRanges = whole?.readyRanges ?? new ReadyRanges(row.id);
     this.hasRate = hasRate;
     this.id = row.id;
     this.namespaceId = row.namespaceId;

@@ -5,6 +5,7 @@
  * Announce only after the commit. A listener that is woken earlier finds nothing, and the work then waits for the next poll.
  */
 import type { Effects, StopNotice, TaskNames } from "../../jobs/transactions/effects.ts";
+import type { LaneRange } from "../../jobs/domain/position-ranges.ts";
 import { JobTally } from "../../outcomes/dispatch/job-tally.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
@@ -22,6 +23,8 @@ export interface Listeners {
   readonly idleness?: { wake(): void };
   readonly otherServers: {
     lanes(laneIds: Iterable<number>): void;
+    requeued(laneIds: readonly number[]): void;
+    returned(ranges: readonly LaneRange[]): void;
     stop(jobId: string, attempt: number, workerId: number, message: string): void;
     tasks(namespaceId: number, names: readonly string[]): void;
     hints(hints: readonly string[]): void;
@@ -54,7 +57,8 @@ export class Announcer {
     const { queuedLaneIds = NONE, requeuedLaneIds = NONE, changedTasks = NO_TASKS } = effects;
     this.tally.count(effects.arrivals ?? NO_ONES, effects.endings ?? NO_ONES);
     if (queuedLaneIds.length > 0) otherServers.lanes(queuedLaneIds);
-    if (requeuedLaneIds.length > 0) otherServers.lanes(requeuedLaneIds);
+    if (requeuedLaneIds.length > 0) otherServers.requeued(requeuedLaneIds);
+    if (effects.returned?.length) otherServers.returned(effects.returned);
     for (const { namespaceId, names } of changedTasks) otherServers.tasks(namespaceId, names);
     if (effects.hints?.length) otherServers.hints(effects.hints);
     if (effects.isLimitChanged === true) otherServers.limitChanged();
@@ -86,9 +90,18 @@ export class Announcer {
     if (requeuedLaneIds.length > 0) {
       this.#withLanes(requeuedLaneIds, (lanes) => {
         // Requeued jobs keep their old positions, which may be before the point where the next lease would start its search. Without a
-        // search from the head, newer jobs would overtake them until the next such search is due. They would start all the same. Other
-        // servers hear these lanes as `queuedLaneIds`, so this applies only here.
-        for (const lane of lanes) lane.leaseStart.lookFromHead();
+        // search from the head, newer jobs would overtake them until the next such search is due. They would start all the same.
+        for (const lane of lanes) {
+          lane.leaseStart.lookFromHead();
+          lane.readyRanges.lookFromHead();
+        }
+        leaser.wakeLanes(lanes);
+      });
+    }
+    if (effects.returned?.length) {
+      const byLane = Map.groupBy(effects.returned, ({ laneId }) => laneId);
+      this.#withLanes([...byLane.keys()], (lanes) => {
+        for (const lane of lanes) lane.readyRanges.returned(byLane.get(lane.id) ?? []);
         leaser.wakeLanes(lanes);
       });
     }

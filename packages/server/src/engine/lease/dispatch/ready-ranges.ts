@@ -1,0 +1,103 @@
+/**
+ * Lets the leases of a lane with limits skip dead entries of the ready index. While a backup holds a snapshot, every job leaves such
+ * entries, and a search from the head of the lane would read them all, again for each lease. ADR 10 has the measurements.
+ *
+ * One remembered position, as in lease-start.ts, is not enough here. A parked job returns to its old position when it is woken, and a
+ * search from there would read all entries up to the newest job. So this class knows where ready jobs can be:
+ *
+ * - in its **ranges**, which cover the jobs that the last survey has found, and the jobs that have returned since;
+ * - or above its **floors**, which are the positions that new jobs got a few seconds ago.
+ *
+ * Before each lease, a survey reads just these parts, and the lease searches the ranges that still have jobs. A job can be elsewhere if its
+ * wake-up was lost or its submit was very slow. So a full survey of the lane follows after a rest.
+ *
+ * None of this happens while the lane has few dead entries. Leases then search from the head, and a full survey now and then counts them.
+ */
+import type { Db } from "../../../db/db.ts";
+import { mergedRanges, type PositionRange } from "../../jobs/domain/position-ranges.ts";
+import { readySurvey, type Floors } from "../store/ready-survey.ts";
+import { REST_MS_MAX, WRITE_MS_MAX } from "./lease-start.ts";
+
+/** With more entries than this, a search from the head costs more than a survey's round trip. */
+const ENTRIES_MAX = 2_000;
+/** While searches begin at the head, one in this many is preceded by a full survey. */
+const SEARCHES_PER_SURVEY = 50;
+/** Reads from the head of the index are spaced so that they read this many entries a second, which takes about 2 ms. */
+const ENTRIES_PER_SECOND = 4_000;
+const NO_FLOORS: Floors = { ordinary: 0, shared: undefined };
+
+/** How long to wait before the next read from the head of the ready index, after one that has read this many entries. */
+export function restMsAfter(entryCount: number): number {
+  return Math.min(REST_MS_MAX, (entryCount / ENTRIES_PER_SECOND) * 1_000);
+}
+
+export class ReadyRanges {
+  readonly #laneId: number;
+  #isInUse = false;
+  #isSurveying = false;
+  #searchCount = 0;
+  #ranges: readonly PositionRange[] = [];
+  /** Kept apart from `#ranges`, because a survey that is under way replaces those, and may not have seen these jobs. */
+  #returned: readonly PositionRange[] = [];
+  #floors = NO_FLOORS;
+  /** A job can commit some time after it has drawn its position, so new floors apply only when they are WRITE_MS_MAX old. */
+  #nextFloors: { readonly floors: Floors; readonly atMs: number } | undefined;
+  #fullSurveyAtMs = 0;
+  #hasUnknownJobs = false;
+  #surveys: Promise<unknown> = Promise.resolve();
+
+  constructor(laneId: number) {
+    this.#laneId = laneId;
+  }
+
+  /** Records that jobs have become ready at their old positions. */
+  returned(ranges: readonly PositionRange[]): void {
+    if (!this.#isInUse && !this.#isSurveying) return;
+    this.#returned = mergedRanges([...this.#returned, ...ranges]);
+  }
+
+  /** Makes the next survey a full one. Call it when jobs have become ready at unknown positions. */
+  lookFromHead(): void {
+    this.#hasUnknownJobs = true;
+  }
+
+  /** @returns the ranges that the next lease must search; undefined if it should search from the head */
+  next(db: Db, now: () => number): Promise<readonly PositionRange[] | undefined> | undefined {
+    if (!this.#isInUse && (this.#searchCount += 1) % SEARCHES_PER_SURVEY !== 0) return undefined;
+    // Several worker groups lease from one lane. Of two surveys at once, the older could finish last, and drop the jobs that returned.
+    const survey = this.#surveys.then(() => this.#survey(db, now));
+    this.#surveys = survey.catch(() => this.lookFromHead());
+    return survey;
+  }
+
+  async #survey(db: Db, now: () => number): Promise<readonly PositionRange[] | undefined> {
+    const startMs = now();
+    const isFull = !this.#isInUse || this.#hasUnknownJobs || startMs >= this.#fullSurveyAtMs;
+    const known = isFull ? [] : mergedRanges([...this.#ranges, ...this.#returned]);
+    [this.#returned, this.#hasUnknownJobs] = [[], false];
+    this.#isSurveying = true;
+    const survey = await readySurvey(db, this.#laneId, isFull ? NO_FLOORS : this.#floors, known);
+    this.#isSurveying = false;
+    this.#ranges = mergedRanges(survey.ranges);
+    this.#raiseFloors(survey.floors, startMs, now());
+    if (isFull) {
+      this.#isInUse = survey.entryCount > ENTRIES_MAX;
+      this.#fullSurveyAtMs = now() + restMsAfter(survey.entryCount);
+    }
+    return this.#isInUse ? this.#ranges : undefined;
+  }
+
+  /** The survey that has just ended has put all jobs above the old floors into the ranges, so the floors can rise. */
+  #raiseFloors(current: Floors, startMs: number, endMs: number): void {
+    const next = this.#nextFloors;
+    // After a failover, the new primary can give out the same positions again.
+    if (next !== undefined && isBelow(current, next.floors)) this.#floors = NO_FLOORS;
+    else if (next !== undefined && startMs - next.atMs < WRITE_MS_MAX) return;
+    else this.#floors = next?.floors ?? NO_FLOORS;
+    this.#nextFloors = { floors: current, atMs: endMs };
+  }
+}
+
+function isBelow(floors: Floors, earlier: Floors): boolean {
+  return floors.ordinary < earlier.ordinary || (floors.shared ?? 0) < (earlier.shared ?? 0);
+}

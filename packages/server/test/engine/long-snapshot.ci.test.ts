@@ -1,0 +1,113 @@
+/** While a backup holds a snapshot, PostgreSQL keeps every dead row. The work for each job must not grow with their number. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import fastCheck from "fast-check";
+
+import type { Database } from "../../src/db/db.ts";
+import { sql } from "../../src/db/sql.ts";
+import { rangesOf, type PlacedJob } from "../../src/engine/jobs/domain/position-ranges.ts";
+import { ReadyRanges } from "../../src/engine/lease/dispatch/ready-ranges.ts";
+import { readyLock } from "../../src/engine/limits/store/waiting.ts";
+import { jobInsert } from "../../src/engine/submit/store/job-insert.ts";
+import { anEngine, aPlayedWorker } from "../an-engine.ts";
+import { aDatabase } from "../database.ts";
+import { aLane, aNewJob, aShare, present } from "./a-job.ts";
+
+const DEAD_COUNT = 5_000;
+/** For each job. Without a snapshot, this test reads about 100. */
+const PAGES_MAX = 500;
+
+async function holdSnapshot(db: Database): Promise<AsyncDisposable> {
+  const backup = await db.connect("backup");
+  await backup.query("set idle_in_transaction_session_timeout = 0");
+  await backup.query("begin isolation level repeatable read");
+  await backup.query("select 1");
+  return { [Symbol.asyncDispose]: () => backup.end() };
+}
+
+/** The pages of the table of jobs and its indexes that have been read. The database must have one connection, whose counts this reports. */
+async function pagesRead(db: Database): Promise<number> {
+  await db.query(sql`select pg_stat_force_next_flush()`);
+  const [row] = await db.query<{ count: number }>(sql`
+    select heap_blks_hit + heap_blks_read + idx_blks_hit + idx_blks_read as count
+      from pg_statio_user_tables where relid = 'baton.job'::regclass`);
+  return row?.count ?? NaN;
+}
+
+/** Leaves dead entries in a lane, each on another page than the one before it, as after jobs that ended in any order. */
+async function leaveDeadEntries(db: Database, laneId: number): Promise<void> {
+  const jobs = Array.from({ length: DEAD_COUNT }, () => aNewJob(laneId));
+  const isOwn = sql`id = any(${jobs.map(({ id }) => id)}::uuid[])`;
+  await jobInsert(db, jobs, false);
+  await db.query(sql`
+    update baton.job set queue_position = queue_position - queue_position * 7919 % 1000 where ${isOwn} and queue_position > 1000`);
+  await db.query(sql`delete from baton.job where ${isOwn}`);
+}
+
+describe("a lane with limits behind a snapshot", () => {
+  it("finds exactly the ready jobs, whatever is queued, parked and woken", async (t) => {
+    const db = await aDatabase(t);
+    const laneId = await aLane(db);
+    await using _ = await holdSnapshot(db);
+    await leaveDeadEntries(db, laneId);
+    const ranges = new ReadyRanges(laneId);
+    let nowMs = 0;
+    while ((await ranges.next(db, () => nowMs)) === undefined);
+    const some = (state: string, seed: number, count: number) => sql`id = any(array(
+      select id from baton.job where state::text = ${state} order by (queue_position * ${seed}) % 101, queue_position limit ${count}))`;
+    const moves = fastCheck.record({
+      kind: fastCheck.constantFrom("queue", "park", "wake", "end", "wait"),
+      priority: fastCheck.constantFrom(-100, 0, 0, 100),
+      count: fastCheck.constantFrom(1, 3, 40, 200),
+      seed: fastCheck.integer({ min: 0, max: 100 }),
+    });
+
+    for (const { kind, priority, count, seed } of fastCheck.sample(moves, 120)) {
+      const jobs = Array.from({ length: count }, () => aNewJob(laneId, { priority }));
+      if (kind === "queue") await jobInsert(db, jobs, false);
+      if (kind === "end")
+        await db.query(sql`delete from baton.job where ${some("queued", seed, count)}`);
+      if (kind === "park")
+        await db.query(sql`
+          update baton.job set state = 'waiting', is_in_line = false, waits_for = '1:a' where ${some("queued", seed, count)}`);
+      if (kind === "wake") {
+        const woken = await db.query<PlacedJob>(sql`
+          update baton.job set state = 'queued', is_in_line = true, waits_for = null where ${some("waiting", seed, count)}
+          returning lane_id, priority, queue_position`);
+        ranges.returned(rangesOf(woken));
+      }
+      nowMs += kind === "wait" ? 500 : 0;
+
+      const quota = aShare(laneId, 5_000);
+      const narrowed = { ...quota, ranges: await ranges.next(db, () => nowMs) };
+      assert.notEqual(narrowed.ranges, undefined);
+      assert.deepEqual(await readyLock(db, [narrowed], 5_000), await readyLock(db, [quota], 5_000));
+    }
+  });
+
+  it("comes to read few pages for each job that is woken at an old position", async (t) => {
+    const db = await aDatabase(t, { connectionsMax: 1 });
+    const engine = await anEngine(db, t);
+    const { operations } = engine;
+    await operations.taskPut({ name: "noop" });
+    await operations.limitPut({ name: "one", count: 1 });
+    await using _ = await holdSnapshot(db);
+    const specs = Array.from({ length: 1_000 }, () => ({ task: "noop", input: "1" }));
+    for (const part of [specs, specs, specs]) await operations.submit(part);
+    const [waiting] = await db.query<PlacedJob>(sql`select lane_id from baton.job limit 1`);
+    await leaveDeadEntries(db, present(waiting).lane_id);
+    const played = await aPlayedWorker(engine);
+
+    // The protection begins after some leases, and after some seconds in which slow submits can commit.
+    const pagesPerJob: number[] = [];
+    while (pagesPerJob.length < 100 && pagesPerJob.every((count) => count > PAGES_MAX)) {
+      const before = await pagesRead(db);
+      for (let left = 25; left > 0; left -= 1) await played.succeed(await played.job());
+      pagesPerJob.push(((await pagesRead(db)) - before) / 25);
+    }
+
+    assert.ok(present(pagesPerJob[0]) > 3 * PAGES_MAX, pagesPerJob.join());
+    assert.ok(present(pagesPerJob.at(-1)) <= PAGES_MAX, pagesPerJob.join());
+  });
+});
