@@ -15,19 +15,23 @@ import type { JobOwners } from "./jobs/transactions/job-owner.ts";
 import { openKeys } from "./limits/transactions/wake-keys.ts";
 import { expireJobs } from "./outcomes/transactions/sweep.ts";
 import type { DueWork } from "./background/dispatch/due-batches.ts";
+import { DueStart } from "./background/dispatch/due-start.ts";
 
 /** Moves scheduled jobs whose time has come to the state `queued`. */
 export function promotion(
   db: Database,
-  promote: (most: number, among: Among) => ReturnType<typeof jobPromote>,
+  promote: (most: number, among: Among, from: Date | undefined) => ReturnType<typeof jobPromote>,
+  now = (): number => performance.now(),
 ): DueWork {
+  const start = new DueStart(db, now);
   return {
     loop: "promote_jobs",
     noun: "job",
     batchMax: SWEEP_BATCH_MAX,
-    next: (most, among) => jobNextDue(db, most, among),
+    next: async (most, among) => jobNextDue(db, most, among, await start.current()),
     take: async (most, among) => {
-      const moved = await promote(most, among);
+      const moved = await promote(most, among, await start.current());
+      start.noteBatch();
       const queuedLaneIds = [...new Set(moved.map((row) => row.lane_id))];
       return { count: moved.length, effects: moved.length === 0 ? NO_EFFECTS : { queuedLaneIds } };
     },

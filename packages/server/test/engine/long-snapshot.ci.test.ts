@@ -4,18 +4,24 @@ import { describe, it } from "node:test";
 
 import fastCheck from "fast-check";
 
+import { ALL } from "../../src/db/among.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
+import { promotion } from "../../src/engine/due-work.ts";
+import { jobPromote } from "../../src/engine/jobs/store/job-change.ts";
 import { rangesOf, type PlacedJob } from "../../src/engine/jobs/domain/position-ranges.ts";
 import { ReadyRanges } from "../../src/engine/lease/dispatch/ready-ranges.ts";
 import { readyLock } from "../../src/engine/limits/store/waiting.ts";
 import { jobInsert } from "../../src/engine/submit/store/job-insert.ts";
 import { anEngine, aPlayedWorker } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
+import { pagesOf, plansOf } from "../plans.ts";
+import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
 import { aLane, aNewJob, aShare, present } from "./a-job.ts";
 
 const DEAD_COUNT = 5_000;
-/** For each job. Without a snapshot, this test reads about 100. */
+/** For each job. With the protection, this test reads about 100, and without it 8,000. */
 const PAGES_MAX = 500;
 
 async function holdSnapshot(db: Database): Promise<AsyncDisposable> {
@@ -46,6 +52,8 @@ async function leaveDeadEntries(db: Database, laneId: number): Promise<void> {
 }
 
 describe("a lane with limits behind a snapshot", () => {
+  const cleanup = suiteCleanup();
+
   it("finds exactly the ready jobs, whatever is queued, parked and woken", async (t) => {
     const db = await aDatabase(t);
     const laneId = await aLane(db);
@@ -86,9 +94,9 @@ describe("a lane with limits behind a snapshot", () => {
     }
   });
 
-  it("comes to read few pages for each job that is woken at an old position", async (t) => {
-    const db = await aDatabase(t, { connectionsMax: 1 });
-    const engine = await anEngine(db, t);
+  it("comes to read few pages for each job that is woken at an old position", async () => {
+    const db = await aDatabase(cleanup, { connectionsMax: 1 });
+    const engine = await anEngine(db, cleanup);
     const { operations } = engine;
     await operations.taskPut({ name: "noop" });
     await operations.limitPut({ name: "one", count: 1 });
@@ -98,6 +106,9 @@ describe("a lane with limits behind a snapshot", () => {
     const [waiting] = await db.query<PlacedJob>(sql`select lane_id from baton.job limit 1`);
     await leaveDeadEntries(db, present(waiting).lane_id);
     const played = await aPlayedWorker(engine);
+    const queued = sql`select from baton.job where lane_id = ${present(waiting).lane_id} and is_in_line and state = 'queued'`;
+    await until(async () => (await db.query(queued)).length === 0);
+    const headPages = pagesOf(await plansOf(db, (on) => on.query(queued)));
 
     // The protection begins after some leases, and after some seconds in which slow submits can commit.
     const pagesPerJob: number[] = [];
@@ -107,7 +118,48 @@ describe("a lane with limits behind a snapshot", () => {
       pagesPerJob.push(((await pagesRead(db)) - before) / 25);
     }
 
-    assert.ok(present(pagesPerJob[0]) > 3 * PAGES_MAX, pagesPerJob.join());
+    assert.ok(headPages > 10 * PAGES_MAX, `a search from the head reads only ${headPages} pages`);
     assert.ok(present(pagesPerJob.at(-1)) <= PAGES_MAX, pagesPerJob.join());
+  });
+});
+
+describe("the promotion of scheduled jobs behind a snapshot", () => {
+  it("reads few pages for each job, and finds a job before its start after a rest", async (t) => {
+    const db = await aDatabase(t, { connectionsMax: 1 });
+    const laneId = await aLane(db);
+    await using _ = await holdSnapshot(db);
+    let nowMs = 0;
+    const work = promotion(
+      db,
+      (most, among, from) => jobPromote(db, most, among, from),
+      () => nowMs,
+    );
+    const schedule = async (count: number, agoMs: number) => {
+      const jobs = Array.from({ length: count }, () =>
+        aNewJob(laneId, { extra: { delayMs: 1e6 } }),
+      );
+      await jobInsert(db, jobs, false);
+      await db.query(sql`
+        update baton.job set run_at = baton.clock() - ${agoMs}::integer * (1 + queue_position * 7919 % 1000) * interval '1 ms'
+         where state = 'scheduled'`);
+    };
+    const promoteOne = async (agoMs: number) => {
+      await schedule(1, agoMs);
+      const before = await pagesRead(db);
+      await work.next(1, ALL);
+      const { count } = await work.take(100, ALL);
+      return { count, pageCount: (await pagesRead(db)) - before };
+    };
+    await schedule(DEAD_COUNT, 5_000);
+    await work.take(DEAD_COUNT, ALL);
+    const unprotected = await promoteOne(0);
+    for (let left = 20; left > 0; left -= 1) await work.take(1, ALL);
+
+    const [timely, late] = [await promoteOne(0), await promoteOne(10_000)];
+    nowMs += 30_000;
+
+    assert.ok(unprotected.pageCount > 10 * PAGES_MAX, `${unprotected.pageCount} pages`);
+    assert.ok(timely.pageCount < PAGES_MAX, `${timely.pageCount} pages`);
+    assert.deepEqual([timely.count, late.count, (await work.take(100, ALL)).count], [1, 0, 1]);
   });
 });

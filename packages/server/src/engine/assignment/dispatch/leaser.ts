@@ -10,6 +10,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { restMsAfter } from "../../../db/dead-entries.ts";
 import { isOutage } from "../../../db/errors.ts";
 import type { LoopDependencies } from "../../background/dispatch/due-batches.ts";
 import { BadJobs } from "./bad-jobs.ts";
@@ -30,7 +31,6 @@ import {
   type LeaseRow,
   type TimedSearch,
 } from "../../lease/store/job-lease.ts";
-import { restMsAfter } from "../../lease/dispatch/ready-ranges.ts";
 import { laneReady } from "../../lease/store/ready-survey.ts";
 import { leaseLimited } from "../../limits/transactions/lease-limited.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";

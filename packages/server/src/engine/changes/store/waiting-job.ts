@@ -69,14 +69,14 @@ export function waitingGet(
  *
  * The queue timeout (`start_by`) counts from when a job is due, so it moves with the start time. One that has expired stays expired.
  *
- * @param runAt null: now
+ * @param runAt null or in the past: now, because the promotion may not read earlier times (see due-start.ts)
  */
 export async function waitingTimeSet(
   tx: Db,
   jobIds: readonly string[],
   runAt: Date | null,
 ): Promise<void> {
-  const newRunAt = sql`coalesce(${runAt}::timestamptz, baton.clock())`;
+  const newRunAt = sql`greatest(${runAt}::timestamptz, baton.clock())`;
   await tx.query(sql`
     with chosen as (
       select id, state

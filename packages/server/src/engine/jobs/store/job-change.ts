@@ -10,6 +10,7 @@ import { ALL, dueIn, isAmong, type Among, type DueItem } from "../../../db/among
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
+import { isDueFrom } from "./due-survey.ts";
 import { IN_DOUBT } from "../domain/at-most-once.ts";
 import type { JobError, JobState } from "../domain/job.ts";
 import type { RedrivePreview } from "../domain/job-statistics.ts";
@@ -324,11 +325,14 @@ const FOLLOWER_POLL = sql`interval '250 ms'`;
  * Two kinds of job are postponed instead (`is_early`): a debounced job while an earlier job with its key (the option `afterIds`) is live,
  * and a redriven tick while another tick of its schedule runs. Queueing them would let both jobs run at once. Their `start_by` moves too,
  * so that this wait does not use up their queue timeout.
+ *
+ * @param from jobs that were due earlier are not read, see due-start.ts
  */
 export function jobPromote(
   db: Db,
   limit: number,
   among: Among = ALL,
+  from?: Date,
 ): Promise<readonly { readonly id: string; readonly lane_id: number }[]> {
   return db.query(
     sql`
@@ -340,7 +344,7 @@ export function jobPromote(
                                 where earlier.id = any(array(select jsonb_array_elements_text(job.options->'afterIds')::uuid)))
                   else false end as is_early
         from baton.job
-       where state = 'scheduled' and run_at <= baton.clock() and ${isAmong(sql`id`, among)}
+       where state = 'scheduled' and ${isDueFrom(from)} and run_at <= baton.clock() and ${isAmong(sql`id`, among)}
        order by run_at
        limit ${limit}
          for update skip locked
@@ -373,12 +377,17 @@ export function jobPromote(
 const namespaceOfJob = sql`(select namespace_id from baton.lane where lane.id = job.lane_id) as namespace_id`;
 
 /** Scheduled jobs, earliest first. */
-export function jobNextDue(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
+export function jobNextDue(
+  db: Db,
+  limit: number,
+  among: Among,
+  from?: Date,
+): Promise<readonly DueItem[]> {
   return db.query(
     sql`
     select id, ${namespaceOfJob}, ${dueIn(sql`run_at`)}
       from baton.job
-     where state = 'scheduled' and run_at is not null and ${isAmong(sql`id`, among)}
+     where state = 'scheduled' and ${isDueFrom(from)} and ${isAmong(sql`id`, among)}
      order by run_at
      limit ${limit}`,
     "job_next_due",

@@ -11,16 +11,13 @@
  *
  * Lanes with limits use ready-ranges.ts instead. Poison jobs have their own index, and are always searched from the head.
  */
+import { REST_MS_MAX, WRITE_MS_MAX } from "../../../db/dead-entries.ts";
 import { LANE_HEAD, type LanePosition } from "../store/job-lease.ts";
 
 /** A search from the head that takes longer than this is slow. Statements of 1,000 rows take 20 to 40 ms on a busy machine. */
 const SLOW_MS = 50;
 /** The rest between two searches from the head, as a multiple of their duration. */
 const REST_TIMES = 10;
-/** The longest such rest. */
-export const REST_MS_MAX = 30_000;
-/** A statement that queues jobs seldom takes longer than this from drawing a queue position to its commit. */
-export const WRITE_MS_MAX = 2_000;
 
 export class LeaseStart {
   /** The position of the last job that was leased. */

@@ -14,22 +14,13 @@
  * None of this happens while the lane has few dead entries. Leases then search from the head, and a full survey now and then counts them.
  */
 import type { Db } from "../../../db/db.ts";
+import { DEAD_ENTRIES_MAX, restMsAfter, WRITE_MS_MAX } from "../../../db/dead-entries.ts";
 import { mergedRanges, type PositionRange } from "../../jobs/domain/position-ranges.ts";
 import { readySurvey, type Floors } from "../store/ready-survey.ts";
-import { REST_MS_MAX, WRITE_MS_MAX } from "./lease-start.ts";
 
-/** With more entries than this, a search from the head costs more than a survey's round trip. */
-const ENTRIES_MAX = 2_000;
 /** While searches begin at the head, one in this many is preceded by a full survey. */
 const SEARCHES_PER_SURVEY = 50;
-/** Reads from the head of the index are spaced so that they read this many entries a second, which takes about 2 ms. */
-const ENTRIES_PER_SECOND = 4_000;
 const NO_FLOORS: Floors = { ordinary: 0, shared: undefined };
-
-/** How long to wait before the next read from the head of the ready index, after one that has read this many entries. */
-export function restMsAfter(entryCount: number): number {
-  return Math.min(REST_MS_MAX, (entryCount / ENTRIES_PER_SECOND) * 1_000);
-}
 
 export class ReadyRanges {
   readonly #laneId: number;
@@ -81,7 +72,7 @@ export class ReadyRanges {
     this.#ranges = mergedRanges(survey.ranges);
     this.#raiseFloors(survey.floors, startMs, now());
     if (isFull) {
-      this.#isInUse = survey.entryCount > ENTRIES_MAX;
+      this.#isInUse = survey.entryCount > DEAD_ENTRIES_MAX;
       this.#fullSurveyAtMs = now() + restMsAfter(survey.entryCount);
     }
     return this.#isInUse ? this.#ranges : undefined;

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { PRIORITY_MAX } from "../../../base/limits.ts";
 import { bigintArray, integerArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
+import { entriesReadOf } from "../../../db/dead-entries.ts";
 import { sql } from "../../../db/sql.ts";
 import { LAST_POSITION, rangeAt, type PositionRange } from "../../jobs/domain/position-ranges.ts";
 
@@ -25,13 +26,7 @@ export interface Survey {
 /** How many jobs are read in each range: as many as a small lease examines, so that the survey meets the same dead entries. */
 const SAMPLE_COUNT = 32;
 
-/**
- * The entries of the ready index that this session has read so far. Entries that PostgreSQL has marked as dead do not count, and cost almost
- * nothing. Behind a long snapshot it cannot mark any. Unlike a duration, the count does not depend on the load. It stays 0 if
- * `track_counts` is off.
- */
-const entriesRead = sql`pg_stat_get_xact_tuples_returned('baton.job_ready'::regclass)`;
-
+const entriesRead = entriesReadOf("job_ready");
 const isQueued = sql`job.is_in_line and job.state = 'queued'`;
 
 /** Surveys these ranges of a lane, and the positions of all priorities from the floors on. */

@@ -343,8 +343,6 @@ async function reschedule(
       .filter(({ jobId, attempt }) => cancelled.has(fenceOf(jobId, attempt)))
       .map((end) => ({ ...end, kind: "finish", state: "cancelled" })),
     effects: {
-      queuedLaneIds:
-        delays.length === ends.length ? [] : [...new Set(rows.flatMap((row) => row.lane_id ?? []))],
       returned: rangesOf(rows.flatMap((row) => row.queued ?? [])),
       dueInMs: delays.length === 0 ? undefined : Math.min(...delays),
       // This makes every server run its poison job leaser. Ordinary leases skip poison jobs, which would otherwise wait for a poll.

@@ -161,7 +161,10 @@ async function takeBack(
       return NO_EFFECTS;
     },
   );
-  const { queuedLaneIds: requeuedLaneIds, ...others } = mergeEffects(effects);
+  const { returned = [], ...others } = mergeEffects(effects);
+  const requeuedLaneIds = [
+    ...new Set([...(others.requeuedLaneIds ?? []), ...returned.map(({ laneId }) => laneId)]),
+  ];
   return {
     workers,
     jobIds: ends.map((end) => end.jobId),

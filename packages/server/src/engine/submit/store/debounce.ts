@@ -148,7 +148,7 @@ export function jobReplace(
              state = case when is_staying then job.state else 'scheduled' end,
              is_in_line = is_staying and job.is_in_line,
              waits_for = case when is_staying then job.waits_for end,
-             run_at = case when not is_staying then held.run_at end,
+             run_at = case when not is_staying then greatest(held.run_at, baton.clock()) end,
              failure_count = 0, lost_count = 0, error = null, returned_at = null,
              start_by = greatest(held.run_at, baton.clock()) + (extra->>'queueTimeoutMs')::bigint * interval '1 ms',
              finish_by = baton.clock() + (extra->>'deadlineMs')::bigint * interval '1 ms',
