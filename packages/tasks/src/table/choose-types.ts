@@ -148,7 +148,10 @@ function typeOf(fit: Fit, isAsked: boolean): string | undefined {
     case "time":
       return "TIME";
     case "boolean":
-      return isAsked || forms.has("yes") === forms.has("no") ? "BOOLEAN" : undefined;
+      if (isAsked) return "BOOLEAN";
+      return forms.has("yes") === forms.has("no") && !forms.has("translated")
+        ? "BOOLEAN"
+        : undefined;
   }
 }
 
@@ -200,6 +203,8 @@ function whyText(profile: ColumnProfile, nameOf: OptionNames): string | undefine
   const cell = hitCount > 0 ? best?.firstMiss : profile.decorated;
   if (best?.missCount === 0 && best.forms.has("instant"))
     return "is text, because only some of its times have an offset.";
+  if (best?.missCount === 0 && best.forms.has("translated"))
+    return `is text, but has only a spreadsheet's words for TRUE and FALSE. Set ${nameOf("types")} to boolean or text for it.`;
   if (cell === undefined || (hitCount + profile.decoratedCount) * 2 < profile.valueCount)
     return undefined;
   const kind = hitCount > 0 ? best?.reading.kind : "number";

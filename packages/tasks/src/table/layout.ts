@@ -16,6 +16,8 @@ export interface Layout {
   readonly offset: number;
   /** Cells that a row may have. Those behind the last column must be empty. */
   readonly cellCounts: readonly number[];
+  /** A sample of the rows below the first one, trimmed. */
+  readonly firstRows: readonly CsvRecord[];
   readonly warnings: readonly TableWarning[];
 }
 
@@ -101,6 +103,7 @@ function layoutOf(
       isEmpty: true,
       offset: 0,
       cellCounts: [1],
+      firstRows: [],
       warnings,
     };
   }
@@ -126,7 +129,16 @@ function layoutOf(
   const usualCount = hasEndMark && others.length > 1 ? commonCount(others) : undefined;
   const cellCounts = [first.cells.length, offset + names.length];
   if (usualCount === first.cells.length + 1) cellCounts.push(usualCount);
-  return { dialect, skipRows: first.line - 1, hasHeader, names, offset, cellCounts, warnings };
+  return {
+    dialect,
+    skipRows: first.line - 1,
+    hasHeader,
+    names,
+    offset,
+    cellCounts,
+    firstRows: others,
+    warnings,
+  };
 }
 
 function commonCount(rows: readonly CsvRecord[]): number | undefined {

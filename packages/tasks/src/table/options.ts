@@ -23,6 +23,7 @@ export const tableOptions = z.strictObject({
   skipRows: z.int().min(0).max(SKIPPED_ROWS_MAX).optional(),
   skipFirstRows: z.int().min(0).max(SKIPPED_ROWS_MAX).optional(),
   skipLastRows: z.int().min(0).max(SKIPPED_ROWS_MAX).optional(),
+  padRows: z.boolean().optional(),
   decimal: z.enum([".", ","]).optional(),
   dateFormat: z
     .string()

@@ -17,6 +17,8 @@ export interface CsvRecord {
   readonly cells: readonly string[];
   /** It has a quote that is not closed, or text follows the closing quote. */
   readonly isMalformed: boolean;
+  /** It is the last one, and no line break follows it. */
+  readonly lacksLineEnd?: true;
 }
 
 /** DuckDB reads no longer lines either. */
@@ -83,7 +85,8 @@ export async function* readRecords(
       { line },
     );
   }
-  yield splitRecords(rest, dialect, { firstLine: line, hasMore: false, countsRecords }).records;
+  const last = splitRecords(rest, dialect, { firstLine: line, hasMore: false, countsRecords });
+  yield last.records.map((record) => ({ ...record, lacksLineEnd: true }));
 }
 
 /** Of DOS. */

@@ -2,6 +2,7 @@
 import { findLayout, NO_DELIMITER, type Layout } from "./layout.ts";
 import type { OptionNames, TableOptions } from "./options.ts";
 import { isBlank, readRecords, type CsvRecord } from "./records.ts";
+import { ShortRows, type Doubt } from "./short-rows.ts";
 import { shown, TableError, type TableWarning } from "./table-error.ts";
 import { TextStream, type Bytes } from "./text-stream.ts";
 import { readSheet } from "./workbook.ts";
@@ -88,6 +89,7 @@ export async function* readRows(
   const lastLineAbove = layout.skipRows + (layout.hasHeader ? 1 : 0);
   const reading = { countsRecords: format === "xlsx", nameOf };
   const held: CsvRecord[] = [];
+  const shortRows = options.padRows === undefined ? new ShortRows(layout) : undefined;
   let skipCount = options.skipFirstRows ?? 0;
   for await (const records of readRecords(file.text, layout.dialect, reading)) {
     signal.throwIfAborted();
@@ -98,29 +100,48 @@ export async function* readRows(
     }
     skipCount -= held.splice(0, skipCount).length;
     const ready = held.splice(0, Math.max(0, held.length - (options.skipLastRows ?? 0)));
-    yield ready.map((record) => fitted(record, file));
+    yield ready.map((record) => fitted(record, file, shortRows));
   }
+  refuseDoubt(shortRows?.finish(), file);
 }
 
-function fitted(record: CsvRecord, file: TableFile): CsvRecord {
+/** @param shortRows absent if the option `padRows` decides about short rows */
+function fitted(record: CsvRecord, file: TableFile, shortRows: ShortRows | undefined): CsvRecord {
   const { names, offset, cellCounts } = file.layout;
   const cells =
     file.options.trim === false ? record.cells : record.cells.map((cell) => cell.trim());
   const end = offset + names.length;
-  if (offset === 0 && cells.length === end) return { line: record.line, cells, isMalformed: false };
-  const isRestEmpty = cells.toSpliced(offset, names.length).every((cell) => cell.trim() === "");
-  if (!cellCounts.includes(cells.length) || !isRestEmpty) throw malformed(record, file);
-  return { ...record, cells: cells.slice(offset, end) };
+  const isExact = offset === 0 && cells.length === end;
+  const isRestEmpty =
+    isExact || cells.toSpliced(offset, names.length).every((cell) => cell.trim() === "");
+  if (!isRestEmpty) throw malformed(record, file);
+  const row = { ...record, cells: isExact ? cells : cells.slice(offset, end) };
+  if (cellCounts.includes(cells.length)) {
+    refuseDoubt(shortRows?.addFull(record), file);
+    return row;
+  }
+  if (cells.length > Math.max(...cellCounts) || file.options.padRows === false)
+    throw malformed(record, file);
+  refuseDoubt(shortRows?.addShort(record), file);
+  return { ...row, cells: names.map((_, column) => row.cells[column] ?? "") };
 }
 
-function malformed(
-  { line, cells, isMalformed }: CsvRecord,
-  { layout, nameOf }: TableFile,
-): TableError {
-  const { names, dialect, skipRows } = layout;
-  const row = shown(cells.join(dialect.delimiter));
+function refuseDoubt(doubt: Doubt | undefined, file: TableFile): void {
+  if (doubt === undefined) return;
+  const { nameOf } = file;
+  throw new TableError(
+    `${wrongCountText(doubt.row, file)} ${doubt.cause} If the row only omits empty values at its end, set ${nameOf("padRows")}. ` +
+      `Otherwise correct the row, or set ${layoutOptionsText(file)}.`,
+    { line: doubt.row.line },
+  );
+}
+
+function malformed(record: CsvRecord, file: TableFile): TableError {
+  const { line, cells, isMalformed } = record;
+  const { layout, nameOf } = file;
+  const { names, dialect } = layout;
   if (isMalformed) {
-    const message = `Line ${line} has a quote that is not closed, or text after a closing quote: ${row}. Correct it, or set ${nameOf("quote")} or ${nameOf("escape")}.`;
+    const message = `Line ${line} has a quote that is not closed, or text after a closing quote: ${shown(cells.join(dialect.delimiter))}. Correct it, or set ${nameOf("quote")} or ${nameOf("escape")}.`;
     return new TableError(message, { line });
   }
   const advice =
@@ -128,8 +149,17 @@ function malformed(
       ? `Put quotes around a value that contains ${shown(dialect.delimiter)}`
       : "Correct the row";
   return new TableError(
-    `Line ${line} has ${cells.length} ${cells.length === 1 ? "value" : "values"}, but line ${skipRows + 1} has ${names.length}: ${row}. ` +
-      `${advice}, or set ${nameOf("delimiter")}, ${nameOf("skipRows")} or ${nameOf("skipLastRows")}.`,
+    `${wrongCountText(record, file)} ${advice}, or set ${layoutOptionsText(file)}.`,
     { line },
   );
+}
+
+function wrongCountText({ line, cells }: CsvRecord, { layout }: TableFile): string {
+  const { names, dialect, skipRows } = layout;
+  const row = shown(cells.join(dialect.delimiter));
+  return `Line ${line} has ${cells.length} ${cells.length === 1 ? "value" : "values"}, but line ${skipRows + 1} has ${names.length}: ${row}.`;
+}
+
+function layoutOptionsText({ nameOf }: TableFile): string {
+  return `${nameOf("delimiter")}, ${nameOf("skipRows")} or ${nameOf("skipLastRows")}`;
 }

@@ -18,6 +18,8 @@ export type Form =
   | "instant"
   | "time"
   | "boolean"
+  /** `WAHR` or `FAUX`: a boolean only if the user says so, because released programs get such a column as text. */
+  | "translated"
   /** `yes` or `f`: a boolean only if its opposite occurs too. `NO` is also a country. */
   | "yes"
   | "no";
@@ -164,11 +166,17 @@ function twoDigits(number: number): string {
 
 export const TIME_READING: Reading = { kind: "time", read: readTime };
 
+/** TRUE and FALSE, as spreadsheets in other languages save them. */
+const TRANSLATED_TRUE = /^(?:WAHR|VRAI|VERDADERO|VERDADEIRO|VERO|WAAR|SANT|PRAWDA|ИСТИНА)$/;
+const TRANSLATED_FALSE = /^(?:FALSCH|FAUX|FALSO|ONWAAR|FALSKT|FAŁSZ|ЛОЖЬ)$/;
+
 export const BOOLEAN_READING: Reading = {
   kind: "boolean",
   read: (cell) => {
     const word = cell.toLowerCase();
     if (word === "true" || word === "false") return { text: word, form: "boolean" };
+    if (TRANSLATED_TRUE.test(cell)) return { text: "true", form: "translated" };
+    if (TRANSLATED_FALSE.test(cell)) return { text: "false", form: "translated" };
     if (word === "yes" || word === "t") return { text: "true", form: "yes" };
     return word === "no" || word === "f" ? { text: "false", form: "no" } : undefined;
   },
@@ -193,7 +201,13 @@ const TYPED = [
   TIME_READING,
 ];
 
+/** What a cell looks like by itself. Undefined: text. */
+export function kindOf(cell: string): Reading["kind"] | undefined {
+  if (/^(?:true|false)$/i.test(cell)) return "boolean";
+  return TYPED.find(({ read }) => read(cell) !== undefined)?.kind;
+}
+
 /** Whether a cell looks like data, and not like the name of a column. */
 export function isTyped(cell: string): boolean {
-  return /^(?:true|false)$/i.test(cell) || TYPED.some(({ read }) => read(cell) !== undefined);
+  return kindOf(cell) !== undefined;
 }

@@ -105,6 +105,7 @@ function optionsOf(flags: TableFlags): Partial<Record<keyof TableOptions, unknow
     dateFormat,
     trim,
     skipFirstRows: flags.skipFirstRows,
+    padRows: flags.padRows,
     hasHeader: flags.header,
     nullValues: flags.nullValue,
     types: flags.type,

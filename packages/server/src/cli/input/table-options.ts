@@ -15,6 +15,7 @@ export interface TableFlags {
   readonly skipRows?: number;
   readonly skipFirstRows?: number;
   readonly skipLastRows?: number;
+  readonly padRows?: boolean;
   readonly decimal?: string;
   readonly dateFormat?: string;
   readonly nullValue?: readonly string[];
@@ -42,6 +43,8 @@ function tableOptions(): readonly Option[] {
     new Option("--skip-last-rows <n>", "rows to leave out at the end").argParser(
       parseInteger(0, ROWS_MAX),
     ),
+    new Option("--pad-rows", "fill every row that has too few values with nulls"),
+    new Option("--no-pad-rows", "refuse every row that has too few values"),
     new Option("--decimal <separator>", "decimal separator").choices([".", ","]),
     new Option("--date-format <format>", "such as DD/MM/YYYY or MM/DD/YYYY"),
     new Option(
