@@ -46,9 +46,11 @@ const input = z
   .strictObject({
     operation: z
       .enum(["resize", "convert", "thumbnail", "metadata"])
-      .describe("The operation. All except metadata auto-orient the image and strip its metadata."),
+      .describe(
+        "Required without url. All operations except metadata auto-orient the image and strip its metadata.",
+      ),
     source: imageSource.describe(
-      "Exactly one of url, file (below the worker's files folder), base64; at most 32 MiB and 64 " +
+      "Required without url. Exactly one of url, file (below the worker's files folder), base64; at most 32 MiB and 64 " +
         `million pixels, in one of ${IMAGE_FORMATS.join(", ")}.`,
     ),
     width: side.optional().describe("For resize: pixels. At least one of width and height."),
@@ -100,6 +102,31 @@ const input = z
   );
 type Input = z.output<typeof input>;
 
+/** Servers check inputs by the JSON Schema before a worker sees them, so it has to allow the short form `{"url": …}` too. */
+function schemaWithUrl(): Record<string, unknown> {
+  const { properties = {}, required, ...rest } = z.toJSONSchema(input, { io: "input" });
+  const url = {
+    type: "string",
+    minLength: 1,
+    maxLength: URL_CHARACTERS_MAX,
+    description:
+      "As the only field: short for the operation metadata on this URL, whose default scheme is http.",
+  };
+  return {
+    ...rest,
+    properties: { ...properties, url },
+    if: { required: ["url"], maxProperties: 1 },
+    // Beside other fields, `url` is a misplaced `source.url`, and is refused as unknown.
+    else: {
+      required,
+      properties: Object.fromEntries(Object.keys(properties).map((name) => [name, true])),
+      additionalProperties: false,
+    },
+    // What the dashboard suggests for a new job.
+    examples: [{ operation: "resize", source: { url: "https://example.com/a.jpg" }, width: 800 }],
+  };
+}
+
 export interface ImageProcessingOptions {
   readonly network: Network;
   readonly files: AllowedFolder;
@@ -118,6 +145,7 @@ export function imageProcessingTask(options: ImageProcessingOptions) {
     name: "image_processing",
     description: "Resizes, converts and describes images.",
     input: orTestData(input, (url) => ({ operation: "metadata" as const, source: { url } })),
+    inputSchema: schemaWithUrl(),
     async run(request, ctx) {
       if (request === TEST_RUN) return TEST_RESULT;
       requireLibrary("sharp");

@@ -81,8 +81,7 @@ export class ShortRows {
     }
     const mayBeCut = row.lacksLineEnd === true && above?.cells.length !== row.cells.length;
     const cause =
-      (mayBeCut &&
-        "The file ends in this row without a line break, so it may be cut off.") ||
+      (mayBeCut && "The file ends in this row without a line break, so it may be cut off.") ||
       this.#otherDelimiter(row) ||
       (cells.length === 1 && !hasTypedValue && "A single text may be a note, and not a row.") ||
       (!hasHeader && "Without a header, the number of columns is uncertain.") ||
