@@ -10,7 +10,15 @@ import type { LongRequests } from "./http/long-requests.ts";
 export type CompatibilitySettings = Pick<Config, "compatibility" | "access" | "audit"> &
   Partial<Pick<Config, "conductorPayloadBytesMax" | "isConductorStrict">>;
 
+/** A part of the OpenAPI document. */
+export interface ApiReference {
+  readonly tags: readonly { readonly name: string; readonly description: string }[];
+  readonly paths: Readonly<Record<string, object>>;
+}
+
 export interface CompatibilityApis {
+  /** Describes those of `ownRoutes` that the API reference page shows. */
+  readonly reference: () => ApiReference;
   /** Those that routes refer to by `$id`. */
   readonly schemas: readonly TSchema[];
   /** Routes below `/api` that authenticate their callers themselves. */

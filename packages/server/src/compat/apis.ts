@@ -4,6 +4,7 @@ import { takeJsonOfAnyForm } from "../api/http/json-body.ts";
 import { MasterServiceService } from "./gen/conductor/master.ts";
 import { OrchestratorService } from "./gen/orchestrator/orchestrator.ts";
 import { conductorDoor } from "./conductor/routes/http-conductor.ts";
+import { schedulingReference } from "./conductor/routes/scheduling-reference.ts";
 import { withDecisionLog } from "./decision-log.ts";
 import { clusterDoor } from "./master/http-cluster.ts";
 import { masterMethods } from "./master/master-service.ts";
@@ -17,6 +18,7 @@ import { platformDoor, PlatformJobStatus } from "./platform/http-platform.ts";
 
 export const COMPATIBILITY_APIS: CompatibilityApis = {
   schemas: [OrchestratorJobStatus, PlatformJobStatus],
+  reference: schedulingReference,
   ownRoutes: conductorDoor,
   routes: (app, serverId, settings) => {
     takeJsonOfAnyForm(app);

@@ -38,7 +38,7 @@ export interface OpenApi {
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
 }
 
-/** Conductor's routes have no OpenAPI document. */
+/** Most of Conductor's routes are not in the OpenAPI document. */
 const UNDOCUMENTED: readonly (readonly [route: RegExp, parameters: readonly string[]])[] = [
   [/search/, ["query", "freeText", "sort", "name", "workflowName"]],
   [/poll|update|POST \/api\/tasks/, ["workerid", "domain"]],

@@ -209,7 +209,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   });
   inlineValues(app);
   chargeRequests(app, options.memory ?? PROCESS_BUDGET, { payloadBytesMax, valueBytesMax });
-  serveOpenApi(app, options.version);
+  serveOpenApi(app, options.version, compat?.reference);
   addPart(app, (scope) => frontPage(scope, options.version));
   addPart(app, (scope) => healthDoor(scope, options.entrance, options.isStarting));
   addPart(app, dashboard);

@@ -46,6 +46,8 @@ const REQUIRED_QUERIES: Readonly<Record<string, string>> = {
   "/api/v1/live/state": "name=t",
   "/api/v1/live/streams": "name=t",
 };
+/** These routes keep Conductor's conventions. test/quick-starts calls each of them from the reference page. */
+const CONDUCTOR_PATH = /^\/api\/(?:metadata|scheduling|scheduler)\//;
 const AT = new Date("2026-11-22T10:00:00.000Z");
 const ERROR = { code: "Error", message: "no" };
 
@@ -473,20 +475,22 @@ function fullOperations(): Operations {
 describe("the OpenAPI document", () => {
   async function operations(): Promise<[string, "GET" | "POST" | "PUT", Operation][]> {
     const { paths } = (await anHttpApp().inject("/api/v1/openapi.json")).json<Document>();
-    return Object.entries(paths).flatMap(([path, methods]) =>
-      (["GET", "POST", "PUT"] as const).flatMap((method) => {
-        const operation = methods[method.toLowerCase()];
-        return operation === undefined
-          ? []
-          : [
-              [path.replaceAll(/\{\w+\}/g, "x"), method, operation] satisfies [
-                string,
-                string,
-                Operation,
-              ],
-            ];
-      }),
-    );
+    return Object.entries(paths)
+      .filter(([path]) => !CONDUCTOR_PATH.test(path))
+      .flatMap(([path, methods]) =>
+        (["GET", "POST", "PUT"] as const).flatMap((method) => {
+          const operation = methods[method.toLowerCase()];
+          return operation === undefined
+            ? []
+            : [
+                [path.replaceAll(/\{\w+\}/g, "x"), method, operation] satisfies [
+                  string,
+                  string,
+                  Operation,
+                ],
+              ];
+        }),
+      );
   }
 
   /** The properties that a body must have, each with a value of its type. */
@@ -641,7 +645,7 @@ describe("the answers of routes that look at something", () => {
 
     for (const [path, { get }] of Object.entries(document.paths)) {
       const schema = get?.responses["200"]?.content?.["application/json"]?.schema;
-      if (schema === undefined) continue;
+      if (schema === undefined || CONDUCTOR_PATH.test(path)) continue;
       const url = path.replace("{id}", JOB_ID).replace("{name}", "t");
       const response = await app.inject(`${url}?${REQUIRED_QUERIES[path] ?? ""}`);
       const resolved: object = JSON.parse(JSON.stringify(schema).replaceAll('"#/', '"openapi#/'));

@@ -3,6 +3,7 @@ import { status as Rpc } from "@grpc/grpc-js";
 import swagger from "@fastify/swagger";
 import swaggerUi from "@fastify/swagger-ui";
 import { ERRORS } from "../../base/errors.ts";
+import type { ApiReference } from "../compatibility.ts";
 import type { HttpApp } from "./app.ts";
 
 /** The page's own scripts and styles; the reader sets style attributes on its elements. */
@@ -14,8 +15,12 @@ const LOGO =
   '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 120 40"><text x="4" y="30" fill="#fff" ' +
   'font-family="system-ui,sans-serif" font-size="28" font-weight="700">Baton</text></svg>';
 
-/** Gathers the schemas of all routes that are registered after it and serves them. */
-export function serveOpenApi(app: HttpApp, version: string): void {
+/**
+ * Gathers the schemas of all routes that are registered after it and serves them.
+ *
+ * @param others describes routes that have no schemas, and do not follow Baton's conventions
+ */
+export function serveOpenApi(app: HttpApp, version: string, others?: () => ApiReference): void {
   void app.register(swagger, {
     openapi: {
       openapi: "3.1.0",
@@ -40,7 +45,7 @@ export function serveOpenApi(app: HttpApp, version: string): void {
     },
     transformObject: (document) =>
       "openapiObject" in document
-        ? withConventions(document.openapiObject)
+        ? withOthers(withConventions(document.openapiObject), others?.())
         : document.swaggerObject,
     refResolver: {
       buildLocalReference: (schema, _baseUri, _fragment, index) =>
@@ -50,7 +55,13 @@ export function serveOpenApi(app: HttpApp, version: string): void {
   void app.register(swaggerUi, {
     routePrefix: "/api/v1/docs",
     staticCSP: PAGE_POLICY,
-    uiConfig: { docExpansion: "list", deepLinking: true, displayRequestDuration: true },
+    // The page renders only the routes that are in view, so the browser's search misses most. The filter finds them by their group.
+    uiConfig: {
+      filter: true,
+      docExpansion: "list",
+      deepLinking: true,
+      displayRequestDuration: true,
+    },
     theme: { title: "Baton API" },
     logo: { type: "image/svg+xml", content: LOGO, href: "/api/v1/docs" },
   });
@@ -100,6 +111,17 @@ function withConventions<Document extends { readonly paths?: Paths | undefined }
     paths[path] = { ...Object.fromEntries(all), parameters };
   }
   return { ...document, paths };
+}
+
+function withOthers<
+  Document extends {
+    readonly paths?: Paths | undefined;
+    readonly tags?: readonly object[] | undefined;
+  },
+>(document: Document, others: ApiReference | undefined): Document {
+  if (others === undefined) return document;
+  const tags = [...(document.tags ?? []), ...others.tags];
+  return { ...document, tags, paths: { ...document.paths, ...others.paths } };
 }
 
 interface Operation {

@@ -71,7 +71,7 @@ export function conductorDoor(app: HttpApp, options: ConductorDoorOptions): void
     options.compatSettings?.conductorPayloadBytesMax ?? CONDUCTOR_PAYLOAD_BYTES_MAX_DEFAULT;
   app.addHook("onRoute", (route) => {
     const { method, url } = route;
-    // Baton's OpenAPI document has none of them.
+    // These routes have no schemas. scheduling-reference.ts describes those that the OpenAPI document shows.
     route.schema = { ...route.schema, hide: true };
     if (PAYLOAD_PATHS.test(url)) route.bodyLimit = payloadBytesMax + REQUEST_ENVELOPE_BYTES;
     served.set(`${String(method)} ${url}`, patternOf(url));

@@ -37,7 +37,7 @@ import { pageOf, PageQuery } from "./search-query.ts";
 const Status = z.enum(["RUN", "SHUTDOWN", "DELETE"]);
 type Status = z.infer<typeof Status>;
 
-const Definition = z.object({
+export const Definition = z.object({
   wfName: z.string().regex(/^[^:]+$/, "must be the name of a workflow, without a colon"),
   wfVersion: option(z.int32().min(1)).nullish(),
   status: Status,
@@ -47,15 +47,15 @@ const Definition = z.object({
   updatedBy: z.string().nullish(),
   ownerApp: z.string().nullish(),
 });
-const StatusQuery = z.object({ status: Status });
-const ManagerQuery = z.object({ nodeAddress: z.string().optional() });
-const ScheduledQuery = PageQuery.extend({
+export const StatusQuery = z.object({ status: Status });
+export const ManagerQuery = z.object({ nodeAddress: z.string().optional() });
+export const ScheduledQuery = PageQuery.extend({
   name: z.string().optional(),
   managerId: z.string().optional(),
   nodeAddress: z.string().optional(),
   schedulerId: z.string().optional(),
 });
-type ScheduledQuery = z.infer<typeof ScheduledQuery>;
+export type ScheduledQuery = z.infer<typeof ScheduledQuery>;
 
 export function scheduledWorkflowRoutes(app: HttpApp, entrance: Entrance): void {
   const path = "/scheduling/metadata/scheduleWf";
