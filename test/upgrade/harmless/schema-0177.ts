@@ -1,4 +1,6 @@
+import { execFile } from "node:child_process";
 import { generateKeyPairSync, sign } from "node:crypto";
+import { promisify } from "node:util";
 
 import type * as Testing from "@baton/sdk/testing";
 import { z } from "zod";
@@ -23,6 +25,31 @@ function aSigningKey(kid: string) {
 }
 
 export const SCHEMA_0177: HarmlessPrograms = {
+  "a production server with a join address and a shared database runs jobs": {
+    rows: ["A production server with `JOIN_ADDR`"],
+    isUnmixed: true,
+    outcome: "arrived",
+    async run(shared) {
+      const site = await shared.withOwnServer({
+        DATABASE_URL: (await shared.database()).url,
+        ...{ CONDUCTOR_PROFILE: "production", BOOTSTRAP: "false", JOIN_ADDR: "127.0.0.1:7000" },
+      });
+      await site.work({ tasks: [same(site)] });
+      return site.endOfJob(site.client.enqueue("same", "arrived"));
+    },
+  },
+  "make run-master starts a development server when no profile is named": {
+    rows: ["`make run-master` ignores"],
+    isUnmixed: true,
+    outcome: "development",
+    async run(site) {
+      const command = ["--dry-run", "--directory", site.tree, "run-master"];
+      const { stdout } = await promisify(execFile)("make", command, {
+        env: { PATH: process.env["PATH"] },
+      });
+      return /CONDUCTOR_PROFILE=(\w+)/.exec(stdout)?.[1];
+    },
+  },
   "a server starts on a new database with a URL that has further parameters of libpq": {
     rows: ["Parameters of libpq are dropped"],
     isUnmixed: true,

@@ -1,5 +1,5 @@
 /** Finds the configuration file, and reads it together with the variables of other schedulers. */
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 
 import { readConfigFile, type FileSettings } from "./config-file.ts";
@@ -41,13 +41,12 @@ export function readSources(environment: Environment, directory = "."): ConfigSo
   const name = environment["BATON_PROFILE"] || otherProfile;
   const profile = PROFILES.find((one) => one === name) ?? "development";
   const warnings: string[] = [];
-  const otherFile = path.join(directory, OTHER_FILES[profile]);
   const chosen =
     environment["BATON_CONFIG_FILE"] ||
     (/\.ya?ml$/i.test(otherPath ?? "") ? otherPath : undefined) ||
     (yamlFile(directory, `baton.${profile}`, warnings) ??
       yamlFile(directory, "baton", warnings) ??
-      (otherProfile && existsSync(otherFile) ? otherFile : undefined));
+      (otherProfile ? profileFile(directory, profile, warnings) : undefined));
   const found =
     chosen === undefined && profile === "development"
       ? otherDefaultFile(directory, warnings)
@@ -62,6 +61,30 @@ export function readSources(environment: Environment, directory = "."): ConfigSo
     );
   }
   return { ...content, file, others: entries, warnings: [...warnings, ...content.warnings] };
+}
+
+/**
+ * The file for `CONDUCTOR_PROFILE`. The files of a clone turn TLS on, which would stop a server that has run there without them. So such
+ * a file begins with `# requires: config/certs`, and is read only after the operator has created that folder.
+ */
+function profileFile(directory: string, profile: Profile, warnings: string[]): string | undefined {
+  const file = path.join(directory, OTHER_FILES[profile]);
+  if (!existsSync(file)) return undefined;
+  const required = requiredPathOf(file);
+  if (required === undefined || existsSync(path.join(directory, required))) return file;
+  warnings.push(
+    `${file} is not read, so its TLS settings do not apply: ${required} does not exist. The first lines of the file say how to create it.`,
+  );
+  return undefined;
+}
+
+function requiredPathOf(file: string): string | undefined {
+  try {
+    return /^# requires: (config\/certs)\r?\n/.exec(readFileSync(file, "utf8"))?.[1];
+  } catch {
+    // `readConfigFile` reports why the file cannot be read.
+    return undefined;
+  }
 }
 
 /** With the extension .yaml or .yml, in any letter case. */

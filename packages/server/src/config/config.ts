@@ -83,6 +83,8 @@ export interface CompatibilityConfig {
   readonly retryMaxMs?: number | undefined;
   /** Where access decisions about calls of the compatibility services go: `stdout`, `stderr`, the path of a file, or `off`. */
   readonly decisionLog?: string | undefined;
+  /** The server was told to join a cluster. Without an address, it was only told that it is not the first server. */
+  readonly join?: { readonly from: string; readonly hasAddress: boolean } | undefined;
   /** Every metric is served under this prefix too. */
   readonly secondMetricsPrefix?: string | undefined;
 }
@@ -122,6 +124,7 @@ export interface Config extends SharedConfig {
   readonly metricsPort: number | "off" | undefined;
   readonly metricsHost: string;
   readonly metricsPrefix: string;
+  readonly metricsExtraPrefix?: string | undefined;
   readonly serverName: string;
   readonly schedulingPolicy: SchedulingPolicy;
   /** How long a server that was told to stop still serves calls. */
@@ -240,6 +243,7 @@ export function readConfig(
     metricsPort: settings.BATON_METRICS_PORT,
     metricsHost: settings.BATON_METRICS_HOST,
     metricsPrefix: settings.BATON_METRICS_PREFIX,
+    metricsExtraPrefix: settings.BATON_METRICS_EXTRA_PREFIX,
     serverName: settings.BATON_SERVER_NAME ?? DEFAULT_SERVER_NAME,
     schedulingPolicy: settings.BATON_SCHEDULING_POLICY,
     stopDelayMs: settings.BATON_STOP_DELAY_MS,

@@ -54,6 +54,9 @@ export const whole = (least: number, most: number) =>
     .meta({ type: "integer", minimum: least, maximum: most })
     .transform(Number);
 const commaList = z.string().transform((text) => text.split(",").map((part) => part.trim()));
+const metricsPrefix = z
+  .string()
+  .regex(/^[a-zA-Z_][a-zA-Z0-9_]{0,63}$/, "must be 1 to 64 letters, digits or _");
 /** Names separated by commas. */
 const nameList = commaList.refine(
   (parts) => parts.every((part) => part !== ""),
@@ -329,11 +332,12 @@ const SETTINGS = {
   BATON_METRICS_HOST: someText
     .default("127.0.0.1")
     .describe("Address on which metrics listen. Everyone who reaches it can read them."),
-  BATON_METRICS_PREFIX: z
-    .string()
-    .regex(/^[a-zA-Z_][a-zA-Z0-9_]{0,63}$/, "must be 1 to 64 letters, digits or _")
-    .default("baton")
-    .describe("Prefix of metric names."),
+  BATON_METRICS_PREFIX: metricsPrefix.default("baton").describe("Prefix of metric names."),
+  BATON_METRICS_EXTRA_PREFIX: metricsPrefix
+    .optional()
+    .describe(
+      "A second prefix under which a server serves every metric, for dashboards that expect other names.",
+    ),
   BATON_SERVER_NAME: someText
     .max(128)
     .optional()

@@ -1,4 +1,5 @@
 /** The context that the handler of an operation gets: the engine's shared objects, and the scope of one call. module.ts builds it. */
+import type { Finding } from "../base/finding.ts";
 import type { ReadReplica } from "../db/replica/read-replica.ts";
 import type { LoopReports } from "./cluster/dispatch/loop-reports.ts";
 import type { Page } from "../base/page.ts";
@@ -50,6 +51,7 @@ export interface EngineDependencies {
   readonly owners: JobOwners;
   readonly databaseConnections: number | undefined;
   readonly connectionCount?: (() => number) | undefined;
+  readonly checkSetup?: ((serverCount: number) => readonly Finding[]) | undefined;
   readonly loopReports: LoopReports;
   readonly summaries: Summaries;
   /** This and the next four cache the answers of lists for callers who accept a slightly old one. */

@@ -7,6 +7,7 @@
  */
 import type { Logger } from "pino";
 
+import type { Finding } from "../base/finding.ts";
 import type { ReadReplica } from "../db/replica/read-replica.ts";
 import type { AroundSubmit } from "./jobs/domain/job-spec.ts";
 import { logFailure } from "./background/dispatch/log-failure.ts";
@@ -65,6 +66,8 @@ export interface EngineOptions {
   readonly databaseConnections?: number | undefined;
   /** How many connections this server may open at present, for the same checks. @default the checks work it out */
   readonly connectionCount?: (() => number) | undefined;
+  /** What `baton doctor` reports about the settings of this server, given the number of running servers. */
+  readonly checkSetup?: ((serverCount: number) => readonly Finding[]) | undefined;
   readonly logger: Logger;
   /** Shown in lists of servers. */
   readonly name: string;

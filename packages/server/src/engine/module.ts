@@ -131,6 +131,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     aroundSubmit: options.aroundSubmit,
     databaseConnections: core.databaseConnections,
     connectionCount: core.connectionCount,
+    checkSetup: core.checkSetup,
     changeTurns: new ChangeTurns(core.databaseConnections),
     loopReports: new LoopReports(core),
     risks: new RiskReader(reads),

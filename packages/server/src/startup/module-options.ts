@@ -4,6 +4,7 @@ import path from "node:path";
 import type { AccessOptions } from "../access/module.ts";
 import { hashText } from "../base/hash-text.ts";
 import { VERSION } from "../base/version.ts";
+import { checkCluster, checkTls } from "../config/check-setup.ts";
 import type { Config } from "../config/config.ts";
 import { readPolicyFile } from "../config/policy-file.ts";
 import { shareSeat } from "../db/server-pools.ts";
@@ -76,6 +77,8 @@ export async function moduleOptions(
     listening: seat && (await shareSeat(seat, pools.db, budget)),
     failsAtReset: sockets !== undefined,
     connectionCount: () => budget.count,
+    checkSetup: (serverCount) =>
+      sockets === undefined ? [...checkCluster(config, serverCount), ...checkTls(config)] : [],
     logger,
     servesHttp: sockets === undefined,
     ...moduleOptionsOf(plugins.all),

@@ -5,6 +5,7 @@ import { socketFolder } from "../api/grpc/workers/private-door.ts";
 import { requireFreePorts } from "../api/ports.ts";
 import { ServerTls } from "../api/server-tls.ts";
 import { AppError } from "../base/errors.ts";
+import { checkTls, refuseLoneServer } from "../config/check-setup.ts";
 import type { TlsFiles } from "../config/config.ts";
 import type { Profile } from "../config/settings.ts";
 import { startTracing, type Tracing } from "../telemetry/tracing.ts";
@@ -15,14 +16,20 @@ export interface Prepared {
   readonly tls: ServerTls | undefined;
 }
 
-/** Checks the ports, starts tracing, and reads the certificates. @throws AppError address_in_use, invalid_config */
+/** Checks the set-up and the ports, starts tracing, and reads the certificates. @throws AppError address_in_use, invalid_config */
 export async function prepareProcess({
   config,
   logger,
   shutdown,
   sockets,
 }: Startup): Promise<Prepared> {
-  if (sockets === undefined) await requireFreePorts(config);
+  // An embedded server has no address, and the variables of its application are not meant for it.
+  if (sockets === undefined) {
+    refuseLoneServer(config);
+    await requireFreePorts(config);
+    for (const { check, message, remedy } of checkTls(config))
+      logger.warn({ check }, `${message} ${remedy}`);
+  }
   // Not fatal: an installation without such steps needs no folder.
   if (config.hasSystemWorker)
     await socketFolder().catch((err: unknown) =>

@@ -10,7 +10,10 @@ import type { MetricSources } from "./metric-table.ts";
 import { ProcessMeasure } from "./process-measure.ts";
 
 export interface StartMetricsOptions {
-  readonly config: Pick<Config, "metricsHost" | "metricsPort" | "metricsPrefix" | "compatibility">;
+  readonly config: Pick<
+    Config,
+    "metricsHost" | "metricsPort" | "metricsPrefix" | "metricsExtraPrefix" | "compatibility"
+  >;
   readonly sources: Omit<MetricSources, "process"> & Pick<ClusterFiguresOptions, "risks">;
   readonly reads: Database;
   readonly logger: Logger;
@@ -28,7 +31,9 @@ export async function startMetrics({
   logger,
 }: StartMetricsOptions): Promise<MetricsServer | undefined> {
   const { metricsHost: host, metricsPort, metricsPrefix, compatibility } = config;
-  const prefixes = [metricsPrefix, compatibility.secondMetricsPrefix ?? []].flat();
+  const others = [compatibility.secondMetricsPrefix ?? [], config.metricsExtraPrefix ?? []];
+  // Prometheus refuses a scrape that has a metric twice.
+  const prefixes = [...new Set([metricsPrefix, ...others.flat()])];
   if (metricsPort === "off") return undefined;
   const port = metricsPort ?? METRICS_PORT_DEFAULT;
   const now = (): number => performance.now();

@@ -21,6 +21,8 @@ export const FINDING_PAGES: ReadonlyMap<string, string> = new Map([
   ["read_replica", "postgresql.md#read-replica"],
   ["outbox", "server-reference.md#checks-at-start"],
   ["database_url", "server-reference.md#parameters-of-libpq"],
+  ["tls", "security.md#public-addresses"],
+  ["cluster", "compatibility.md#joining-a-cluster"],
   ["connection", "postgresql.md#your-own-postgresql"],
   ...["pooler", "pool_size", "max_connections"].map(
     (check) => [check, "postgresql.md#connections"] as const,

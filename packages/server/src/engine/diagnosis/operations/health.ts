@@ -7,6 +7,7 @@ import { byHarm, riskFindings, riskViews } from "../../risks/domain/risk-list.ts
 import type { DiagnosisView, LoopView } from "../../risks/domain/health-view.ts";
 import { RISK_PAYLOADS, type RiskView } from "../../risks/domain/risk-view.ts";
 import { quarantineList } from "../../background/store/quarantine.ts";
+import { serverList } from "../../cluster/store/server.ts";
 import type { EngineContext } from "../../context.ts";
 
 const READS = { ...GLOBAL, permission: "servers:read", object: "none", payloads: "none" } as const;
@@ -48,10 +49,14 @@ export const HEALTH = {
       risks,
       databaseConnections,
       connectionCount,
+      checkSetup,
+      namespaceId,
     }: EngineContext): Promise<DiagnosisView> =>
       read(reads, async () => {
         const found = await risks.find(undefined, { shouldRetry: true });
+        const servers = await serverList(reads, namespaceId);
         const findings = [
+          ...(checkSetup?.(servers.filter(({ isAlive }) => isAlive).length) ?? []),
           ...(await checkDatabase(reads, {
             databaseConnections,
             connectionCount: connectionCount?.(),

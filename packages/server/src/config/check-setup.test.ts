@@ -1,0 +1,123 @@
+import assert from "node:assert/strict";
+import { cpSync, mkdirSync } from "node:fs";
+import path from "node:path";
+import { describe, it, type TestContext } from "node:test";
+
+import { aDirectory } from "../../test/a-directory.ts";
+import { checkCluster, checkTls, refuseLoneServer } from "./check-setup.ts";
+import { loadConfig } from "./load-config.ts";
+
+type Texts = Readonly<Record<string, string>>;
+
+const PRODUCTION = { CONDUCTOR_PROFILE: "production", BATON_ADMIN_KEY: "k".repeat(32) };
+const JOINING = { ...PRODUCTION, JOIN_ADDR: "master-1:7000" };
+const SHARED = { DATABASE_URL: "postgres://db/baton" };
+
+function configOf(t: TestContext, environment: Texts, files: Texts = {}) {
+  return loadConfig({ environment, directory: aDirectory(t, files) }).config;
+}
+
+describe("a server that is told to join a cluster", () => {
+  const file = { "config/prod.yaml": "cluster: { bootstrap: false, join_addr: '${FIRST}' }" };
+  const refused: Readonly<Record<string, Texts>> = {
+    "by a variable": JOINING,
+    "by its file": { ...PRODUCTION, FIRST: "master-1:7000" },
+    "with an empty DATABASE_URL": { ...JOINING, DATABASE_URL: "" },
+    "with a BOOTSTRAP that is no boolean": { ...JOINING, BOOTSTRAP: "ture" },
+    "with a temporary database": { ...JOINING, STORAGE_BACKEND: "memory" },
+  };
+  for (const [how, environment] of Object.entries(refused)) {
+    it(`${how} does not start alone in production`, (t) => {
+      assert.throws(() => refuseLoneServer(configOf(t, environment, file)), {
+        code: "invalid_config",
+        message: /same DATABASE_URL.*BOOTSTRAP=true/,
+      });
+    });
+  }
+
+  const started: Readonly<Record<string, readonly [Texts, isReportedAlone: boolean]>> = {
+    "as the first server": [{ ...JOINING, BOOTSTRAP: "true" }, false],
+    "after the remedy of the error": [{ ...JOINING, CONDUCTOR_CLUSTER_BOOTSTRAP: "true" }, false],
+    "with a shared database": [{ ...JOINING, ...SHARED }, true],
+    "if its file names an unset variable": [PRODUCTION, true],
+    "in staging": [{ ...JOINING, CONDUCTOR_PROFILE: "staging" }, true],
+  };
+  for (const [how, [environment, isReportedAlone]] of Object.entries(started)) {
+    it(`starts ${how}`, (t) => {
+      const config = configOf(t, environment, file);
+
+      refuseLoneServer(config);
+
+      assert.equal(checkCluster(config, 1).length, isReportedAlone ? 1 : 0);
+      assert.deepEqual(checkCluster(config, 2), []);
+    });
+  }
+});
+
+describe("an address without TLS", () => {
+  const cases: readonly (readonly [Texts, isReported: boolean])[] = [
+    [{ BATON_HOST: "0.0.0.0" }, true],
+    [{ BATON_HOST: "::" }, true],
+    [{ BATON_HOST: "0.0.0.0", BATON_PUBLIC_URL: "http://jobs.example.com" }, true],
+    [{ BATON_HOST: "0.0.0.0", SECURITY_TLS_ENABLED: "no", SECURITY_TLS_CERT_FILE: "a" }, true],
+    [{ BATON_HOST: "0.0.0.0", BATON_PUBLIC_URL: "https://jobs.example.com" }, false],
+    [{ BATON_HOST: "0.0.0.0", BATON_TRUSTED_PROXIES: "10.0.0.0/8" }, false],
+    [{ BATON_HOST: "0.0.0.0", BATON_TLS_CERT_FILE: "a", BATON_TLS_KEY_FILE: "b" }, false],
+    [{ BATON_HOST: "::1" }, false],
+    [{}, false],
+  ];
+  for (const [environment, isReported] of cases) {
+    it(`is ${isReported ? "" : "not "}reported with ${JSON.stringify(environment)}`, (t) => {
+      const findings = checkTls(configOf(t, { ...PRODUCTION, ...environment }));
+
+      assert.equal(findings.length, isReported ? 1 : 0);
+    });
+  }
+});
+
+describe("the profile files of a clone", () => {
+  function aClone(t: TestContext): string {
+    const directory = aDirectory(t, {});
+    cpSync(path.join(import.meta.dirname, "../../../../config"), path.join(directory, "config"), {
+      recursive: true,
+      filter: (file) => path.basename(file) !== "certs",
+    });
+    return directory;
+  }
+
+  for (const CONDUCTOR_PROFILE of ["", "development", "staging", "production"]) {
+    it(`change nothing for the profile "${CONDUCTOR_PROFILE}" while there are no certificates`, (t) => {
+      const environment = { ...PRODUCTION, CONDUCTOR_PROFILE };
+
+      const { config } = loadConfig({ environment, directory: aClone(t) });
+
+      assert.deepEqual(config, configOf(t, environment));
+    });
+  }
+
+  it("say why TLS is off, and turn it on once the certificates exist", (t) => {
+    const options = { environment: { CONDUCTOR_PROFILE: "staging" }, directory: aClone(t) };
+    assert.match(loadConfig(options).warnings.join(), /not read.*config\/certs does not exist/);
+
+    mkdirSync(path.join(options.directory, "config/certs"));
+
+    const { config, warnings } = loadConfig(options);
+    assert.deepEqual([config.tls?.certFile, warnings], ["config/certs/server.pem", []]);
+  });
+
+  it("need a shared database and client certificates in production", (t) => {
+    const directory = aClone(t);
+    mkdirSync(path.join(directory, "config/certs"));
+
+    const { config, warnings } = loadConfig({
+      environment: { ...PRODUCTION, ...SHARED },
+      directory,
+    });
+
+    assert.deepEqual([config.tls?.clientCaFile, warnings], ["config/certs/ca.pem", []]);
+    assert.throws(
+      () => loadConfig({ environment: PRODUCTION, directory }),
+      /DATABASE_URL is not set/,
+    );
+  });
+});

@@ -1,0 +1,61 @@
+/** Finds settings with which a server is not what its operator expects: part of a cluster, or encrypted. */
+import { AppError } from "../base/errors.ts";
+import type { Finding } from "../base/finding.ts";
+import { isLoopback, type Config } from "./config.ts";
+
+type JoinConfig = Pick<Config, "profile" | "databaseUrl" | "compatibility">;
+type AddressConfig = Pick<Config, "host" | "tls" | "trustedProxies" | "publicUrl">;
+
+/**
+ * Servers join through their database. Without `DATABASE_URL`, each one would keep jobs of its own, and fire every schedule once more.
+ *
+ * @throws AppError invalid_config
+ */
+export function refuseLoneServer({ profile, databaseUrl, compatibility }: JoinConfig): void {
+  const { join } = compatibility;
+  if (profile !== "production" || databaseUrl !== undefined || join?.hasAddress !== true) return;
+  throw new AppError(
+    "invalid_config",
+    `Production does not start alone, and ${join.from} tells this server to join a cluster. Servers join through their database: ` +
+      "give all of them the same DATABASE_URL. To run a single server with the jobs in its own database, set CONDUCTOR_CLUSTER_BOOTSTRAP=true.",
+  );
+}
+
+/** @param serverCount running servers of the database, with this one */
+export function checkCluster(
+  { profile, databaseUrl, compatibility: { join } }: JoinConfig,
+  serverCount: number,
+): readonly Finding[] {
+  if (join === undefined || serverCount > 1) return [];
+  // With a shared database, the other servers of a development cluster are often just not started.
+  if (databaseUrl !== undefined && profile !== "production") return [];
+  return [
+    {
+      severity: "warning",
+      check: "cluster",
+      message: `This server is the only running server of its database, although ${join.from} tells it to join a cluster.`,
+      remedy:
+        "Give all servers the same DATABASE_URL, and check that the others run. For a single server, set CONDUCTOR_CLUSTER_BOOTSTRAP=true.",
+    },
+  ];
+}
+
+/** A trusted proxy, or a public URL with https, shows that something in front of the server terminates TLS. */
+export function checkTls({
+  host,
+  tls,
+  trustedProxies,
+  publicUrl,
+}: AddressConfig): readonly Finding[] {
+  const hasProxy = trustedProxies !== undefined || /^https:/i.test(publicUrl ?? "");
+  if (tls !== undefined || hasProxy || isLoopback(host)) return [];
+  return [
+    {
+      severity: "warning",
+      check: "tls",
+      message: `This server listens on ${host} without TLS, so API keys, inputs and results cross the network unencrypted.`,
+      remedy:
+        "Set BATON_TLS_CERT_FILE and BATON_TLS_KEY_FILE. If a proxy terminates TLS, name it in BATON_TRUSTED_PROXIES, or set BATON_PUBLIC_URL to its https address.",
+    },
+  ];
+}
