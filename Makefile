@@ -9,24 +9,29 @@ deps proto-deps: ## install the dependencies
 	npm install
 proto: ## generate code from proto/
 	npm run gen
-build: ## compile the packages
+build: bin/client ## compile the packages, and create bin/client
 	npm run build
+bin/client:
+	mkdir -p bin
+	ln -s ../scripts/client $@
 test test-short test-verbose: ## run the fast tier
 	npm test
 fmt: ## format everything
 	npm run format
 check vet lint staticcheck: ## run all gates without tests
 	npm run verify -- --no-tests
-run-master: ## run a server with the metric names of proto.MasterService
-	CONDUCTOR_PROFILE=development $(BATON) server
+run-master: ## run a server with the metric names of proto.MasterService, and the file in config/ for CONDUCTOR_PROFILE
+	CONDUCTOR_PROFILE=$(or $(CONDUCTOR_PROFILE),development) $(BATON) server
 run-scheduler run-job-submission: ## run a server
 	$(BATON) server
 run-worker run-job-executor: ## run a worker
 	$(BATON) worker
 cluster: ## start one server and one worker in the background
 	scripts/start-cluster
-ha-cluster: ## start three servers and three workers in the background
+ha-cluster: ## start three servers and three workers on one database, which has no failover (see ha-cluster-full)
 	scripts/start-ha-cluster
+ha-cluster-full: ## start them on three PostgreSQL nodes with Raft-backed failover; needs Patroni and etcd
+	scripts/start-ha-cluster --full
 stop: ## stop them; jobs stay
 	scripts/stop-cluster
 clean: stop ## stop them, and remove what was compiled; jobs stay

@@ -20,6 +20,7 @@ const COMMANDS = {
   baton: { file: BATON, runsWhereTyped: true },
   bench: { file: "bench/src/bench.ts" },
   agent: { file: "examples/agent/start.ts" },
+  client: { file: "scripts/client.ts" },
   demo: { file: "scripts/demo.ts" },
   test: { file: "scripts/test.ts" },
   verify: { file: "scripts/verify.ts" },

@@ -33,6 +33,8 @@ export const EXCLUSIVE: readonly string[] = [
   "test/torture/kill.ci.test.ts",
   "test/deploy/image.slow.test.ts",
   "scripts/demo.slow.test.ts",
+  // It also needs the default ports, of which another test's server or worker could take one.
+  "test/quick-starts/quick-starts.slow.test.ts",
 ];
 
 /** The files of one process. */

@@ -13,6 +13,7 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "packages/server/test/combinations/combinations.ci.test.ts": 800,
   "test/torture/kill.ci.test.ts": 600,
   "test/deployments/rollouts.slow.test.ts": 600,
+  "test/quick-starts/quick-starts.slow.test.ts": 600,
   "test/python/pytest.ci.test.ts": 500,
   "packages/server/src/cli/commands/torture.slow.test.ts": 410,
   "scripts/gates.slow.test.ts": 400,

@@ -319,6 +319,16 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
+    name: "quick starts",
+    tests: ["test/quick-starts/*.slow.test.ts"],
+    inputs: [
+      "{Makefile,compose.yaml,config/*.yaml}",
+      "scripts/{client,client.ts,master-client/**,start-*,stop-cluster,launch.mjs}",
+      `${SERVER}/{config/**,cli/cluster/**,api/http/openapi.ts,compat/conductor/routes/schedul*.ts}`,
+      "packages/tasks/src/{image-processing,test-data}.ts",
+    ],
+  },
+  {
     name: "launcher and demo",
     tests: ["scripts/{launch,demo}.slow.test.ts"],
     inputs: ["scripts/{launch.mjs,launch/**,baton.mjs,demo.ts,demo/**}", "examples/data/**"],

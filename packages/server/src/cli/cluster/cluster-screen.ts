@@ -73,6 +73,14 @@ export function clusterText({
           "  Or kill the primary PostgreSQL with its Patroni. Another one is promoted after 20 seconds:",
           command(`kill -9 ${primary.pid} ${primary.databasePid ?? ""}`.trim()),
         ]),
+    ...(plan.servers.length > 1 && processes.some(({ name }) => name === "postgres")
+      ? [
+          "",
+          "  These servers share one PostgreSQL. While it is down, the cluster accepts and starts no job.",
+          "  For three PostgreSQL nodes with Raft-backed failover (needs Patroni and etcd, and starts without these jobs):",
+          command(`${startAgain(plan)} --full${directoryOption}`),
+        ]
+      : []),
     "",
     `  Stop everything: ${paint("cyan", `${baton} cluster stop${directoryOption}`, stderr)}`,
     "",
