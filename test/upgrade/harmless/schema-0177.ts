@@ -32,7 +32,9 @@ export const SCHEMA_0177: HarmlessPrograms = {
     async run(shared) {
       const site = await shared.withOwnServer({
         DATABASE_URL: (await shared.database()).url,
-        ...{ CONDUCTOR_PROFILE: "production", BOOTSTRAP: "false", JOIN_ADDR: "127.0.0.1:7000" },
+        BATON_PROFILE: "production",
+        CONDUCTOR_CLUSTER_BOOTSTRAP: "false",
+        CONDUCTOR_CLUSTER_JOIN_ADDR: "127.0.0.1:7000",
       });
       await site.work({ tasks: [same(site)] });
       return site.endOfJob(site.client.enqueue("same", "arrived"));
