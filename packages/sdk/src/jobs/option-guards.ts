@@ -21,7 +21,7 @@ interface Guarded {
 }
 
 /** The suffixes that a job needs. Empty: every server knows its options. */
-export function guardsOf(spec: Omit<Guarded, "onConflict">): string {
+function guardsOf(spec: Omit<Guarded, "onConflict">): string {
   const scope = spec.uniqueScope === "task" && spec.uniqueKey ? SCOPE_GUARD : "";
   return hasRetention(spec) ? scope + RETENTION_GUARD : scope;
 }
