@@ -127,6 +127,8 @@ const OPTION_NAMES = optionNames<ClientOptions>({
   token: true,
   tls: true,
   credentials: true,
+  proxy: true,
+  gatewayHeaders: true,
   codec: true,
   timeoutMs: true,
   connectTimeoutMs: true,

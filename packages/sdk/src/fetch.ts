@@ -7,8 +7,10 @@ import {
 } from "./app-events/emit.ts";
 import { checkedUnder, checkingUnder, defaultsOf, withDefaults } from "./base/defaults.ts";
 import { refuse } from "./base/errors.ts";
+import { checkedGatewayHeaders, withCredential } from "./base/gateway.ts";
 import type { JsonOf } from "./base/json-type.ts";
 import { secretsInTextOf } from "./base/secret.ts";
+import { SDK } from "./base/version.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import type { JobKey } from "./jobs/job-change.ts";
 import type { Task } from "./jobs/task.ts";
@@ -36,6 +38,11 @@ export type { FetchJobHandle, FetchRuns, Named };
 
 export interface FetchClientOptions extends HttpOptions {
   readonly apiKey?: string | undefined;
+  /** Headers for a gateway with its own login. A function is asked before every request, and may be async. */
+  readonly gatewayHeaders?:
+    | Readonly<Record<string, string>>
+    | (() => Readonly<Record<string, string>> | Promise<Readonly<Record<string, string>>>)
+    | undefined;
   /** @default "default" */
   readonly namespace?: string | undefined;
   /** Encrypts payloads, as for the gRPC client. @default the environment's BATON_CODEC_KEYS */
@@ -76,6 +83,7 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
     "apiKey",
     "namespace",
     "fetch",
+    "gatewayHeaders",
     "timeoutMs",
     "codec",
     "secretsInText",
@@ -89,11 +97,18 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
   const headers = {
     ...(codec && { [VALUES_HEADER]: "references" }),
     "baton-namespace": namespace,
-    ...(apiKey !== "" && { authorization: `Bearer ${apiKey.trim()}` }),
+    // A browser names itself. Some other runtimes send no name, which firewalls refuse.
+    ...(!isBrowser() && { "user-agent": SDK }),
+  };
+  const { gatewayHeaders: gateway = {} } = options;
+  if (typeof gateway !== "function") checkedGatewayHeaders(gateway);
+  const headersNow = async (): Promise<Readonly<Record<string, string>>> => {
+    const own = checkedGatewayHeaders(typeof gateway === "function" ? await gateway() : gateway);
+    return { ...headers, ...withCredential(own, apiKey === "" ? undefined : apiKey.trim()) };
   };
   const http = withDefaults(
     defaultsOf(options),
-    new Http(options, { headers: async () => headers }),
+    new Http(options, { headers: headersNow }),
   );
   http.codec = codec && httpCodec(http, codec);
   const job = <Output>(id: string) =>
@@ -128,6 +143,11 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
       http.call("POST", `${request.key ? "" : pathOf(runId)}/tokens`, { body: bodyOf(request) }),
     ),
   };
+}
+
+function isBrowser(): boolean {
+  const agent: unknown = Reflect.get(Object(Reflect.get(globalThis, "navigator")), "userAgent");
+  return String(agent).startsWith("Mozilla/");
 }
 
 function ownerPath(owner: StreamOwner): string {

@@ -164,3 +164,7 @@ export {
 } from "./platform/private-socket.ts";
 export { AS_TREE, signalTree } from "./platform/process-tree.ts";
 export { withoutScopeGuard } from "./jobs/unique-scope.ts";
+export { withCredential } from "./base/gateway.ts";
+export { SDK } from "./base/version.ts";
+export { readGatewayHeaders } from "./transport/gateway-headers.ts";
+export { httpRouteTo } from "./transport/http-route.ts";

@@ -2,12 +2,13 @@
 
 import os
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Literal, NamedTuple
 
 from typing_extensions import TypedDict
 
 from .errors import refuse, shown
+from .gateway import Gateway, current_headers, read_gateway, with_credential
 from .network import Routes, read_proxy
 from .values import VALUES_HEADER
 
@@ -42,6 +43,8 @@ class CallerOptions(TypedDict, total=False):
     """Default: `BATON_TLS`, `BATON_CA_FILE`, `BATON_CERT_FILE` and `BATON_KEY_FILE`."""
     proxy: str | Literal[False] | None
     """Default: `BATON_PROXY`, or that of the environment if a server cannot be reached without."""
+    gateway_headers: str | Mapping[str, str] | Callable[[], Mapping[str, str]] | None
+    """For a gateway with its own login. Default: `BATON_GATEWAY_HEADERS`."""
 
 
 class EndpointOptions(CallerOptions, total=False):
@@ -55,6 +58,7 @@ class Endpoint(NamedTuple):
     credential: str | Callable[[], str] | None
     tls: dict[str, str] | None
     proxy: str | bool | None = None
+    gateway: Gateway | None = None
 
     def routes(self) -> Routes[tuple[str, str | None]]:
         """Each is an address and a proxy."""
@@ -63,8 +67,11 @@ class Endpoint(NamedTuple):
 
     def metadata(self) -> tuple[tuple[str, str], ...]:
         credential = self.credential() if callable(self.credential) else self.credential
-        headers = (VALUES_HEADER, ("baton-namespace", self.namespace))
-        return (*headers, ("authorization", f"Bearer {credential}")) if credential else headers
+        # A gateway sees only the handshake of a WebSocket, and not the calls inside.
+        is_tunnelled = all(address.startswith(URL_SCHEMES) for address in self.addresses)
+        gateway = current_headers(self.gateway) if self.gateway and not is_tunnelled else {}
+        identity = with_credential(gateway, credential).items()
+        return (VALUES_HEADER, ("baton-namespace", self.namespace), *identity)
 
 
 def read_endpoint(options: EndpointOptions) -> Endpoint:
@@ -77,7 +84,9 @@ def read_endpoint(options: EndpointOptions) -> Endpoint:
     is_local = all(address.startswith(UNIX) for address in addresses)
     tls = None if is_local else read_tls_files(options.get("tls"))
     proxy = False if is_local else read_proxy(options.get("proxy"))
-    return Endpoint(addresses, read_namespace(options), read_credential(options), tls, proxy)
+    gateway = None if is_local else read_gateway(options.get("gateway_headers"))
+    namespace, credential = read_namespace(options), read_credential(options)
+    return Endpoint(addresses, namespace, credential, tls, proxy, gateway)
 
 
 def socket_beside(address: str | None, name: Literal["grpc", "http"]) -> str | None:

@@ -1,6 +1,11 @@
-"""How clients, workers and relays reach a server: proxies, certificate authorities and a name."""
+"""How clients, workers and relays reach a server: proxies, certificate authorities and a name.
+
+See docs/network.md. TypeScript has the same rules, and test/conformance/network-cases.json checks
+both.
+"""
 
 import os
+import re
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from random import SystemRandom
@@ -16,7 +21,11 @@ T = TypeVar("T")
 
 USER_AGENT = f"batonq/{__version__}"
 
-_PROXY_VARIABLES = ("grpc_proxy", "https_proxy", "HTTPS_PROXY", "http_proxy")
+# Like curl, this ignores HTTP_PROXY: in a CGI program, the header `Proxy` of a request sets it.
+_PROXY_VARIABLES = (
+    *("grpc_proxy", "https_proxy", "HTTPS_PROXY", "http_proxy"),
+    *("all_proxy", "ALL_PROXY"),
+)
 # Independent of the program's seed, and of the parent's state after a fork.
 RANDOM = SystemRandom()
 
@@ -75,20 +84,25 @@ class Routes(Generic[T]):
 
 def read_proxy(given: object) -> str | bool | None:
     """The option `proxy`, or `BATON_PROXY`. None: the rule of `Routes`."""
-    if given is None:
-        given = os.environ.get("BATON_PROXY") or None
-    if given is None or given is False or given == "false":
-        return None if given is None else False
+    if given is None or given == "auto":
+        given = os.environ.get("BATON_PROXY") or "auto"
+    if given == "auto":
+        return None
+    if given is False or given == "false":
+        return False
     if not isinstance(given, str) or not (url := _proxy_url(given)):
         # It is not quoted, because it may have a password.
-        refuse("proxy must be False or a URL such as http://proxy.example.com:3128")
+        refuse(
+            'proxy must be False, "auto" or a URL such as http://proxy.example.com:3128, with a '
+            "percent-encoded password; https and socks proxies are not supported"
+        )
     return url
 
 
 def _ways(host: str, proxy: str | bool | None) -> list[str | None]:
-    named = proxy or next(filter(None, map(os.environ.get, _PROXY_VARIABLES)), "")
-    url = _proxy_url(named) if proxy is not False and isinstance(named, str) and named else None
-    if url is None or _is_exempt(host.strip("[]."), is_loopback_too=not proxy):
+    named = [proxy] if isinstance(proxy, str) else [os.getenv(it, "") for it in _PROXY_VARIABLES]
+    url = next(filter(None, map(_proxy_url, named)), None)
+    if proxy is False or url is None or _is_exempt(host.strip("[]."), is_loopback_too=not proxy):
         return [None]
     return [url] if proxy else [None, url]
 
@@ -110,7 +124,7 @@ def _is_exempt(host: str, *, is_loopback_too: bool) -> bool:
     variables = ("no_grpc_proxy", "no_proxy", "NO_PROXY")
     listed = next(filter(None, map(os.environ.get, variables)), "")
     listed += ",localhost,127.0.0.0/8,::1" * is_loopback_too
-    for given in map(str.strip, listed.lower().split(",")):
+    for given in listed.lower().replace(",", " ").split():
         entry = given.strip("*.[]")
         if given == "*" or (entry and f".{host.lower()}".endswith(f".{entry}")):
             return True
@@ -118,6 +132,20 @@ def _is_exempt(host: str, *, is_loopback_too: bool) -> bool:
             if ip_address(host) in ip_network(entry, strict=False):
                 return True
     return False
+
+
+def proxy_refusal(reason: str) -> str:
+    """Adds the cause if `reason`, from http.client or gRPC, has a proxy's answer to CONNECT."""
+    found = re.search(r"(?:Tunnel connection failed:|proxy returned response code) (\d{3})", reason)
+    if found is None:
+        return reason
+    status, cause = int(found[1]), "the proxy does not allow CONNECT to this host and port"
+    if status == 407:
+        cause = (
+            "the proxy asks for a login; its URL needs the right user and password, "
+            "percent-encoded, for Basic authentication"
+        )
+    return f"HTTP {status}, {'the proxy cannot reach the server' if status >= 500 else cause}"
 
 
 def trusting_context(ca_file: str | None) -> "SSLContext":

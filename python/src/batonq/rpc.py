@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
@@ -10,7 +11,8 @@ import grpc
 
 from .endpoint import URL_SCHEMES, Endpoint
 from .errors import BatonError, refuse
-from .network import USER_AGENT, system_authorities
+from .gateway import gateway_cause
+from .network import USER_AGENT, proxy_refusal, system_authorities
 
 if TYPE_CHECKING:
     from .tunnel import Tunnel
@@ -50,10 +52,13 @@ def open_channel(flavour: ModuleType, endpoint: Endpoint, route: tuple[str, str 
 def _tunnel_to(url: str, endpoint: Endpoint, proxy: str | None) -> "Tunnel":
     from .tunnel import Tunnel
 
-    key = repr([url, endpoint.namespace, endpoint.tls, proxy, os.getpid()])
+    gateway = endpoint.gateway or {}
+    # By identity, because a worker renews its headers in place.
+    source = gateway if not gateway or isinstance(gateway, str) else id(gateway)
+    key = repr([url, endpoint.namespace, endpoint.tls, proxy, source, os.getpid()])
     # Systems delete old temporary files.
     if key not in _tunnels or not Path(_tunnels[key].path).exists():
-        _tunnels[key] = Tunnel(url, endpoint.namespace, endpoint.tls, proxy)
+        _tunnels[key] = Tunnel(url, endpoint.namespace, endpoint.tls, proxy, gateway)
     return _tunnels[key]
 
 
@@ -72,4 +77,8 @@ def error_of_rpc(error: Any) -> BatonError:
     for tunnel in list(_tunnels.values()):
         if tunnel.failure and (len(_tunnels) == 1 or tunnel.path in str(error.details())):
             return BatonError("connection_failed", tunnel.failure)
-    return BatonError("connection_failed", f"{error.code().name}: {error.details()}")
+    details = str(error.details())
+    status = re.search(r"Received http2 header with status: ([34]\d\d)", details)
+    if status and (cause := gateway_cause(int(status[1]))):
+        return BatonError("connection_failed", f"the answer was HTTP {status[1]}; {cause}")
+    return BatonError("connection_failed", f"{error.code().name}: {proxy_refusal(details)}")

@@ -15,6 +15,7 @@ from wsproto.utilities import ProtocolError
 from .client.http.pool import open_socket
 from .client.settings import server_of
 from .client.tls import Tls
+from .gateway import Gateway, current_headers, gateway_cause
 from .network import USER_AGENT
 
 _HANDSHAKE_SECONDS_MAX = 10
@@ -35,12 +36,12 @@ class Tunnel:
     """Raises `invalid_argument`."""
 
     def __init__(
-        self, url: str, namespace: str, tls: dict[str, str] | None, proxy: str | None
+        self, url: str, namespace: str, tls: dict[str, str] | None, proxy: str | None, gateway: Gateway
     ) -> None:
         self.failure: str | None = None
         """Of the latest connection. gRPC itself sees only that its socket was closed."""
         self._server = server_of(url, None if tls is None else Tls(tls))
-        self._namespace, self._proxy = namespace, proxy
+        self._namespace, self._proxy, self._gateway = namespace, proxy, gateway
         is_long = len(os.environ.get("TMPDIR", "")) > _FOLDER_CHARACTERS_MAX
         self._folder = TemporaryDirectory(prefix="baton-", dir="/tmp" if is_long else None)
         self.path = f"{self._folder.name}/grpc"
@@ -73,6 +74,12 @@ class Tunnel:
 
     async def _open(self) -> "_WebSocket":
         server, tls = self._server, self._server.tls
+        try:
+            gateway = await asyncio.to_thread(current_headers, self._gateway)
+        except Exception as error:
+            raise ConnectionError(f"cannot get the gateway headers: {error}") from None
+        # A proxy before several installations cannot see the namespace of the calls inside.
+        headers = {**gateway, "user-agent": USER_AGENT, "baton-namespace": self._namespace}
         deadline = time.monotonic() + _HANDSHAKE_SECONDS_MAX
         streams = await asyncio.open_connection(
             sock=await asyncio.to_thread(open_socket, server, self._proxy, deadline),
@@ -81,7 +88,7 @@ class Tunnel:
         )
         remote = _WebSocket(*streams)
         try:
-            await remote.upgrade(server.authority, f"{server.prefix}/api/v1/grpc", self._namespace)
+            await remote.upgrade(server.authority, f"{server.prefix}/api/v1/grpc", headers)
         except BaseException:
             remote.writer.close()
             raise
@@ -94,10 +101,9 @@ class _WebSocket:
         self._protocol = WSConnection(ConnectionType.CLIENT)
         self._events = self._protocol.events()
 
-    async def upgrade(self, host: str, path: str, namespace: str) -> None:
-        # A proxy before several installations cannot see the namespace of the calls inside.
-        headers = [(b"user-agent", USER_AGENT.encode()), (b"baton-namespace", namespace.encode())]
-        self._send(events.Request(host, path, extra_headers=headers))
+    async def upgrade(self, host: str, path: str, headers: dict[str, str]) -> None:
+        encoded = [(name.encode(), value.encode()) for name, value in headers.items()]
+        self._send(events.Request(host, path, extra_headers=encoded))
         if isinstance(answer := await self._next(), events.RejectConnection):
             raise ConnectionError(_refusal_of(answer))
 
@@ -135,9 +141,8 @@ def _refusal_of(answer: events.RejectConnection) -> str:
         return f"the server refused the WebSocket: {told}"
     if status >= 500 or status in (408, 429):
         return f"HTTP {status}: no server is ready behind this URL"
-    cause = "check its scheme and path, the proxy's login, and that Baton is 0.4 or newer"
-    if location := headers.get(b"location"):
-        cause = f"it redirects to {location.partition('?')[0]}"
+    cause = gateway_cause(status, headers.get(b"location"))
+    cause = cause or "check its scheme and path, and that Baton is 0.4 or newer"
     return f"HTTP {status} in place of a WebSocket; {cause}"
 
 

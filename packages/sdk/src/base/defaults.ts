@@ -30,6 +30,8 @@ export interface Defaults {
   readonly keepsOrderedKeys: boolean;
   /** A job's `uniqueKey` counts only within its task, unless the call sets `uniqueScope`. */
   readonly scopesKeysToTasks: boolean;
+  /** A proxy from `https_proxy` and the other lower-case variables is used only if the server cannot be reached directly. */
+  readonly triesDirectRouteFirst: boolean;
 }
 
 export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
@@ -46,6 +48,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     shortensAllKeys: false,
     keepsOrderedKeys: false,
     scopesKeysToTasks: false,
+    triesDirectRouteFirst: false,
   },
   v2: {
     version: 2,
@@ -61,6 +64,7 @@ export const DEFAULTS: { readonly v1: Defaults; readonly v2: Defaults } = {
     shortensAllKeys: true,
     keepsOrderedKeys: true,
     scopesKeysToTasks: true,
+    triesDirectRouteFirst: true,
   },
 };
 

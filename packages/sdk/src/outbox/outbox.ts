@@ -80,6 +80,8 @@ const CONNECTION_OPTIONS = {
   token: true,
   tls: true,
   credentials: true,
+  proxy: true,
+  gatewayHeaders: true,
   codec: true,
 } as const;
 const PRUNE_OPTION_NAMES = optionNames<PruneOptions>({ ...CONNECTION_OPTIONS, olderThanMs: true });

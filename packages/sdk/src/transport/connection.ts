@@ -4,14 +4,19 @@ import { isPromise } from "node:util/types";
 import { credentials as grpcCredentials, Metadata } from "@grpc/grpc-js";
 import type { ChannelCredentials, ClientOptions } from "@grpc/grpc-js";
 
+import { defaultsOf } from "../base/defaults.ts";
 import { BatonError } from "../base/errors.ts";
+import { withCredential } from "../base/gateway.ts";
 import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { shown } from "../base/shown.ts";
+import { SDK } from "../base/version.ts";
 import { portFileOf } from "../platform/private-socket.ts";
 import { readCodec, type Codec } from "../values/codec.ts";
 import { VALUES_HEADER } from "../values/opaque.ts";
 import { resolveTls, tlsCredentials, type TlsOptions } from "./client-tls.ts";
+import { readGatewayHeaders } from "./gateway-headers.ts";
 import { loopbackTo } from "./loopback.ts";
+import { withProxy } from "./proxy-channel.ts";
 import { grpcTarget } from "./several-servers.ts";
 import { tunnelTo, type TunnelOptions } from "./tunnel.ts";
 
@@ -34,6 +39,20 @@ export interface ConnectionOptions {
   readonly tls?: TlsOptions | boolean | undefined;
   /** Channel credentials of @grpc/grpc-js, instead of `tls`. */
   readonly credentials?: ChannelCredentials | undefined;
+  /**
+   * The URL of an HTTP proxy, or `false` for none. With "auto", a proxy of the environment, such as HTTPS_PROXY, is used if the server
+   * cannot be reached directly. See docs/network.md. @default the environment's BATON_PROXY, or "auto" in v2
+   */
+  readonly proxy?: string | false | undefined;
+  /**
+   * Headers for a gateway with its own login: an object, a function that is asked before every call and connection, or lines of the form
+   * `Name: value` or `@file`. @default the environment's BATON_GATEWAY_HEADERS
+   */
+  readonly gatewayHeaders?:
+    | string
+    | Readonly<Record<string, string>>
+    | (() => Readonly<Record<string, string>>)
+    | undefined;
   /** Encrypts payloads: the keys of `aesCodec`, or your own codec. @default the environment's BATON_CODEC_KEYS */
   readonly codec?: Codec | string | undefined;
 }
@@ -59,7 +78,9 @@ export function resolveConnection(options: ConnectionOptions): Connection {
   const namespace =
     options.namespace ?? (process.env["BATON_NAMESPACE"] || undefined) ?? DEFAULT_NAMESPACE;
   checkNamespace(namespace);
-  const tunnel = tunnelOf(address, { ...options, namespace });
+  const isLocal = SOCKET.test(address) || portFileOf(address) !== undefined;
+  const gatewayNow = readGatewayHeaders(isLocal ? {} : options.gatewayHeaders);
+  const tunnel = tunnelOf(address, { ...options, namespace, gatewayNow });
   if (tunnel === undefined && !ADDRESS.test(address) && !SOCKET.test(address)) {
     throw new BatonError(
       "invalid_argument",
@@ -84,33 +105,55 @@ export function resolveConnection(options: ConnectionOptions): Connection {
   };
   const tls = (tunnel ?? options.credentials) === undefined ? resolveTls(options.tls) : undefined;
   const encrypted = tls && tlsCredentials(tls, firstHost(address));
-  return {
-    address,
-    target: grpcTarget(address),
-    namespace,
-    credentials: options.credentials ?? encrypted?.credentials ?? grpcCredentials.createInsecure(),
+  const channel = {
+    target: tunnel?.target ?? grpcTarget(address),
+    credentials: tunnel?.credentials ?? options.credentials ?? encrypted?.credentials ?? grpcCredentials.createInsecure(),
     channelOptions:
       encrypted?.askedName === undefined
         ? CHANNEL_OPTIONS
         : { ...CHANNEL_OPTIONS, "grpc.ssl_target_name_override": encrypted.askedName },
-    ...tunnel,
+  };
+  const servers = isLocal ? [] : (tunnel?.server ?? address).split(",");
+  return {
+    address,
+    namespace,
+    ...withProxy(channel, servers, proxyOptionOf(options)),
     codec: readCodec(options.codec),
     hasTokenFunction: typeof token === "function",
     metadata: () => {
       const metadata = new Metadata();
       metadata.set(VALUES_HEADER, "references");
       if (namespace !== DEFAULT_NAMESPACE) metadata.set("baton-namespace", namespace);
-      const credential = credentialNow();
-      if (credential !== undefined) metadata.set("authorization", `Bearer ${credential}`);
+      // A gateway sees only the handshake of a WebSocket, and not the calls inside.
+      const headers = withCredential(tunnel === undefined ? gatewayNow() : {}, credentialNow());
+      for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
       return metadata;
     },
   };
 }
 
-function tunnelOf(address: string, options: TunnelOptions): Partial<Connection> | undefined {
+/** The option `proxy` with the default of the import that these options belong to. */
+export function proxyOptionOf(options: ConnectionOptions): ConnectionOptions["proxy"] {
+  return options.proxy ?? (defaultsOf(options).triesDirectRouteFirst ? "auto" : undefined);
+}
+
+/** The options for another thread or process, which cannot be sent a function. @throws what the user's functions throw */
+export function withCurrentCredentials(options: ConnectionOptions): ConnectionOptions {
+  const { token, gatewayHeaders: headers } = options;
+  return {
+    ...options,
+    token: typeof token === "function" ? token() : token,
+    gatewayHeaders: typeof headers === "string" ? headers : headers && readGatewayHeaders(headers)(),
+  };
+}
+
+function tunnelOf(
+  address: string,
+  options: TunnelOptions,
+): (Pick<Connection, "target" | "credentials"> & { readonly server?: string }) | undefined {
   if (/^https?:\/\//i.test(address)) return tunnelTo(address, options);
   const file = portFileOf(address);
-  return file === undefined ? undefined : loopbackTo(file, CHANNEL_OPTIONS);
+  return file === undefined ? undefined : loopbackTo(file);
 }
 
 /** Without the brackets of IPv6. */
@@ -156,6 +199,9 @@ const CHANNEL_OPTIONS: Partial<ClientOptions> = {
   "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
   "grpc.max_receive_message_length": MESSAGE_BYTES_MAX + 1024 * 1024,
   "grpc.max_send_message_length": -1,
+  "grpc.primary_user_agent": SDK,
+  // The rules of proxy-rules.ts replace those of grpc-js.
+  "grpc.enable_http_proxy": 0,
   // It dates every message.
   "grpc.enable_channelz": 0,
 };

@@ -1,16 +1,13 @@
 /** Reaches a server by its port file. Port and secret are read for each connection, because a restart changes both. */
 import { once } from "node:events";
 
-import type { ChannelCredentials, ClientOptions } from "@grpc/grpc-js";
+import type { ChannelCredentials } from "@grpc/grpc-js";
 
 import { connectPrivately } from "../platform/private-socket.ts";
 import { portFileTarget } from "./several-servers.ts";
 import { TunnelCredentials } from "./tunnel.ts";
 
-export function loopbackTo(
-  file: string,
-  options: Partial<ClientOptions>,
-): { target: string; credentials: ChannelCredentials; channelOptions: Partial<ClientOptions> } {
+export function loopbackTo(file: string): { target: string; credentials: ChannelCredentials } {
   return {
     target: portFileTarget(file),
     credentials: new TunnelCredentials(async (socket) => {
@@ -18,6 +15,5 @@ export function loopbackTo(
       await once(secured, "secureConnect");
       return secured;
     }),
-    channelOptions: { ...options, "grpc.enable_http_proxy": 0 },
   };
 }

@@ -3,6 +3,7 @@ import { status as Rpc } from "@grpc/grpc-js";
 import type { ServiceError } from "@grpc/grpc-js";
 
 import { BatonError, type BatonErrorCode } from "../base/errors.ts";
+import { gatewayCause } from "../base/gateway.ts";
 
 /**
  * The error of a call. The trailer `baton-error` has the server's own code, message and details; without it the answer
@@ -167,7 +168,15 @@ const TRANSPORT_REASONS: readonly (readonly [RegExp, string])[] = [
 ];
 
 function reasonOf(details: string): string {
-  return TRANSPORT_REASONS.find(([pattern]) => pattern.test(details))?.[1] ?? details;
+  // Where several routes were tried, each keeps its own reason.
+  return details
+    .split(/; (?=directly: |through the proxy )/)
+    .map((part) => {
+      const route = /^(?:directly|through the proxy \S+): /.exec(part)?.[0] ?? "";
+      const known = TRANSPORT_REASONS.find(([pattern]) => pattern.test(part))?.[1];
+      return known === undefined ? part : route + known;
+    })
+    .join("; ");
 }
 
 /** Whether a connection fails for a reason that another try does not change. */
@@ -180,6 +189,9 @@ export function isLastingFault(error: unknown): boolean {
 }
 
 function transportMessage(code: BatonErrorCode, error: ServiceError, address: string): string {
+  const status = /^Received HTTP status code ([34]\d\d)/.exec(error.details)?.[1];
+  const cause = status && gatewayCause(Number(status), error.metadata.get("location")[0]?.toString());
+  if (cause) return `${address} answered with HTTP ${status}; ${cause}`;
   if (code === "connection_failed") {
     const reason = reasonOf(CONNECTION_ATTEMPTS.exec(error.details)?.[1] ?? error.details);
     return `cannot reach Baton at ${address}: ${reason}`;

@@ -7,6 +7,7 @@ import { lookup } from "node:dns/promises";
 import { type ChannelOptions, experimental, Metadata, status as Rpc } from "@grpc/grpc-js";
 
 import { brand } from "../base/brand.ts";
+import { trusted } from "../base/trusted.ts";
 import { isPortFile, readPortFile } from "../platform/private-socket.ts";
 
 const SCHEME = "baton";
@@ -16,6 +17,12 @@ export const AVOIDED_SERVER = "baton.avoided_server";
 
 /** Option of a channel: its {@link ServerSwitch}. The prefix lets channels still share their connections. */
 export const SERVER_SWITCH = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.baton_server_switch`;
+
+/** Option of a channel: a {@link PlaceholderOf}. */
+export const PLACEHOLDER_OF = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.baton_placeholder_of`;
+
+/** The port on loopback that gRPC connects to in place of this server, if a proxy may be needed. See proxy-channel.ts. */
+type PlaceholderOf = (server: string) => Promise<number> | undefined;
 
 /** Moves a channel away from a server that is connected, but cannot serve. gRPC itself moves only when a connection breaks. */
 export class ServerSwitch {
@@ -29,14 +36,17 @@ export class ServerSwitch {
 
 /** The target for `host:port`, or for several separated by commas. */
 export function grpcTarget(address: string): string {
-  if (!address.includes(",")) return address;
+  return address.includes(",") ? ownTarget(address) : address;
+}
+
+/** A target for the resolver of this file, also with one server. */
+export function ownTarget(address: string): string {
   register();
   return `${SCHEME}:${address}`;
 }
 
 export function portFileTarget(file: string): string {
-  register();
-  return `${SCHEME}:${encodeURIComponent(file)}`;
+  return ownTarget(encodeURIComponent(file));
 }
 
 let isRegistered = false;
@@ -57,6 +67,7 @@ class SeveralServers implements experimental.Resolver {
   readonly #servers: readonly string[];
   readonly #listener: experimental.ResolverListener;
   readonly #avoided: unknown;
+  readonly #placeholderOf: PlaceholderOf | undefined;
   /** Left out of the next list. The channel stays connected to it until another server answers. */
   #left: string | undefined;
   #current: object | undefined;
@@ -72,6 +83,7 @@ class SeveralServers implements experimental.Resolver {
     this.#servers = target.path.split(",");
     this.#listener = listener;
     this.#avoided = options[AVOIDED_SERVER];
+    this.#placeholderOf = trusted(options[PLACEHOLDER_OF]);
     const serverSwitch: unknown = options[SERVER_SWITCH];
     if (serverSwitch instanceof ServerSwitch) {
       serverSwitch.leave = (server) => {
@@ -98,7 +110,8 @@ class SeveralServers implements experimental.Resolver {
     }, RESOLUTION_INTERVAL_MS).unref();
     const current = {};
     this.#current = current;
-    void Promise.allSettled(this.#servers.map(endpointOf)).then((results) => {
+    const found = this.#servers.map((server) => endpointOf(server, this.#placeholderOf?.(server)));
+    void Promise.allSettled(found).then((results) => {
       // Destroyed meanwhile, or asked anew since.
       if (this.#current !== current) return;
       this.#current = undefined;
@@ -153,7 +166,8 @@ function hasAddress({ addresses }: experimental.Endpoint, peer: unknown): boolea
   return addresses.some((address) => experimental.subchannelAddressToString(address) === peer);
 }
 
-async function endpointOf(server: string): Promise<experimental.Endpoint> {
+async function endpointOf(server: string, placeholder: Promise<number> | undefined): Promise<experimental.Endpoint> {
+  if (placeholder !== undefined) return { addresses: [{ host: "127.0.0.1", port: await placeholder }] };
   if (isPortFile(server)) {
     const { host, port } = readPortFile(decodeURIComponent(server));
     return { addresses: [{ host, port }] };

@@ -5,6 +5,8 @@ import type { Socket } from "node:net";
 import { CallCredentials, ChannelCredentials, type experimental } from "@grpc/grpc-js";
 
 import { BatonError } from "../base/errors.ts";
+import { gatewayCause, type HeaderValues } from "../base/gateway.ts";
+import { SDK } from "../base/version.ts";
 import { encrypterOf, resolveTls, type TlsOptions } from "./client-tls.ts";
 import { REFUSED_TUNNEL } from "./rpc-error.ts";
 import { carry, socketPair, TUNNEL_OPTIONS, TUNNEL_PATH } from "./web-socket.ts";
@@ -16,13 +18,15 @@ export interface TunnelOptions {
   readonly namespace: string;
   readonly tls?: TlsOptions | boolean | undefined;
   readonly credentials?: unknown;
+  /** Asked before each handshake. */
+  readonly gatewayNow: () => HeaderValues;
 }
 
 /** @throws BatonError invalid_argument */
 export function tunnelTo(
   address: string,
   options: TunnelOptions,
-): { readonly target: string; readonly credentials: ChannelCredentials } {
+): { readonly server: string; readonly target: string; readonly credentials: ChannelCredentials } {
   // It is not quoted, because it may have a password.
   if (/[,@?#\s]/.test(address) || !URL.canParse(address))
     throw invalid("must be one URL such as https://baton.example.com, without user or query");
@@ -36,10 +40,12 @@ export function tunnelTo(
   const encrypt = isSecure
     ? encrypterOf(tls ?? {}, url.hostname.replaceAll(/[[\]]/g, ""))
     : undefined;
+  const server = `${url.hostname}:${url.port || (isSecure ? 443 : 80)}`;
   return {
-    target: `dns:${url.hostname}:${url.port || (isSecure ? 443 : 80)}`,
+    server,
+    target: `dns:${server}`,
     credentials: new TunnelCredentials((socket) =>
-      open(url, options.namespace, encrypt?.(socket) ?? socket),
+      open(url, options, encrypt?.(socket) ?? socket),
     ),
   };
 }
@@ -84,7 +90,7 @@ export class TunnelCredentials extends ChannelCredentials {
   }
 }
 
-async function open(url: URL, namespace: string, outer: Socket): Promise<Socket> {
+async function open(url: URL, options: TunnelOptions, outer: Socket): Promise<Socket> {
   outer.on("error", () => undefined).unref();
   const { WebSocket } = await import("ws");
   const [near, far] = await socketPair();
@@ -95,7 +101,7 @@ async function open(url: URL, namespace: string, outer: Socket): Promise<Socket>
       timer = setTimeout(reject, HANDSHAKE_MS_MAX, new Error("the WebSocket handshake timed out"));
       const webSocket = new WebSocket(url.href.replace("http", "ws"), {
         ...TUNNEL_OPTIONS,
-        headers: { "baton-namespace": namespace },
+        headers: { ...options.gatewayNow(), "user-agent": SDK, "baton-namespace": options.namespace },
         createConnection: () => outer,
       });
       webSocket.on("error", reject);
@@ -120,9 +126,7 @@ function refusalOf({ statusCode: status = 0, headers }: IncomingMessage): Error 
   if (status >= 500 || status === 429 || status === 408)
     return new Error(`HTTP ${status}: no server is ready behind this URL`);
   // Not lasting: proxies also answer 404 while a deployment replaces their servers.
-  const cause = headers.location
-    ? `it redirects to ${headers.location.replace(/\?.*/, "")}`
-    : "check its scheme and path, the proxy's login, and that Baton is 0.4 or newer";
+  const cause = gatewayCause(status, headers.location) ?? "check its scheme and path, and that Baton is 0.4 or newer";
   return new Error(`HTTP ${status} in place of a WebSocket; ${cause}`);
 }
 

@@ -1,5 +1,6 @@
 /** Requests and event streams over `fetch`. Every request must be safe to repeat: it reads, or it has an id. */
 import { BatonError, refuse } from "../base/errors.ts";
+import { gatewayCause } from "../base/gateway.ts";
 import { CALL_TIMEOUT_MS_DEFAULT, RECOVERY_MS_MAX } from "../base/limits.ts";
 import { shown } from "../base/shown.ts";
 import { checkedTimeoutMs, pause } from "../base/timeout.ts";
@@ -233,7 +234,8 @@ export class Http {
       throw this.#problemOf(await response.text());
     const { status } = response;
     const code = CODE_BY_STATUS[status] ?? (status >= 500 ? "unavailable" : "route_not_found");
-    const message = `${this.#base} answered with the status ${status}, but not as Baton does; check the url and your proxy`;
+    const cause = gatewayCause(status, response.headers.get("location")) ?? "check the url and your proxy";
+    const message = `${this.#base} answered with the status ${status}, but not as Baton does; ${cause}`;
     throw new BatonError(code, message, { status });
   }
 

@@ -29,6 +29,7 @@ import type { Durations } from "../time/duration.ts";
 import { readKnownOptions } from "../time/time-options.ts";
 import { checkMessage, checkText } from "../transport/check-message.ts";
 import {
+  proxyOptionOf,
   resolveConnection,
   type Connection,
   type ConnectionOptions,
@@ -195,6 +196,8 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
   token: true,
   tls: true,
   credentials: true,
+  proxy: true,
+  gatewayHeaders: true,
   codec: true,
 });
 
@@ -258,7 +261,11 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
   return {
     connection: withDefaults(defaultsOf(options), resolveConnection(options)),
     // This copy lacks the worker's defaults: `ctx.enqueue` follows the running task, which may be a library's.
-    connectionOptions: Object.fromEntries(Object.entries(connectionOptions)),
+    connectionOptions: {
+      ...Object.fromEntries(Object.entries(connectionOptions)),
+      // The worker's other connections must take the same route as its stream.
+      proxy: proxyOptionOf(options),
+    },
     secretsInText:
       checkSecretsInText(secretsInText) ??
       (defaultsOf(options).isTextLiteral ? "undeclared" : undefined),

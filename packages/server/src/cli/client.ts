@@ -1,5 +1,5 @@
 /** What all commands share that talk to a server. */
-import { type Codec, createClient, type Client, type TlsOptions } from "@baton/sdk";
+import { type Codec, createClient, type Client, type ConnectionOptions, type TlsOptions } from "@baton/sdk";
 import { DEFAULTS, withDefaults } from "@baton/sdk/internal";
 import { Command, Option } from "commander";
 
@@ -15,6 +15,9 @@ export interface ConnectionFlags {
   readonly caFile?: string;
   readonly certFile?: string;
   readonly keyFile?: string;
+  readonly proxy?: string;
+  /** Lines of the form `Name: value` or `@file`. */
+  readonly gatewayHeader?: string;
 }
 
 /** Options of {@link withClientOptions}. */
@@ -31,7 +34,7 @@ const NAMESPACE_DEFAULT = "default";
 /** The length of a restart of the server; a person who waits longer believes that the command hangs. */
 const CONNECT_TIMEOUT_MS = 3_000;
 
-/** Adds `--address`, `--namespace` and the files for TLS. */
+/** Adds `--address`, `--namespace`, the files for TLS, and the options for proxies and gateways. */
 export function withConnectionOptions(command: Command): Command {
   const options = [
     new Option(
@@ -53,13 +56,26 @@ export function withConnectionOptions(command: Command): Command {
       "BATON_CERT_FILE",
     ),
     new Option("--key-file <file>", "private key of the client certificate").env("BATON_KEY_FILE"),
+    // The SDK reads and checks both variables. Commander's errors would quote a password.
+    new Option("--proxy <url>", "HTTP proxy, or false, or auto; overrides BATON_PROXY"),
+    new Option(
+      "--gateway-header <header>",
+      '"Name: value" or @file, for a gateway with its own login; repeatable; overrides BATON_GATEWAY_HEADERS',
+    ).argParser((line, earlier: string | undefined) => `${earlier ?? ""}${line}\n`),
   ];
   for (const option of options) command.addOption(option.helpGroup(SHARED_GROUP));
   return command;
 }
 
+/** The options of the SDK that say how a server is reached. */
+export function networkOf(
+  flags: Partial<ConnectionFlags>,
+): Pick<ConnectionOptions, "tls" | "proxy" | "gatewayHeaders"> {
+  return { tls: tlsOf(flags), proxy: flags.proxy || undefined, gatewayHeaders: flags.gatewayHeader };
+}
+
 /** The files for TLS that options name. Undefined: the SDK decides. */
-export function tlsOf({
+function tlsOf({
   caFile,
   certFile,
   keyFile,
@@ -112,7 +128,7 @@ export async function useClient<Result>(
     address,
     namespace,
     apiKey: await apiKeyFor(address),
-    tls: tlsOf(flags),
+    ...networkOf(flags),
     // Arguments and files have no other way to name a secret.
     secretsInText: !defaults.isTextLiteral,
     connectTimeoutMs,

@@ -95,7 +95,8 @@ async def enqueue(
 async def _post(api: Api, task: Task[..., Any] | str, job: Submission, sealed: bytes) -> RemoteJob:
     item, request_id = body_of({"task": job.name, **job.options}, input=sealed), new_id()
     # A token function may answer each caller differently, and a request has one trace.
-    is_personal = callable(api.settings.credential) or trace_parent() or SUBSTITUTES
+    has_function = callable(api.settings.credential) or callable(api.settings.gateway)
+    is_personal = has_function or trace_parent() or SUBSTITUTES
     may_share = not is_personal and _KEYS.isdisjoint(job.options)
 
     async def send() -> Any:

@@ -17,6 +17,7 @@ from ..endpoint import (
     socket_beside,
 )
 from ..errors import milliseconds, refuse
+from ..gateway import read_gateway
 from ..middleware import PendingJob, read_code
 from ..network import USER_AGENT, read_proxy
 from ..secret_text import SecretsInText, implying_urls, read_secrets_in_text, refuse_secrets_in_text
@@ -86,6 +87,8 @@ class Settings:
         self.namespace = read_namespace(options)
         self.credential = read_credential(options)
         self.proxy = read_proxy(options.get("proxy"))
+        is_local = all(server.socket_path for server in self.servers)
+        self.gateway = read_gateway({} if is_local else options.get("gateway_headers"))
         self.before_enqueue = read_code("before_enqueue", options.get("before_enqueue"))
         headers = (("baton-namespace", self.namespace), ("user-agent", USER_AGENT), VALUES_HEADER)
         self.headers = "".join(f"{name}: {value}\r\n" for name, value in headers)

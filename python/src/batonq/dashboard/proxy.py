@@ -8,6 +8,7 @@ from contextlib import ExitStack, closing, nullcontext, suppress
 from typing import NamedTuple
 from urllib.parse import quote
 
+from ..network import USER_AGENT
 from ..client import AsyncClient, Client
 from ..client.http.connection import Connection, Response
 from ..client.http.pool import Pool
@@ -31,7 +32,8 @@ _HOP_BY_HOP = {"connection", "keep-alive", "te", "trailer", "transfer-encoding",
 _TOKEN = re.compile(r"(?:bearer +)?\S+", re.IGNORECASE)
 # Without the header, a visitor would be identified by the application's client certificate, or as
 # the local administrator.
-_ANONYMOUS = "authorization: Baton-Anonymous\r\n"
+_ANONYMOUS = "Baton-Anonymous"
+_CREDENTIALS = {"authorization", "x-api-key", "x-authorization"}
 _SERVER_PATH = "/(?:api|docs|ui)(?:[/?]|$)"
 
 Read = Callable[[], Awaitable[bytes]]
@@ -86,8 +88,11 @@ async def forward(
 async def _send(client: Client | AsyncClient, asked: Asked, to: Destination, read: Read) -> Answer:
     transport = client._api.transport
     pool = transport.pool
-    head = _head_of(asked, pool, to.path)
-    head += _authorization_of(asked, to.route) if to.route else await transport.authorization()
+    if to.route:
+        identity = _visitor_headers(asked, to.route, await transport.gateway_headers())
+    else:
+        identity = await transport.identity()
+    head = _head_of(asked, pool, to.path, identity)
     start = bytearray()
     while len(start) < CHUNK_BYTES and (chunk := await read()):
         start += chunk
@@ -140,20 +145,23 @@ def _unreachable(to: Destination, error: OSError) -> Answer:
     return problem(503, "unavailable", f"Baton's server cannot be reached{reason}")
 
 
-def _authorization_of(asked: Asked, route: str) -> str:
+def _visitor_headers(asked: Asked, route: str, gateway: dict[str, str]) -> dict[str, str]:
+    """A visitor of a public route must never be identified by the gateway's credentials."""
+    others = {name: value for name, value in gateway.items() if name not in _CREDENTIALS}
     if route != "live":
-        return _ANONYMOUS
+        return {**others, "authorization": _ANONYMOUS}
     given = asked.headers.get("authorization", "")
-    return f"authorization: {given}\r\n" if _TOKEN.fullmatch(given) else ""
+    return {**others, "authorization": given} if _TOKEN.fullmatch(given) else others
 
 
-def _head_of(asked: Asked, pool: Pool, path: str) -> str:
+def _head_of(asked: Asked, pool: Pool, path: str, identity: dict[str, str]) -> str:
     prefix = asked.encoded_prefix
     headers = {
         name: value
         for name, value in asked.headers.items()
         if value and name not in _HOP_BY_HOP and not _WITHHELD.fullmatch(name)
     }
+    headers = {"user-agent": USER_AGENT, **headers, **identity}
     headers |= {"host": pool.server.authority, "connection": "close", "x-forwarded-prefix": prefix}
     lines = [f"{asked.method} {pool.server.prefix}{path}{asked.search} HTTP/1.1"]
     lines += (f"{name}: {value}" for name, value in headers.items())

@@ -425,6 +425,13 @@ class Link:
     def on_credential(self, credential: str | None) -> None:
         self._endpoint = self._endpoint._replace(credential=credential)
 
+    def on_gateway(self, headers: dict[str, str]) -> None:
+        """In place, because a tunnel reads the same dictionary at each handshake."""
+        if isinstance(own := self._endpoint.gateway, dict):
+            own.update(headers)
+            for name in own.keys() - headers.keys():
+                del own[name]
+
     def on_children(self, pids: list[int]) -> None:
         self._parent.children = pids
 

@@ -12,6 +12,7 @@ from uuid import uuid4
 from .. import tracing
 from ..client.guards import WAITER, WORKER_LOOPS, Waiter
 from ..context import CURRENT_JOB
+from ..gateway import current_headers
 from ..errors import BatonError, LeaseLost
 from ..gen import wire
 from ..job_error import job_error
@@ -88,6 +89,11 @@ class Runner(ConnectedHost):
         if callable(token := endpoint.credential):
             endpoint = endpoint._replace(credential=await self.threads.run(token))
             self._chores["token"] = self.loop.create_task(self._renew(token))
+        if callable(gateway := endpoint.gateway):
+            headers = await self.threads.run(lambda: current_headers(gateway))
+            endpoint = endpoint._replace(gateway=headers)
+            renewal = self._renew(lambda: current_headers(gateway), "gateway")
+            self._chores["gateway"] = self.loop.create_task(renewal)
         settings.hello.worker_id, settings.hello.pid = str(uuid4()), os.getpid()
         self._link = await self.pipe.spawn("batonq.link.program", fd := self._loop_state.fd)
         os.close(fd)
@@ -346,11 +352,11 @@ class Runner(ConnectedHost):
             self._waits.log_if_stuck()
             self._abandoned.forget_ended()
 
-    async def _renew(self, token: Callable[[], str]) -> None:
+    async def _renew(self, token: Callable[[], object], kind: str = "credential") -> None:
         while True:
             await asyncio.sleep(_TOKEN_INTERVAL_S)
             try:
-                self.pipe.send("credential", await self.threads.run(token))
+                self.pipe.send(kind, await self.threads.run(token))
             except Exception as error:
                 _logger.warning("cannot renew the token: %s", error)
 

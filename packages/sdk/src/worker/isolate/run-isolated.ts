@@ -14,7 +14,7 @@ import type { LeasedJob } from "../../gen/baton/v1/worker.ts";
 import type { Task } from "../../jobs/task.ts";
 import type { Middleware } from "../../middleware/middleware.ts";
 import { AS_TREE, signalTree } from "../../platform/process-tree.ts";
-import type { ConnectionOptions } from "../../transport/connection.ts";
+import { withCurrentCredentials, type ConnectionOptions } from "../../transport/connection.ts";
 import type { ReportSink } from "../attempt-context.ts";
 import type { Attempt, Ending } from "../attempt.ts";
 import { endingOfStop } from "../classify-outcome.ts";
@@ -71,8 +71,7 @@ export function runIsolated(
 ): Promise<Settlement> {
   const { job, settings, sink, resultBytesMax } = options;
   return new Promise<Ending>((resolve, reject) => {
-    const { token, credentials, ...others } = settings.connectionOptions;
-    const connection = { ...others, token: typeof token === "function" ? token() : token };
+    const { credentials, ...connection } = withCurrentCredentials(settings.connectionOptions);
     const child = fork(programPath, [String(process.pid)], {
       execArgv: process.execArgv.filter(
         (one, index, all) =>

@@ -12,9 +12,10 @@ const newest = new Map<string, RenewalChannel>();
 
 /** Equal for workers that may use each other's connections. Undefined if functions or objects decide who connects. */
 export function sharingKeyOf(options: ConnectionOptions): string | undefined {
-  const { address, namespace, apiKey, token, tls, credentials } = options;
-  if (credentials !== undefined || typeof token === "function") return undefined;
-  return JSON.stringify([address, namespace, apiKey, token, tls]);
+  const { address, namespace, apiKey, token, tls, credentials, proxy, gatewayHeaders } = options;
+  const hasFunction = typeof token === "function" || typeof gatewayHeaders === "function";
+  if (credentials !== undefined || hasFunction) return undefined;
+  return JSON.stringify([address, namespace, apiKey, token, tls, proxy, gatewayHeaders]);
 }
 
 export class RenewalChannel {

@@ -1,4 +1,5 @@
 /** A worker's link to the thread that renews its lease while a handler blocks the event loop. All workers of a process share one thread. */
+import { withCurrentCredentials } from "../../transport/connection.ts";
 import { messageOf } from "../job-error.ts";
 import type { WorkerSettings } from "../options.ts";
 import { isThreadPossible, postToThread, releaseThread, useThread } from "./shared-thread.ts";
@@ -55,8 +56,9 @@ export class ThreadLink {
     writeCell(cells, "mainLeaseEndsAt", leaseEndsAt);
     writeCell(cells, "coveredUntil", until);
     writeCell(cells, "lapAt", until === 0 ? 0 : now);
-    const isTokenOld =
-      this.#settings.connection.hasTokenFunction === true && now > this.#toldAt + TOKEN_INTERVAL_MS;
+    const { token, gatewayHeaders } = this.#settings.connectionOptions;
+    const hasFunction = typeof token === "function" || typeof gatewayHeaders === "function";
+    const isTokenOld = hasFunction && now > this.#toldAt + TOKEN_INTERVAL_MS;
     if (isFirst || isTokenOld) this.#tell(cells, this.#leaseMs, now);
   }
 
@@ -77,16 +79,16 @@ export class ThreadLink {
   #tell(cells: BigInt64Array, leaseMs: number, now: number): void {
     const { connection: resolved, connectionOptions } = this.#settings;
     const { address, namespace } = resolved;
-    const { apiKey, tls, token: given } = connectionOptions;
     this.#toldAt = now;
-    let token;
+    let current;
     try {
-      token = typeof given === "function" ? given() : given;
+      current = withCurrentCredentials(connectionOptions);
     } catch {
       // For example while its file is replaced. The thread keeps the last token until the next try.
       return;
     }
-    const connection = { address, namespace, apiKey, tls, token };
+    const { apiKey, tls, token, proxy, gatewayHeaders } = current;
+    const connection = { address, namespace, apiKey, tls, token, proxy, gatewayHeaders };
     const origin = processNow() - performance.now();
     try {
       postToThread({ workerId: this.#workerId, worker: { leaseMs, connection, cells, origin } });

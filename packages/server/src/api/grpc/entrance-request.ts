@@ -1,6 +1,7 @@
 import type { Metadata } from "@grpc/grpc-js";
 
 import type { EntranceRequest } from "../../app/entrance.ts";
+import { credentialHeaderOf } from "../credential-header.ts";
 
 /** What all kinds of calls have. */
 export interface IncomingCall {
@@ -19,7 +20,7 @@ export function requestOf(call: IncomingCall): EntranceRequest {
   return {
     namespace: text("baton-namespace"),
     from: {
-      authorization: text("authorization") ?? text("x-api-key"),
+      authorization: credentialHeaderOf(text("authorization"), text("x-api-key")),
       address: hostOf(peer),
       peer,
       // All of them: the first may be the client's own.

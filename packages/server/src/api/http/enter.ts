@@ -4,6 +4,7 @@ import type { ConnectionFacts } from "../../access/dispatch/identities.ts";
 import type { Entrance } from "../../app/entrance.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
+import { credentialHeaderOf } from "../credential-header.ts";
 import type { HttpApp } from "./app.ts";
 import { sessionOf } from "./session-cookie.ts";
 
@@ -26,7 +27,7 @@ export function enterNamespaces(app: HttpApp, entrance: Entrance): void {
 /** Programs that cannot set `authorization` use `x-api-key`; Conductor's clients use `x-authorization`. */
 export function factsOf(request: FastifyRequest): ConnectionFacts {
   const { headers, ip, socket } = request;
-  const authorization = headers.authorization ?? headers["x-api-key"] ?? headers["x-authorization"];
+  const authorization = credentialHeaderOf(headers.authorization, headers["x-api-key"]?.toString()) ?? headers["x-authorization"];
   return {
     authorization: authorization?.toString() ?? sessionOf(request),
     address: ip,

@@ -1,3 +1,4 @@
+import { readGatewayHeaders, withCredential } from "@baton/sdk/internal";
 import { Command } from "commander";
 
 import { clientCommand } from "../client.ts";
@@ -105,14 +106,14 @@ function conductorCommand(): Command {
       if ((url === undefined) === (dir === undefined)) {
         throw usageError("baton import conductor expects either --url or --dir.");
       }
-      const from = url === undefined ? undefined : new ConductorApi(url);
+      const from = url === undefined ? undefined : new ConductorApi(url, {}, flags.proxy);
       const definitions =
         from === undefined ? await definitionsOfFolder(dir ?? "") : await definitionsOfServer(from);
       const apiKey = await apiKeyFor(address);
       const target = new ConductorApi(to, {
         "baton-namespace": namespace,
-        ...(apiKey !== undefined && { authorization: `Bearer ${apiKey}` }),
-      });
+        ...withCredential(readGatewayHeaders(flags.gatewayHeader)(), apiKey),
+      }, flags.proxy);
       const results = await importDefinitions(target, definitions, {
         isDryRun: flags.dryRun === true,
         isReplacing: flags.replace === true,

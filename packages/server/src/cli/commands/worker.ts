@@ -1,7 +1,7 @@
 import { Command, Option } from "commander";
 
 import { isServiceVariable } from "../../config/config.ts";
-import { tlsOf, withConnectionOptions, type ConnectionFlags } from "../client.ts";
+import { networkOf, withConnectionOptions, type ConnectionFlags } from "../client.ts";
 import {
   parseDuration,
   parseInstantOrDuration,
@@ -139,7 +139,7 @@ export function createCommand(): Command {
     const exitCode = await runWorker({
       worker: {
         ...{ address, namespace, queues, prefetch, name, leaseMs, source },
-        tls: tlsOf(flags),
+        ...networkOf(flags),
         labels: workerLabels(flags.label),
         version: flags.sourceVersion,
         prune: flags.prune,

@@ -83,7 +83,7 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
     logger,
   );
   entryFiles.splice(0, Infinity, ...options.taskFiles);
-  const { address, namespace, tls } = options.worker;
+  const { address, namespace, tls, proxy, gatewayHeaders } = options.worker;
   const apiKey = await apiKeyFor(address);
   const workflows = await workflowsOf(options.taskFiles);
   const worker = createGuestWorker({
@@ -118,7 +118,7 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
     if (!lifetime.stopping.aborted && !isBroken) throw error;
   });
   if (options.watcher !== undefined && !lifetime.stopping.aborted)
-    await replaceDefinitions({ address, namespace, tls, apiKey }, workflows, tasks);
+    await replaceDefinitions({ address, namespace, tls, proxy, gatewayHeaders, apiKey }, workflows, tasks);
   if (!lifetime.stopping.aborted && !isBroken) process.send?.({ kind: "ready" });
   await worker.closed;
   await plugins.close();

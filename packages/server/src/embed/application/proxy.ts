@@ -3,6 +3,8 @@ import http, { type IncomingMessage } from "node:http";
 import https, { type RequestOptions } from "node:https";
 import { Readable } from "node:stream";
 
+import { SDK, withCredential } from "@baton/sdk/internal";
+
 import { reasonOf } from "../../base/error-reason.ts";
 import { ANONYMOUS_AUTHORIZATION } from "../../base/scope.ts";
 import type { PublicRoute } from "./mount-paths.ts";
@@ -13,11 +15,13 @@ const WITHHELD =
 const HOP_BY_HOP = /^(?:connection|keep-alive|te|trailer|transfer-encoding|upgrade)$/;
 /** Not Basic, which a browser adds for the application's own login. */
 const TOKEN = /^(?:bearer +)?\S+$/i;
+const CREDENTIAL = /^(?:authorization|x-api-key|x-authorization)$/;
 const SERVER_PATH = /^\/(?:api|docs|ui)(?:[/?]|$)/;
 
 /** Where the server's HTTP API is. `path` is put before the paths of requests. */
-export type Upstream = () => Promise<RequestOptions & { readonly credential: string | undefined }>;
+export type Upstream = () => Promise<RequestOptions & { readonly credential: string | undefined; readonly gateway?: HeaderValues }>;
 
+type HeaderValues = Readonly<Record<string, string>>;
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
 export interface Asked {
@@ -62,14 +66,12 @@ export async function forward(upstream: Upstream, asked: Asked, to: Destination)
   return { ...answer, headers: { "access-control-allow-origin": "*", ...answer.headers } };
 }
 
-function authorizationOf(
-  route: PublicRoute | undefined,
-  { authorization }: Headers,
-  credential: string | undefined,
-): string | undefined {
-  if (route === undefined) return credential && `Bearer ${credential}`;
-  if (route !== "live") return ANONYMOUS_AUTHORIZATION;
-  return typeof authorization === "string" && TOKEN.test(authorization) ? authorization : undefined;
+/** A visitor of a public route must never be identified by the gateway's credentials, which are the application's. */
+function visitorHeaders(route: PublicRoute, { authorization }: Headers, gateway: HeaderValues): HeaderValues {
+  const others = Object.fromEntries(Object.entries(gateway).filter(([name]) => !CREDENTIAL.test(name)));
+  if (route !== "live") return { ...others, authorization: ANONYMOUS_AUTHORIZATION };
+  const hasToken = typeof authorization === "string" && TOKEN.test(authorization);
+  return hasToken ? { ...others, authorization } : others;
 }
 
 async function send(
@@ -77,19 +79,20 @@ async function send(
   { method, search, headers, body, signal }: Asked,
   { prefix, path, route }: Destination,
 ): Promise<Answer> {
-  const { credential, ...target } = await upstream();
-  const authorization = authorizationOf(route, headers, credential);
+  const { credential, gateway = {}, ...target } = await upstream();
+  const identity = route === undefined ? withCredential(gateway, credential || undefined) : visitorHeaders(route, headers, gateway);
   const request = (target.protocol === "https:" ? https : http).request({
     ...target,
     path: (target.path ?? "").replace(/\/$/, "") + path + search,
     method,
     signal,
     headers: {
+      "user-agent": SDK,
       ...without(WITHHELD, headers),
       // Node sends the body of a GET or DELETE without framing unless it is told to.
       ...(headers["content-length"] === undefined &&
         (await hasContent(body)) && { "transfer-encoding": "chunked" }),
-      ...(authorization !== undefined && { authorization }),
+      ...identity,
       "x-forwarded-prefix": prefix,
     },
   });

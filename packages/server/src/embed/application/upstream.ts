@@ -4,7 +4,7 @@ import path from "node:path";
 import { urlToHttpOptions } from "node:url";
 
 import type { Client, ConnectionOptions } from "@baton/sdk";
-import { connectPrivately, portFileOf } from "@baton/sdk/internal";
+import { connectPrivately, httpRouteTo, portFileOf, readGatewayHeaders } from "@baton/sdk/internal";
 
 import { socketsIn } from "../protocol.ts";
 import type { Upstream } from "./proxy.ts";
@@ -12,13 +12,14 @@ import type { Upstream } from "./proxy.ts";
 /** @param url of a separate server. Absent: the one that a running server advertises */
 export function upstreamOf(
   client: Client,
-  { address = "", apiKey, token, tls }: ConnectionOptions,
+  { address = "", apiKey, token, tls, proxy, gatewayHeaders }: ConnectionOptions,
   url: string | undefined,
 ): Upstream {
   const { env } = process;
   const files = typeof tls === "object" ? tls : {};
   const read = async (file?: string): Promise<Buffer | undefined> =>
     file ? readFile(file) : undefined;
+  let gatewayNow: ReturnType<typeof readGatewayHeaders> | undefined;
   return async () => {
     const given = typeof token === "function" ? token() : token;
     const credential = given ?? apiKey ?? (env["BATON_API_KEY"] || undefined);
@@ -27,20 +28,17 @@ export function upstreamOf(
       return { credential, defaultPort: 80, createConnection: () => connectPrivately(portFile) };
     if (address.startsWith("unix:"))
       return { credential, socketPath: socketsIn(path.dirname(address.slice(5))).http };
-    return {
-      ...urlToHttpOptions(
-        new URL(
-          url ||
-            env["BATON_URL"] ||
-            /^https?:\/\/.*/.exec(address)?.[0] ||
-            (await advertisedUrl(client)),
-        ),
-      ),
-      credential,
+    const server = new URL(
+      url || env["BATON_URL"] || /^https?:\/\/.*/.exec(address)?.[0] || (await advertisedUrl(client)),
+    );
+    const pems = {
       ca: await read(files.caFile ?? env["BATON_CA_FILE"]),
       cert: await read(files.certFile ?? env["BATON_CERT_FILE"]),
       key: await read(files.keyFile ?? env["BATON_KEY_FILE"]),
     };
+    gatewayNow ??= readGatewayHeaders(gatewayHeaders);
+    const route = httpRouteTo(server, proxy, pems);
+    return { ...urlToHttpOptions(server), ...pems, ...route, credential, gateway: gatewayNow() };
   };
 }
 

@@ -5,7 +5,7 @@ import time
 from collections import deque
 from collections.abc import Iterator
 
-from ...network import USER_AGENT
+from ...network import USER_AGENT, proxy_refusal
 from ..settings import Server
 from .connection import Connection, TlsConnection, seconds_until
 from .driver import Driver
@@ -97,6 +97,7 @@ def _tunnel(proxy: str, address: tuple[str, int], seconds: float) -> socket.sock
         connection.connect()
     except (OSError, HTTPException) as error:
         connection.close()
-        raise ConnectionError(f"through the proxy {parts.hostname}: {error}") from None
+        reason = proxy_refusal(str(error))
+        raise ConnectionError(f"through the proxy {parts.hostname}: {reason}") from None
     sock: socket.socket = connection.sock
     return sock

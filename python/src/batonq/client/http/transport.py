@@ -8,6 +8,7 @@ from contextlib import nullcontext
 from typing import Literal, NamedTuple
 
 from ...errors import BatonError
+from ...gateway import current_headers, gateway_cause, with_credential
 from ...network import RANDOM, Routes
 from ...tracing import trace_parent
 from ..guards import refuse_in_function
@@ -130,7 +131,7 @@ class Transport:
             f"{request.method} {server.prefix}/api/v1{request.path} HTTP/1.1\r\n"
             f"host: {server.authority}\r\n{settings.headers}{request.headers}"
         )
-        head += await self.authorization()
+        head += "".join(f"{name}: {value}\r\n" for name, value in (await self.identity()).items())
         if request.method == "POST" and (parent := trace_parent()):
             head += f"traceparent: {parent}\r\n"
         if request.body:
@@ -138,11 +139,17 @@ class Transport:
             head += f"content-length: {len(request.body)}\r\n"
         return f"{head}\r\n".encode() + request.body
 
-    async def authorization(self) -> str:
-        """The line of that header, or nothing."""
+    async def gateway_headers(self) -> dict[str, str]:
+        gateway = self.settings.gateway
+        if isinstance(gateway, dict):
+            return gateway
+        return await self.driver.offload(lambda: current_headers(gateway))
+
+    async def identity(self) -> dict[str, str]:
+        """The headers that say who calls, to the gateway and to Baton."""
         given = self.settings.credential
         credential = await self.driver.offload(given) if callable(given) else given
-        return f"authorization: Bearer {credential}\r\n" if credential else ""
+        return with_credential(await self.gateway_headers(), credential)
 
     def note_failure(self, pool: Pool, cause: OSError | BatonError) -> BatonError:
         """Returns the error to report, and leaves a server that cannot serve."""
@@ -176,10 +183,11 @@ def checked(pool: Pool, response: Response) -> Response:
         return response
     if content_type == b"application/problem+json":
         raise problem_of(response.body)
+    location = dict(response.headers).get(b"location", b"").decode("latin-1")
+    cause = gateway_cause(status, location) or "check the url and your proxy"
     raise BatonError(
         _CODE_BY_PROXY_STATUS.get(status, "unavailable" if status >= 500 else "route_not_found"),
-        f"{pool.server.url} answered with the status {status}, but not as Baton does; "
-        "check the url and your proxy",
+        f"{pool.server.url} answered with the status {status}, but not as Baton does; {cause}",
         {"status": status},
     )
 

@@ -1,7 +1,7 @@
 import { createClient } from "@baton/sdk";
 import { Command } from "commander";
 
-import { tlsOf, withConnectionOptions, type ConnectionFlags } from "../../client.ts";
+import { networkOf, withConnectionOptions, type ConnectionFlags } from "../../client.ts";
 import { readHidden } from "../../input/hidden-input.ts";
 import { note } from "../../output/output.ts";
 import { saveKey } from "../../saved-keys.ts";
@@ -27,7 +27,7 @@ export function createCommand(): Command {
     }
     const apiKey = (await readHidden("API key")).trim();
     if (apiKey === "") throw usageError("baton login expects an API key, got an empty line.");
-    const client = createClient({ address, namespace: flags.namespace, tls: tlsOf(flags), apiKey });
+    const client = createClient({ address, namespace: flags.namespace, ...networkOf(flags), apiKey });
     try {
       const { name, roles } = await client.whoAmI();
       const file = await saveKey(address, apiKey);

@@ -7,7 +7,7 @@ import { isUuid } from "../../../base/job-id.ts";
 import { sdkLogger } from "../../../base/sdk-logger.ts";
 import { urlWarnings } from "../../../db/login/check-url.ts";
 import { openPlainPool, type PlainPool } from "../../../db/plain-pool.ts";
-import { tlsOf, withConnectionOptions, type ConnectionFlags } from "../../client.ts";
+import { networkOf, withConnectionOptions, type ConnectionFlags } from "../../client.ts";
 import { parseDuration, parseInteger } from "../../input/option-values.ts";
 import { note, writeJson, writeLine, writeRawLine, writeView } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
@@ -133,7 +133,7 @@ async function relay(
 
 async function connectionOf(flags: ConnectionFlags) {
   const { address, namespace } = flags;
-  return { address, namespace, apiKey: await apiKeyFor(address), tls: tlsOf(flags) };
+  return { address, namespace, apiKey: await apiKeyFor(address), ...networkOf(flags) };
 }
 
 async function poolOf({ databaseUrl }: Flags): Promise<PlainPool> {

@@ -1,0 +1,42 @@
+/** The network rules for a plain HTTP request to a server. */
+import { once } from "node:events";
+import type { RequestOptions } from "node:http";
+import { isIP, type Socket } from "node:net";
+import tls, { type SecureContextOptions } from "node:tls";
+
+import { DIRECT, routesTo } from "./proxy-rules.ts";
+import { openByFirstRoute } from "./proxy-socket.ts";
+
+/**
+ * Options for `http.request` and `https.request`. They are empty unless a proxy applies.
+ *
+ * @throws BatonError invalid_argument
+ */
+export function httpRouteTo(
+  url: URL,
+  proxy: string | false | undefined,
+  files: SecureContextOptions = {},
+): Pick<RequestOptions, "createConnection" | "defaultPort"> {
+  // The original import has a rule of its own only for gRPC.
+  const routes = routesTo(url.hostname, proxy ?? "auto");
+  if (routes.every((route) => route === DIRECT)) return {};
+  const isSecure = url.protocol === "https:";
+  const [host, defaultPort] = [url.hostname.replaceAll(/[[\]]/g, ""), isSecure ? 443 : 80];
+  const handshake = async (socket: Socket): Promise<Socket> => {
+    if (!isSecure) return socket;
+    const secured = tls.connect({ ...files, socket, host, ...(!isIP(host) && { servername: host }) });
+    await once(secured, "secureConnect");
+    return secured;
+  };
+  const server = `${url.hostname}:${url.port || defaultPort}`;
+  return {
+    defaultPort,
+    createConnection: (_, done) => {
+      openByFirstRoute({ server, routes, handshake }).then(
+        ({ opened }) => done(null, opened),
+        (error: unknown) => void Reflect.apply(done, undefined, [error]),
+      );
+      return undefined;
+    },
+  };
+}
