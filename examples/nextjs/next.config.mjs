@@ -1,5 +1,7 @@
 /** @type {import("next").NextConfig} */
 export default {
+  // For a container. After the build, `baton standalone` adds the files of Baton's server.
+  output: process.env.STANDALONE ? "standalone" : undefined,
   // Baton starts its server from its own files, so it cannot be bundled.
   serverExternalPackages: ["@baton/server", "@baton/sdk"],
   // The dashboard is at `ui/`. Next.js would redirect to `ui`, and Baton back again.

@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 
 import sdk from "../../packages/sdk/package.json" with { type: "json" };
 import { BUILT_SITE } from "../site/ensure-site.ts";
-import { asNormalUser, emptyProject, isRoot, onNode, run } from "./project.ts";
+import { asNormalUser, emptyProject, isRoot, onLatestNpm, onNode, run } from "./project.ts";
 import {
   addExamples,
   checkInstalled,
@@ -95,7 +95,9 @@ export async function tryGitUrl(folder: string, sources: string): Promise<void> 
 
   const own = emptyProject(folder, "from-git");
   const project = await onNode(await asNormalUser(own), SDK_NODE);
-  await run(project, "npm", "install", `git+${pathToFileURL(repository.cwd).href}`);
+  const url = `git+${pathToFileURL(repository.cwd).href}`;
+  await run(project, "npm", "install", "--allow-git=root", url);
+  await run(project, "npm", "config", "set", "allow-git=root", "--location=project");
   // A later install prunes whatever npm does not know of.
   await run(project, "npm", "install", "zod", "@types/node@24");
   await run(project, "npm", "ci", "--dry-run", "--engine-strict");
@@ -108,4 +110,15 @@ export async function tryGitUrl(folder: string, sources: string): Promise<void> 
   console.log(
     `git URL: baton dev on Node ${process.versions.node}${isRoot ? " as root" : "; skipped as root"}`,
   );
+
+  // The latest npm does not run on the lowest Node, so it needs an install of its own.
+  const latest = await onLatestNpm(await asNormalUser(emptyProject(folder, "latest-npm")));
+  await run(latest, "npm", "install", "--allow-git=root", url, "zod", "@types/node@24");
+  await run(latest, "npm", "config", "set", "allow-git=root", "--location=project");
+  await run(latest, "npm", "ci", "--dry-run");
+  checkInstalled(latest);
+  await addExamples(latest);
+  await tryDev(latest);
+  await tryEmbedding(latest);
+  console.log(`git URL: the latest npm, ${await run(latest, "npm", "--version")}`);
 }

@@ -188,9 +188,11 @@ export const SUITES: readonly Suite[] = [
       `${SERVER}/api/**/*.slow.test.ts`,
       `${SERVER_TESTS}/{long-lived-client,text/*}.slow.test.ts`,
       "test/{haproxy,nginx,trusted-proxies}.slow.test.ts",
+      "test/network/*.slow.test.ts",
     ],
     inputs: [
-      `${SERVER}/{api,base}/**`,
+      `${SERVER}/{api,base,proxy}/**`,
+      "python/src/batonq/{endpoint,gateway,network,rpc,tunnel}.py",
       `${SDK}/{*.ts,base/**,transport/**}`,
       "proto/**",
       "node_modules/{fastify,@grpc/*}",
@@ -423,7 +425,7 @@ export const SUITES: readonly Suite[] = [
     inputs: [
       "examples/{nestjs,nextjs}/**",
       "scripts/build/embedded-bundle.ts",
-      `${SERVER}/embed/**`,
+      `${SERVER}/{embed/**,cli/commands/standalone.ts}`,
     ],
   },
   {

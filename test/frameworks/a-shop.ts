@@ -6,6 +6,7 @@ import path from "node:path";
 
 import pg from "pg";
 
+import { freePorts } from "../../packages/server/src/local-cluster/free-ports.ts";
 import { aDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
 import type { Project } from "../../scripts/release/project.ts";
 import type { Stage } from "../stage.ts";
@@ -15,7 +16,11 @@ export const WAIT_MS_MAX = 120_000;
 const PASSWORD = "password of the test";
 
 /** Runs a script of an installed example on a database of its own. */
-export async function aShop(stage: Stage, project: Project, script: "start" | "dev") {
+export async function aShop(
+  stage: Stage,
+  project: Project,
+  script: "start" | "dev" | "start:standalone",
+) {
   const connection = await aDatabaseConnection(stage);
   const db = new pg.Client(databaseUrl(connection));
   await db.connect();
@@ -31,7 +36,8 @@ export async function aShop(stage: Stage, project: Project, script: "start" | "d
       ADMIN_PASSWORD: PASSWORD,
       DATABASE_URL: databaseUrl(connection),
       NO_COLOR: "1",
-      PORT: "0",
+      // The standalone server reads 0 as 3000.
+      PORT: script === "start:standalone" ? String(await freePorts(1)) : "0",
     },
   });
   let output = "";

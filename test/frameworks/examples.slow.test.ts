@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 
@@ -32,6 +32,35 @@ describe("the framework examples", () => {
       await checkDashboard(shop);
       await checkShutdown(shop);
     });
+
+  it("nextjs runs from its standalone output, far from the project", async (t) => {
+    const project = projectOf("nextjs");
+    const stage = aStage(t);
+    const env = { ...project.env, STANDALONE: "true" };
+    await run({ ...project, env }, "npm", "run", "build");
+    const output = path.join(project.cwd, ".next/standalone");
+    // In a workspace, the output mirrors the root, and has the application in a subfolder.
+    const start = {
+      "start:standalone":
+        "NEXT_MANUAL_SIG_HANDLE=true HOSTNAME=127.0.0.1 node out/nextjs/server.js",
+    };
+    const aContainer = () => ({
+      ...project,
+      cwd: aDirectory(stage, { "package.json": JSON.stringify({ scripts: start }) }),
+    });
+    const [incomplete, complete] = [aContainer(), aContainer()];
+    cpSync(output, path.join(incomplete.cwd, "out"), { recursive: true, verbatimSymlinks: true });
+
+    await run(project, "npx", "baton", "standalone");
+
+    renameSync(output, path.join(complete.cwd, "out"));
+    const shop = await aShop(stage, complete, "start:standalone");
+    await checkOrders(shop);
+    await checkDashboard(shop);
+    await checkShutdown(shop);
+    const broken = await aShop(stage, incomplete, "start:standalone");
+    await broken.printed(/run "baton standalone" after "next build"/);
+  });
 
   it("nextjs runs an edited task on the same server", async (t) => {
     const project = projectOf("nextjs");

@@ -3,7 +3,7 @@ import path from "node:path";
 
 import { LIGHT_PACKAGE } from "../../scripts/build/light-package.ts";
 import { PACKAGES } from "../../scripts/build/root-package.ts";
-import { emptyProject, run, type Project } from "../../scripts/release/project.ts";
+import { emptyProject, onLatestNpm, run, type Project } from "../../scripts/release/project.ts";
 import { packBuilt } from "../../scripts/release/tarballs.ts";
 import { ensureSite } from "../../scripts/site/ensure-site.ts";
 import { copyWorkingTree } from "../../scripts/working-copy.ts";
@@ -11,7 +11,7 @@ import { copyWorkingTree } from "../../scripts/working-copy.ts";
 const ROOT = path.resolve(import.meta.dirname, "../..");
 const GENERATED = new Set(["node_modules", ".next", "dist", "package-lock.json"]);
 
-/** Installs examples with the built packages below `folder`. As workspaces of one project, they take one install. */
+/** Installs examples with the built packages and the latest npm below `folder`. As workspaces of one project, they take one install. */
 export async function installExamples(folder: string, names: readonly string[]): Promise<Project> {
   const project = emptyProject(folder, "examples");
   for (const name of names) {
@@ -22,7 +22,7 @@ export async function installExamples(folder: string, names: readonly string[]):
   }
   const manifest = JSON.stringify({ private: true, workspaces: names });
   writeFileSync(path.join(project.cwd, "package.json"), manifest);
-  await run(project, "npm", "install", ...(await packInto(project)));
+  await run(await onLatestNpm(project), "npm", "install", ...(await packInto(project)));
   return project;
 }
 

@@ -106,10 +106,7 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
     const own = checkedGatewayHeaders(typeof gateway === "function" ? await gateway() : gateway);
     return { ...headers, ...withCredential(own, apiKey === "" ? undefined : apiKey.trim()) };
   };
-  const http = withDefaults(
-    defaultsOf(options),
-    new Http(options, { headers: headersNow }),
-  );
+  const http = withDefaults(defaultsOf(options), new Http(options, { headers: headersNow }));
   http.codec = codec && httpCodec(http, codec);
   const job = <Output>(id: string) =>
     jobHandle<Output>(http, { id, isDuplicate: false, state: undefined });

@@ -140,7 +140,7 @@ def proxy_refusal(reason: str) -> str:
     if found is None:
         return reason
     status, cause = int(found[1]), "the proxy does not allow CONNECT to this host and port"
-    if status == 407:
+    if status in (401, 407):  # Tinyproxy answers a wrong password with 401.
         cause = (
             "the proxy asks for a login; its URL needs the right user and password, "
             "percent-encoded, for Basic authentication"

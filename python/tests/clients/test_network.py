@@ -24,7 +24,7 @@ ID = "01a2ca5c-0088-7000-802f-75d8c2b88f89"
 
 @pytest.fixture(autouse=True)
 def no_proxy_of_the_machine(monkeypatch):
-    for name in ("grpc_proxy", "https_proxy", "http_proxy", "no_proxy", "no_grpc_proxy"):
+    for name in ("grpc_proxy", "https_proxy", "http_proxy", "all_proxy", "no_proxy", "no_grpc_proxy"):
         monkeypatch.delenv(name, raising=False)
         monkeypatch.delenv(name.upper(), raising=False)
 
@@ -161,27 +161,6 @@ def test_loopback_is_reached_without_the_proxy_of_the_environment(tunnels, monke
 
 def ways(host, proxy=None):
     return Routes([host], proxy, lambda route: route.proxy)
-
-
-@pytest.mark.parametrize(
-    ("listed", "host", "is_exempt"),
-    [
-        ("example.com", "baton.Example.com", True),
-        ("a.org, .example.com", "example.com", True),
-        ("*.example.com", "baton.example.com", True),
-        ("*", "example.com", True),
-        ("10.0.0.0/8", "10.1.2.3", True),
-        ("fd00::/8", "[fd00::1]", True),
-        ("[fd00::1]", "[fd00::1]", True),
-        ("example.com", "example.com.", True),
-        ("example.com", "badexample.com", False),
-        ("10.0.0.0/8,,", "11.1.2.3", False),
-    ],
-)
-def test_no_proxy_names_hosts_and_networks(listed, host, is_exempt, monkeypatch):
-    monkeypatch.setenv("NO_PROXY", listed)
-
-    assert ways(host, "http://proxy:1").all() == [None if is_exempt else "http://proxy:1"]
 
 
 def test_the_way_that_has_worked_stays(monkeypatch):

@@ -107,7 +107,11 @@ export function resolveConnection(options: ConnectionOptions): Connection {
   const encrypted = tls && tlsCredentials(tls, firstHost(address));
   const channel = {
     target: tunnel?.target ?? grpcTarget(address),
-    credentials: tunnel?.credentials ?? options.credentials ?? encrypted?.credentials ?? grpcCredentials.createInsecure(),
+    credentials:
+      tunnel?.credentials ??
+      options.credentials ??
+      encrypted?.credentials ??
+      grpcCredentials.createInsecure(),
     channelOptions:
       encrypted?.askedName === undefined
         ? CHANNEL_OPTIONS
@@ -143,7 +147,8 @@ export function withCurrentCredentials(options: ConnectionOptions): ConnectionOp
   return {
     ...options,
     token: typeof token === "function" ? token() : token,
-    gatewayHeaders: typeof headers === "string" ? headers : headers && readGatewayHeaders(headers)(),
+    gatewayHeaders:
+      typeof headers === "string" ? headers : headers && readGatewayHeaders(headers)(),
   };
 }
 

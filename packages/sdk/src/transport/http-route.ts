@@ -24,7 +24,12 @@ export function httpRouteTo(
   const [host, defaultPort] = [url.hostname.replaceAll(/[[\]]/g, ""), isSecure ? 443 : 80];
   const handshake = async (socket: Socket): Promise<Socket> => {
     if (!isSecure) return socket;
-    const secured = tls.connect({ ...files, socket, host, ...(!isIP(host) && { servername: host }) });
+    const secured = tls.connect({
+      ...files,
+      socket,
+      host,
+      ...(!isIP(host) && { servername: host }),
+    });
     await once(secured, "secureConnect");
     return secured;
   };

@@ -57,7 +57,12 @@ function placeholderFor(server: string): Promise<number> {
 }
 
 async function listen(server: string): Promise<number> {
-  const listener = createServer((socket) => socket.on("error", () => undefined).unref().resume());
+  const listener = createServer((socket) =>
+    socket
+      .on("error", () => undefined)
+      .unref()
+      .resume(),
+  );
   try {
     await once(listener.listen({ host: "127.0.0.1", port: 0, exclusive: true }), "listening");
   } catch (error) {

@@ -100,7 +100,8 @@ async function askProxy(socket: Socket, proxy: URL, server: string): Promise<voi
 }
 
 function refusalOf(status: number): string {
-  if (status === 407)
+  // Tinyproxy answers a wrong password with 401.
+  if (status === 407 || status === 401)
     return "the proxy asks for a login; its URL needs the right user and password, percent-encoded, for Basic authentication";
   return status >= 500
     ? "the proxy cannot reach the server"

@@ -190,7 +190,8 @@ export function isLastingFault(error: unknown): boolean {
 
 function transportMessage(code: BatonErrorCode, error: ServiceError, address: string): string {
   const status = /^Received HTTP status code ([34]\d\d)/.exec(error.details)?.[1];
-  const cause = status && gatewayCause(Number(status), error.metadata.get("location")[0]?.toString());
+  const cause =
+    status && gatewayCause(Number(status), error.metadata.get("location")[0]?.toString());
   if (cause) return `${address} answered with HTTP ${status}; ${cause}`;
   if (code === "connection_failed") {
     const reason = reasonOf(CONNECTION_ATTEMPTS.exec(error.details)?.[1] ?? error.details);

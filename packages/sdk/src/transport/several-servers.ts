@@ -166,8 +166,12 @@ function hasAddress({ addresses }: experimental.Endpoint, peer: unknown): boolea
   return addresses.some((address) => experimental.subchannelAddressToString(address) === peer);
 }
 
-async function endpointOf(server: string, placeholder: Promise<number> | undefined): Promise<experimental.Endpoint> {
-  if (placeholder !== undefined) return { addresses: [{ host: "127.0.0.1", port: await placeholder }] };
+async function endpointOf(
+  server: string,
+  placeholder: Promise<number> | undefined,
+): Promise<experimental.Endpoint> {
+  if (placeholder !== undefined)
+    return { addresses: [{ host: "127.0.0.1", port: await placeholder }] };
   if (isPortFile(server)) {
     const { host, port } = readPortFile(decodeURIComponent(server));
     return { addresses: [{ host, port }] };

@@ -44,9 +44,7 @@ export function tunnelTo(
   return {
     server,
     target: `dns:${server}`,
-    credentials: new TunnelCredentials((socket) =>
-      open(url, options, encrypt?.(socket) ?? socket),
-    ),
+    credentials: new TunnelCredentials((socket) => open(url, options, encrypt?.(socket) ?? socket)),
   };
 }
 
@@ -101,7 +99,11 @@ async function open(url: URL, options: TunnelOptions, outer: Socket): Promise<So
       timer = setTimeout(reject, HANDSHAKE_MS_MAX, new Error("the WebSocket handshake timed out"));
       const webSocket = new WebSocket(url.href.replace("http", "ws"), {
         ...TUNNEL_OPTIONS,
-        headers: { ...options.gatewayNow(), "user-agent": SDK, "baton-namespace": options.namespace },
+        headers: {
+          ...options.gatewayNow(),
+          "user-agent": SDK,
+          "baton-namespace": options.namespace,
+        },
         createConnection: () => outer,
       });
       webSocket.on("error", reject);
@@ -126,7 +128,9 @@ function refusalOf({ statusCode: status = 0, headers }: IncomingMessage): Error 
   if (status >= 500 || status === 429 || status === 408)
     return new Error(`HTTP ${status}: no server is ready behind this URL`);
   // Not lasting: proxies also answer 404 while a deployment replaces their servers.
-  const cause = gatewayCause(status, headers.location) ?? "check its scheme and path, and that Baton is 0.4 or newer";
+  const cause =
+    gatewayCause(status, headers.location) ??
+    "check its scheme and path, and that Baton is 0.4 or newer";
   return new Error(`HTTP ${status} in place of a WebSocket; ${cause}`);
 }
 

@@ -92,7 +92,8 @@ export class Http {
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- See above.
       return JSON.parse(text) as never;
     } catch (cause) {
-      const message = `expected JSON from ${this.#base}, got ${shown(text)}`;
+      const isPage = text.trimStart().startsWith("<");
+      const message = `expected JSON from ${this.#base}, got ${isPage ? `a web page; ${gatewayCause(200)}` : shown(text)}`;
       throw new BatonError("connection_failed", message, {}, { cause });
     }
   }
@@ -234,7 +235,8 @@ export class Http {
       throw this.#problemOf(await response.text());
     const { status } = response;
     const code = CODE_BY_STATUS[status] ?? (status >= 500 ? "unavailable" : "route_not_found");
-    const cause = gatewayCause(status, response.headers.get("location")) ?? "check the url and your proxy";
+    const cause =
+      gatewayCause(status, response.headers.get("location")) ?? "check the url and your proxy";
     const message = `${this.#base} answered with the status ${status}, but not as Baton does; ${cause}`;
     throw new BatonError(code, message, { status });
   }

@@ -1,5 +1,11 @@
 /** What all commands share that talk to a server. */
-import { type Codec, createClient, type Client, type ConnectionOptions, type TlsOptions } from "@baton/sdk";
+import {
+  type Codec,
+  createClient,
+  type Client,
+  type ConnectionOptions,
+  type TlsOptions,
+} from "@baton/sdk";
 import { DEFAULTS, withDefaults } from "@baton/sdk/internal";
 import { Command, Option } from "commander";
 
@@ -71,15 +77,15 @@ export function withConnectionOptions(command: Command): Command {
 export function networkOf(
   flags: Partial<ConnectionFlags>,
 ): Pick<ConnectionOptions, "tls" | "proxy" | "gatewayHeaders"> {
-  return { tls: tlsOf(flags), proxy: flags.proxy || undefined, gatewayHeaders: flags.gatewayHeader };
+  return {
+    tls: tlsOf(flags),
+    proxy: flags.proxy || undefined,
+    gatewayHeaders: flags.gatewayHeader,
+  };
 }
 
 /** The files for TLS that options name. Undefined: the SDK decides. */
-function tlsOf({
-  caFile,
-  certFile,
-  keyFile,
-}: Partial<ConnectionFlags>): TlsOptions | undefined {
+function tlsOf({ caFile, certFile, keyFile }: Partial<ConnectionFlags>): TlsOptions | undefined {
   return (caFile || certFile || keyFile) === undefined
     ? undefined
     : {

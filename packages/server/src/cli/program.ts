@@ -20,6 +20,7 @@ const GROUPS: Readonly<Record<string, Commands>> = {
     init: () => import("./commands/init.ts"),
     dev: () => import("./commands/dev.ts"),
     import: () => import("./commands/import.ts"),
+    standalone: () => import("./commands/standalone.ts"),
     mcp: () => import("./commands/mcp.ts"),
     completion: () => import("./commands/completion.ts"),
   },

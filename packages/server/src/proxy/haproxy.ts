@@ -1,6 +1,14 @@
 /** A {@link ProxyPlan} as a file for HAProxy. */
 import { tokenStartOf } from "../workflows/runs/domain/run-token.ts";
-import { HEADING, hostOf, type Listener, type ProxyPlan } from "./proxy-plan.ts";
+import {
+  DNS_SECONDS_MAX,
+  hasHostName,
+  HEADING,
+  hostOf,
+  RELOAD_SECONDS_MAX,
+  type Listener,
+  type ProxyPlan,
+} from "./proxy-plan.ts";
 
 const DEFAULTS = [
   "mode http",
@@ -18,11 +26,23 @@ const BY_HEADER = "http-request set-var(txn.namespace) req.fhdr(baton-namespace)
 export function haproxyConfig(plan: ProxyPlan): string {
   const sections = [
     HEADING,
+    section("global", [`hard-stop-after ${RELOAD_SECONDS_MAX}s`]),
+    ...(plan.resolver ? [resolvers(plan.resolver)] : []),
     section("defaults", DEFAULTS),
     ...listen(plan, "http", plan.http, httpRules(plan)),
     ...(plan.grpc ? listen(plan, "grpc", plan.grpc, [BY_HEADER, ...byNamespace(plan)]) : []),
   ];
   return `${sections.join("\n\n")}\n`;
+}
+
+/** Only on request: HAProxy's own resolver knows neither /etc/hosts nor search domains, and stops using a server whose name it cannot find. */
+function resolvers(resolver: string): string {
+  return section("resolvers baton", [
+    `nameserver dns ${resolver}`,
+    `timeout resolve ${DNS_SECONDS_MAX}s`,
+    // The default of 512 bytes cuts the answer for a name with many addresses.
+    "accepted_payload_size 8192",
+  ]);
 }
 
 function byNamespace({ first, routes }: ProxyPlan): readonly string[] {
@@ -63,7 +83,7 @@ function httpRules(plan: ProxyPlan): readonly string[] {
 }
 
 function listen(
-  { certificateFile, caFile }: ProxyPlan,
+  { certificateFile, caFile, resolver }: ProxyPlan,
   kind: "http" | "grpc",
   { address, upstreams }: Listener,
   rules: readonly string[],
@@ -71,7 +91,7 @@ function listen(
   const transport = (tls: string | undefined): string =>
     (tls ? ` ssl ${tls}` : "") + (kind === "http" ? "" : tls ? " alpn h2" : " proto h2");
   const serverOf = (server: string, index: number): string =>
-    `server server-${index + 1} ${server}${transport(caFile && `verify required ca-file "${caFile}" sni str(${hostOf(server)})`)}`;
+    `server server-${index + 1} ${server}${resolver && hasHostName(server) ? " resolvers baton resolve-prefer ipv4" : ""}${transport(caFile && `verify required ca-file "${caFile}" sni str(${hostOf(server)})`)}`;
   return [
     section(`frontend baton_${kind}`, [
       `bind ${address}${transport(certificateFile && `crt "${certificateFile}"`)}`,

@@ -1,13 +1,25 @@
 /** A {@link ProxyPlan} for nginx's `http` block. */
 import { tokenStartOf } from "../workflows/runs/domain/run-token.ts";
-import { HEADING, hostOf, type Listener, type ProxyPlan } from "./proxy-plan.ts";
+import {
+  DNS_SECONDS_MAX,
+  hasHostName,
+  HEADING,
+  hostOf,
+  RELOAD_SECONDS_MAX,
+  type Listener,
+  type ProxyPlan,
+} from "./proxy-plan.ts";
 
 /** The first word of a list of variables, some of which are empty. */
 const FIRST_WORD = '"~^ *([^ ]+)" $1;';
 
+/** nginx allows this directive only outside the `http` block, so an included file cannot set it. */
+const RELOAD_NOTE = `# Add this line at the top of nginx.conf, or each reload leaves a process behind:
+#   worker_shutdown_timeout ${RELOAD_SECONDS_MAX}s;`;
+
 export function nginxConfig(plan: ProxyPlan): string {
   const grpc = plan.grpc === undefined ? [] : grpcServer(plan, plan.grpc);
-  return `${[HEADING, ...maps(plan), ...httpServer(plan), ...grpc].join("\n")}\n`;
+  return `${[HEADING, RELOAD_NOTE, ...maps(plan), ...httpServer(plan), ...grpc].join("\n")}\n`;
 }
 
 function maps({ first, routes, http }: ProxyPlan): readonly string[] {
@@ -70,12 +82,16 @@ function httpServer(plan: ProxyPlan): readonly string[] {
 
 function grpcServer(plan: ProxyPlan, listener: Listener): readonly string[] {
   const scheme = plan.caFile ? "grpcs" : "grpc";
-  return server(plan, "grpc", listener, [`grpc_pass ${scheme}://baton_grpc_$baton_named;`]);
+  return server(plan, "grpc", listener, [
+    `grpc_pass ${scheme}://baton_grpc_$baton_named;`,
+    // The trailers of an error have up to 8 KiB. With its default of 4 KiB, nginx answers 502 in their place.
+    "grpc_buffer_size 16k;",
+  ]);
 }
 
 /** @param module the prefix of its directives */
 function server(
-  { certificateFile, caFile }: ProxyPlan,
+  { certificateFile, caFile, resolver }: ProxyPlan,
   module: "proxy" | "grpc",
   { address, upstreams }: Listener,
   location: readonly string[],
@@ -93,7 +109,16 @@ function server(
     ...[...upstreams].map(([name, servers]) =>
       // By default, nginx would skip restarted servers for 10 s, which outlasts the leases of workers.
       block(`upstream baton_${module}_${name}`, [
-        ...servers.map((one) => `server ${one} fail_timeout=1s;`),
+        ...(resolver
+          ? [
+              `zone baton_${module}_${name} 256k;`,
+              `resolver ${resolver} valid=${DNS_SECONDS_MAX}s;`,
+            ]
+          : []),
+        ...servers.map(
+          (one) =>
+            `server ${one} fail_timeout=1s${resolver && hasHostName(one) ? " resolve" : ""};`,
+        ),
         "keepalive 64;",
       ]),
     ),

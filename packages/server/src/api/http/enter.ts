@@ -27,7 +27,9 @@ export function enterNamespaces(app: HttpApp, entrance: Entrance): void {
 /** Programs that cannot set `authorization` use `x-api-key`; Conductor's clients use `x-authorization`. */
 export function factsOf(request: FastifyRequest): ConnectionFacts {
   const { headers, ip, socket } = request;
-  const authorization = credentialHeaderOf(headers.authorization, headers["x-api-key"]?.toString()) ?? headers["x-authorization"];
+  const authorization =
+    credentialHeaderOf(headers.authorization, headers["x-api-key"]?.toString()) ??
+    headers["x-authorization"];
   return {
     authorization: authorization?.toString() ?? sessionOf(request),
     address: ip,

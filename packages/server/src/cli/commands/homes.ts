@@ -8,7 +8,7 @@ import { note, writeJson, writeLine } from "../output/output.ts";
 import type { Column } from "../output/table.ts";
 import { haproxyConfig } from "../../proxy/haproxy.ts";
 import { nginxConfig } from "../../proxy/nginx.ts";
-import { planProxy, type Upstreams } from "../../proxy/proxy-plan.ts";
+import { hasHostName, planProxy, type Upstreams } from "../../proxy/proxy-plan.ts";
 import { tableCommand } from "../resource-commands.ts";
 
 interface ProxyFlags extends ClientFlags {
@@ -18,6 +18,7 @@ interface ProxyFlags extends ClientFlags {
   readonly listenGrpc: string;
   readonly listenCertFile?: string;
   readonly upstreamCaFile?: string;
+  readonly resolver?: string;
 }
 
 const CONFIGS = { nginx: nginxConfig, haproxy: haproxyConfig };
@@ -88,13 +89,24 @@ function proxyCommand(): Command {
       "reach the servers by TLS, and verify them with this CA",
       parseFile,
     )
+    .option(
+      "--resolver <address:port>",
+      "a DNS server, by which the proxy follows changes of the servers' addresses; nginx needs 1.27.3 or newer",
+      parseAddress,
+    )
     .action(async (program: keyof typeof CONFIGS, flags: ProxyFlags) => {
       const plan = planProxy(await useClient(flags, (client) => client.homes.list()), {
         http: { address: flags.listenHttp, upstreams: flags.http },
         grpc: flags.grpc && { address: flags.listenGrpc, upstreams: flags.grpc },
         certificateFile: flags.listenCertFile,
         caFile: flags.upstreamCaFile,
+        resolver: flags.resolver,
       });
+      const servers = [...flags.http.values(), ...(flags.grpc?.values() ?? [])].flat();
+      if (flags.resolver === undefined && servers.some(hasHostName))
+        note(
+          "The proxy resolves host names only when it starts or reloads. If their addresses can change, add --resolver.",
+        );
       const config = CONFIGS[program](plan);
       await (flags.json ? writeJson({ config }) : writeLine(config.trimEnd()));
     });

@@ -110,10 +110,14 @@ function conductorCommand(): Command {
       const definitions =
         from === undefined ? await definitionsOfFolder(dir ?? "") : await definitionsOfServer(from);
       const apiKey = await apiKeyFor(address);
-      const target = new ConductorApi(to, {
-        "baton-namespace": namespace,
-        ...withCredential(readGatewayHeaders(flags.gatewayHeader)(), apiKey),
-      }, flags.proxy);
+      const target = new ConductorApi(
+        to,
+        {
+          "baton-namespace": namespace,
+          ...withCredential(readGatewayHeaders(flags.gatewayHeader)(), apiKey),
+        },
+        flags.proxy,
+      );
       const results = await importDefinitions(target, definitions, {
         isDryRun: flags.dryRun === true,
         isReplacing: flags.replace === true,

@@ -71,21 +71,44 @@ interface Sent {
 }
 
 /** Node's `fetch` takes no proxy. Where one may be needed, this uses `node:http`, and follows redirects itself. */
-async function send(url: URL, proxy: string | undefined, sent: Sent): Promise<Pick<Response, "status" | "text">> {
+async function send(
+  url: URL,
+  proxy: string | undefined,
+  sent: Sent,
+): Promise<Pick<Response, "status" | "text">> {
   const route = httpRouteTo(url, proxy);
   if (route.createConnection === undefined) return fetch(url, sent);
   const { body, ...options } = sent;
   const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
     const { request } = url.protocol === "https:" ? https : http;
-    request(url, { ...options, ...route }, resolve).on("error", reject).end(body);
+    request(url, { ...options, ...route }, resolve)
+      .on("error", reject)
+      .end(body);
   });
-  const { statusCode: status = 0, headers: { location = "" } } = response;
+  const {
+    statusCode: status = 0,
+    headers: { location = "" },
+  } = response;
   const next = new URL(location, url);
   const hop = { ...sent, hops: (sent.hops ?? 0) + 1 };
-  if (location === "" || status < 300 || status > 399 || hop.hops > REDIRECTS_MAX) return { status, text: () => textOf(response) };
+  if (location === "" || status < 300 || status > 399 || hop.hops > REDIRECTS_MAX)
+    return { status, text: () => textOf(response) };
   response.destroy();
   // Credentials are only for the origin that they were given for.
-  return send(next, proxy, next.origin === url.origin ? hop : { ...hop, headers: { "user-agent": SDK, accept: "application/json", "content-type": "application/json" } });
+  return send(
+    next,
+    proxy,
+    next.origin === url.origin
+      ? hop
+      : {
+          ...hop,
+          headers: {
+            "user-agent": SDK,
+            accept: "application/json",
+            "content-type": "application/json",
+          },
+        },
+  );
 }
 
 function parse(text: string): unknown {

@@ -118,7 +118,11 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
     if (!lifetime.stopping.aborted && !isBroken) throw error;
   });
   if (options.watcher !== undefined && !lifetime.stopping.aborted)
-    await replaceDefinitions({ address, namespace, tls, proxy, gatewayHeaders, apiKey }, workflows, tasks);
+    await replaceDefinitions(
+      { address, namespace, tls, proxy, gatewayHeaders, apiKey },
+      workflows,
+      tasks,
+    );
   if (!lifetime.stopping.aborted && !isBroken) process.send?.({ kind: "ready" });
   await worker.closed;
   await plugins.close();

@@ -4,6 +4,9 @@ import path from "node:path";
 
 import { BatonError } from "@baton/sdk";
 
+/** Every install has them, and no application needs both. */
+const SERVER_LIBRARIES = ["pino", "grpc-health-check"];
+
 /**
  * The path of the `baton` command. A bundle lacks it, so the package must be installed where the bundle could import it.
  *
@@ -12,12 +15,24 @@ import { BatonError } from "@baton/sdk";
  */
 export function findProgram(entry: string | undefined): string {
   const program = besideEntry(entry) ?? besideEntry(installedEntry(entry ?? process.argv[1] ?? ""));
-  if (program !== undefined) return program;
+  if (program !== undefined && hasLibraries(program)) return program;
   throw new BatonError(
     "invalid_config",
     "Cannot find the files of Baton's server, which a bundle cannot contain. Deploy node_modules with @baton/server beside the " +
-      "bundle, and mark that package as external. With esbuild, add --external:@baton/server",
+      'bundle, and mark that package as external. With esbuild, add --external:@baton/server. With output: "standalone" ' +
+      'of Next.js, run "baton standalone" after "next build"',
   );
+}
+
+/** Next.js copies the command, because this file names it, but not the libraries that only the server imports. */
+function hasLibraries(program: string): boolean {
+  const { resolve } = createRequire(program);
+  try {
+    for (const library of SERVER_LIBRARIES) resolve(library);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function besideEntry(entry: string | undefined): string | undefined {

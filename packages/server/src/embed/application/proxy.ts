@@ -19,7 +19,9 @@ const CREDENTIAL = /^(?:authorization|x-api-key|x-authorization)$/;
 const SERVER_PATH = /^\/(?:api|docs|ui)(?:[/?]|$)/;
 
 /** Where the server's HTTP API is. `path` is put before the paths of requests. */
-export type Upstream = () => Promise<RequestOptions & { readonly credential: string | undefined; readonly gateway?: HeaderValues }>;
+export type Upstream = () => Promise<
+  RequestOptions & { readonly credential: string | undefined; readonly gateway?: HeaderValues }
+>;
 
 type HeaderValues = Readonly<Record<string, string>>;
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
@@ -67,8 +69,14 @@ export async function forward(upstream: Upstream, asked: Asked, to: Destination)
 }
 
 /** A visitor of a public route must never be identified by the gateway's credentials, which are the application's. */
-function visitorHeaders(route: PublicRoute, { authorization }: Headers, gateway: HeaderValues): HeaderValues {
-  const others = Object.fromEntries(Object.entries(gateway).filter(([name]) => !CREDENTIAL.test(name)));
+function visitorHeaders(
+  route: PublicRoute,
+  { authorization }: Headers,
+  gateway: HeaderValues,
+): HeaderValues {
+  const others = Object.fromEntries(
+    Object.entries(gateway).filter(([name]) => !CREDENTIAL.test(name)),
+  );
   if (route !== "live") return { ...others, authorization: ANONYMOUS_AUTHORIZATION };
   const hasToken = typeof authorization === "string" && TOKEN.test(authorization);
   return hasToken ? { ...others, authorization } : others;
@@ -80,7 +88,10 @@ async function send(
   { prefix, path, route }: Destination,
 ): Promise<Answer> {
   const { credential, gateway = {}, ...target } = await upstream();
-  const identity = route === undefined ? withCredential(gateway, credential || undefined) : visitorHeaders(route, headers, gateway);
+  const identity =
+    route === undefined
+      ? withCredential(gateway, credential || undefined)
+      : visitorHeaders(route, headers, gateway);
   const request = (target.protocol === "https:" ? https : http).request({
     ...target,
     path: (target.path ?? "").replace(/\/$/, "") + path + search,

@@ -29,7 +29,10 @@ export function upstreamOf(
     if (address.startsWith("unix:"))
       return { credential, socketPath: socketsIn(path.dirname(address.slice(5))).http };
     const server = new URL(
-      url || env["BATON_URL"] || /^https?:\/\/.*/.exec(address)?.[0] || (await advertisedUrl(client)),
+      url ||
+        env["BATON_URL"] ||
+        /^https?:\/\/.*/.exec(address)?.[0] ||
+        (await advertisedUrl(client)),
     );
     const pems = {
       ca: await read(files.caFile ?? env["BATON_CA_FILE"]),

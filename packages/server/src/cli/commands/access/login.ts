@@ -27,7 +27,12 @@ export function createCommand(): Command {
     }
     const apiKey = (await readHidden("API key")).trim();
     if (apiKey === "") throw usageError("baton login expects an API key, got an empty line.");
-    const client = createClient({ address, namespace: flags.namespace, ...networkOf(flags), apiKey });
+    const client = createClient({
+      address,
+      namespace: flags.namespace,
+      ...networkOf(flags),
+      apiKey,
+    });
     try {
       const { name, roles } = await client.whoAmI();
       const file = await saveKey(address, apiKey);
