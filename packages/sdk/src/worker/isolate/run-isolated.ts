@@ -108,7 +108,7 @@ export function runIsolated(
     const { namespace, signal } = attempt;
     const canCopy =
       credentials === undefined &&
-      typeof others.codec !== "object" &&
+      typeof connection.codec !== "object" &&
       !settings.middleware.some((one) => one.enqueue);
     send({
       kind: "run",

@@ -1,7 +1,7 @@
 import { readGatewayHeaders, withCredential } from "@baton/sdk/internal";
 import { Command } from "commander";
 
-import { clientCommand } from "../client.ts";
+import { clientCommand, type ConnectionFlags } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
 import { ConductorApi } from "../import/conductor-api.ts";
 import { definitionsOfFolder, definitionsOfServer } from "../import/conductor-definitions.ts";
@@ -75,7 +75,7 @@ function kubernetesCommand(): Command {
     });
 }
 
-interface ConductorFlags {
+interface ConductorFlags extends Pick<ConnectionFlags, "proxy" | "gatewayHeader"> {
   readonly url?: string;
   readonly dir?: string;
   readonly to: string;

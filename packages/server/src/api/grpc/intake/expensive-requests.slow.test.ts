@@ -62,7 +62,10 @@ describe("gRPC on a server with a heap of 512 MiB", () => {
     });
     const ready = JSON.parse(await server.line(/"msg":"ready"/));
     const address = `127.0.0.1:${ready.grpcPort}`;
-    const tunnel = tunnelTo(`http://127.0.0.1:${ready.httpPort}`, { namespace: "default" });
+    const tunnel = tunnelTo(`http://127.0.0.1:${ready.httpPort}`, {
+      namespace: "default",
+      gatewayNow: () => ({}),
+    });
     const options = { "grpc.enable_http_proxy": 0 };
     clients = {
       directly: new Client(address, credentials.createInsecure(), options),
