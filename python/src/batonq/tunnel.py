@@ -36,7 +36,12 @@ class Tunnel:
     """Raises `invalid_argument`."""
 
     def __init__(
-        self, url: str, namespace: str, tls: dict[str, str] | None, proxy: str | None, gateway: Gateway
+        self,
+        url: str,
+        namespace: str,
+        tls: dict[str, str] | None,
+        proxy: str | None,
+        gateway: Gateway,
     ) -> None:
         self.failure: str | None = None
         """Of the latest connection. gRPC itself sees only that its socket was closed."""

@@ -24,7 +24,14 @@ ID = "01a2ca5c-0088-7000-802f-75d8c2b88f89"
 
 @pytest.fixture(autouse=True)
 def no_proxy_of_the_machine(monkeypatch):
-    for name in ("grpc_proxy", "https_proxy", "http_proxy", "all_proxy", "no_proxy", "no_grpc_proxy"):
+    for name in (
+        "grpc_proxy",
+        "https_proxy",
+        "http_proxy",
+        "all_proxy",
+        "no_proxy",
+        "no_grpc_proxy",
+    ):
         monkeypatch.delenv(name, raising=False)
         monkeypatch.delenv(name.upper(), raising=False)
 

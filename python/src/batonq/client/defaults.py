@@ -85,8 +85,9 @@ def follow_worker(own: Mapping[str, Any] | None) -> None:
     def defaults() -> _Defaults:
         if own is None:
             refuse(
-                "a token function or codec object cannot reach an isolated task, nor can a function "
-                "for gateway_headers; pass it to configure() in the task's module, not to Worker"
+                "a token function or codec object cannot reach an isolated task, nor can a "
+                "function for gateway_headers; "
+                "pass it to configure() in the task's module, not to Worker"
             )
         options = worker_options(own)
         address = options.pop("address", None)

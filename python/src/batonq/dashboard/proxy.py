@@ -8,11 +8,11 @@ from contextlib import ExitStack, closing, nullcontext, suppress
 from typing import NamedTuple
 from urllib.parse import quote
 
-from ..network import USER_AGENT
 from ..client import AsyncClient, Client
 from ..client.http.connection import Connection, Response
 from ..client.http.pool import Pool
 from ..embed import shutdown
+from ..network import USER_AGENT
 from .paths import IN_PATHS
 
 _BODY_BYTES_MAX = 32 * 1024 * 1024

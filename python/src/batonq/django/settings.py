@@ -11,7 +11,16 @@ from django.utils.module_loading import import_string
 from ..client.settings import ClientOptions
 from ..endpoint import URL_SCHEMES
 
-_OF_WORKERS = ("address", "namespace", "api_key", "token", "tls", "codec", "proxy", "gateway_headers")
+_OF_WORKERS = (
+    "address",
+    "namespace",
+    "api_key",
+    "token",
+    "tls",
+    "codec",
+    "proxy",
+    "gateway_headers",
+)
 _OF_HANDLERS = ("around", "around_step", "fatal")
 _NAMES = {
     *ClientOptions.__annotations__,

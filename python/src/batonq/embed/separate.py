@@ -11,8 +11,8 @@ from ..client import Client
 from ..client.http.driver import block
 from ..client.settings import ClientOptions, default_url
 from ..endpoint import Endpoint, read_endpoint
-from ..gateway import current_headers
 from ..errors import BatonError
+from ..gateway import current_headers
 from .options import only
 
 _ASK_SECONDS_MAX = 10
@@ -54,7 +54,10 @@ def _ask_in_child(endpoint: Endpoint) -> Any:
     """The application may fork, which gRPC forbids."""
     output = subprocess.check_output(
         [sys.executable, "-m", __name__],
-        input=json.dumps(endpoint._replace(gateway=current_headers(endpoint.gateway or {})), default=lambda token: token()),
+        input=json.dumps(
+            endpoint._replace(gateway=current_headers(endpoint.gateway or {})),
+            default=lambda token: token(),
+        ),
         env={**os.environ, "PYTHONPATH": os.pathsep.join(map(str, sys.path))},
         stderr=subprocess.PIPE,
         text=True,

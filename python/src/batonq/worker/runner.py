@@ -12,8 +12,8 @@ from uuid import uuid4
 from .. import tracing
 from ..client.guards import WAITER, WORKER_LOOPS, Waiter
 from ..context import CURRENT_JOB
-from ..gateway import current_headers
 from ..errors import BatonError, LeaseLost
+from ..gateway import current_headers
 from ..gen import wire
 from ..job_error import job_error
 from ..loop_state import LoopState
