@@ -68,7 +68,7 @@ async function aProxy(stage: Stage, name: keyof typeof PROGRAMS, plan: ProxyPlan
   stage.after(() => (child.kill() ? exited : undefined));
   const get = () =>
     fetch(`http://${plan.http.address}/ready`).then(
-      (it) => it.text(),
+      (response) => response.text(),
       () => undefined,
     );
   await until(name, WAIT_MS_MAX, () => {

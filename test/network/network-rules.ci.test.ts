@@ -198,7 +198,7 @@ describe("a client behind a gateway", () => {
           telling(cause),
         );
 
-      assert.deepEqual(new Set(seen.map((it) => it["x-token"])), new Set([SECRET]));
+      assert.deepEqual(new Set(seen.map((headers) => headers["x-token"])), new Set([SECRET]));
       for (const headers of seen) assert.match(headers["user-agent"] ?? "", /^baton-sdk-js\//);
     });
 });

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import type { RequestOptions } from "node:http";
 import { isIP, type Socket } from "node:net";
 import tls, { type SecureContextOptions } from "node:tls";
+import { callbackify } from "node:util";
 
 import { DIRECT, routesTo } from "./proxy-rules.ts";
 import { openByFirstRoute } from "./proxy-socket.ts";
@@ -34,13 +35,12 @@ export function httpRouteTo(
     return secured;
   };
   const server = `${url.hostname}:${url.port || defaultPort}`;
+  const open = async (): Promise<Socket> =>
+    (await openByFirstRoute({ server, routes, handshake })).opened;
   return {
     defaultPort,
     createConnection: (_, done) => {
-      openByFirstRoute({ server, routes, handshake }).then(
-        ({ opened }) => done(null, opened),
-        (error: unknown) => void Reflect.apply(done, undefined, [error]),
-      );
+      callbackify(open)(done);
       return undefined;
     },
   };

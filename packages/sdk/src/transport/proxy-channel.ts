@@ -74,6 +74,7 @@ async function listen(server: string): Promise<number> {
   return port;
 }
 
+/* oxlint-disable no-underscore-dangle -- grpc-js names these methods. */
 class RoutingCredentials extends ChannelCredentials {
   readonly #inner: ChannelCredentials;
   readonly #routes: RoutesByServer;
