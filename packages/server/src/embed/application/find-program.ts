@@ -26,9 +26,9 @@ export function findProgram(entry: string | undefined): string {
 
 /** Next.js copies the command, because this file names it, but not the libraries that only the server imports. */
 function hasLibraries(program: string): boolean {
-  const { resolve } = createRequire(program);
+  const ofProgram = createRequire(program);
   try {
-    for (const library of SERVER_LIBRARIES) resolve(library);
+    for (const library of SERVER_LIBRARIES) ofProgram.resolve(library);
     return true;
   } catch {
     return false;
