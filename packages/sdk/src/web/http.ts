@@ -1,5 +1,6 @@
 /** Requests and event streams over `fetch`. Every request must be safe to repeat: it reads, or it has an id. */
 import { BatonError, refuse } from "../base/errors.ts";
+import { gatewayCause } from "../base/gateway.ts";
 import { CALL_TIMEOUT_MS_DEFAULT, RECOVERY_MS_MAX } from "../base/limits.ts";
 import { shown } from "../base/shown.ts";
 import { checkedTimeoutMs, pause } from "../base/timeout.ts";
@@ -91,7 +92,8 @@ export class Http {
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- See above.
       return JSON.parse(text) as never;
     } catch (cause) {
-      const message = `expected JSON from ${this.#base}, got ${shown(text)}`;
+      const isPage = text.trimStart().startsWith("<");
+      const message = `expected JSON from ${this.#base}, got ${isPage ? `a web page; ${gatewayCause(200)}` : shown(text)}`;
       throw new BatonError("connection_failed", message, {}, { cause });
     }
   }
@@ -233,7 +235,9 @@ export class Http {
       throw this.#problemOf(await response.text());
     const { status } = response;
     const code = CODE_BY_STATUS[status] ?? (status >= 500 ? "unavailable" : "route_not_found");
-    const message = `${this.#base} answered with the status ${status}, but not as Baton does; check the url and your proxy`;
+    const cause =
+      gatewayCause(status, response.headers.get("location")) ?? "check the url and your proxy";
+    const message = `${this.#base} answered with the status ${status}, but not as Baton does; ${cause}`;
     throw new BatonError(code, message, { status });
   }
 

@@ -1,6 +1,7 @@
+import { readGatewayHeaders, withCredential } from "@baton/sdk/internal";
 import { Command } from "commander";
 
-import { clientCommand } from "../client.ts";
+import { clientCommand, type ConnectionFlags } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
 import { ConductorApi } from "../import/conductor-api.ts";
 import { definitionsOfFolder, definitionsOfServer } from "../import/conductor-definitions.ts";
@@ -74,7 +75,7 @@ function kubernetesCommand(): Command {
     });
 }
 
-interface ConductorFlags {
+interface ConductorFlags extends Pick<ConnectionFlags, "proxy" | "gatewayHeader"> {
   readonly url?: string;
   readonly dir?: string;
   readonly to: string;
@@ -105,14 +106,18 @@ function conductorCommand(): Command {
       if ((url === undefined) === (dir === undefined)) {
         throw usageError("baton import conductor expects either --url or --dir.");
       }
-      const from = url === undefined ? undefined : new ConductorApi(url);
+      const from = url === undefined ? undefined : new ConductorApi(url, {}, flags.proxy);
       const definitions =
         from === undefined ? await definitionsOfFolder(dir ?? "") : await definitionsOfServer(from);
       const apiKey = await apiKeyFor(address);
-      const target = new ConductorApi(to, {
-        "baton-namespace": namespace,
-        ...(apiKey !== undefined && { authorization: `Bearer ${apiKey}` }),
-      });
+      const target = new ConductorApi(
+        to,
+        {
+          "baton-namespace": namespace,
+          ...withCredential(readGatewayHeaders(flags.gatewayHeader)(), apiKey),
+        },
+        flags.proxy,
+      );
       const results = await importDefinitions(target, definitions, {
         isDryRun: flags.dryRun === true,
         isReplacing: flags.replace === true,
