@@ -139,6 +139,7 @@ function waysOf(url: string, environment: NodeJS.ProcessEnv): Ways {
   // The driver verifies fully if the URL has a misspelt mode, but would use no TLS at all if the variable has one.
   if (asked && mode === undefined && asked !== "no-verify" && !given.has("sslmode"))
     throw new AppError("invalid_config", `PGSSLMODE must be one of ${SSL_MODES.join(", ")}.`);
+  if (asked === "no-verify") return { ways: [url], unverifiedSslMode: asked };
   // For the driver, each of its parameters about TLS demands it. The default below would weaken that.
   if (mode === undefined && (asked || given.keys().some((name) => DRIVER_TLS.test(name))))
     return { ways: [url] };

@@ -185,6 +185,32 @@ describe("the parameters of libpq", { skip: lacksDebianPostgres() || lacksPython
     assert.doesNotMatch(finding?.message ?? "", /hidden|keepalives/);
   });
 
+  it("are not quoted if they may be the rest of a password", async () => {
+    const url = `postgres://localhost:${postgres.port}?user=postgres&hidden&hidden@db/shop`;
+
+    const [finding] = await findingsOf(url);
+
+    assert.match(finding?.message ?? "", /write \? as %3F/);
+    assert.doesNotMatch(finding?.message ?? "", /hidden/);
+  });
+
+  it("name TLS as what is missing if channel binding is required without it", async () => {
+    const db = open(urlOf("scram", "sslmode=disable&channel_binding=require"));
+    await using _ = { [Symbol.asyncDispose]: () => db.close() };
+
+    await assert.rejects(db.query(sql`select 1`), /scram-sha-256 without TLS, but/);
+  });
+
+  it("get a warning for the driver's sslmode=no-verify", async () => {
+    const db = open(urlOf("scram", "sslmode=no-verify"));
+    await using _ = { [Symbol.asyncDispose]: () => db.close() };
+
+    const findings = await checkDatabase(db, { connectionCount: 12 });
+
+    const warning = findings.find(({ check }) => check === "sslmode");
+    assert.match(warning?.message ?? "", /sslmode=no-verify does not verify/);
+  });
+
   it("never move an installation, and never begin one where psql would not connect", async () => {
     await psql("create database installed");
     const base = `postgres://postgres@localhost:${postgres.port}`;

@@ -118,6 +118,11 @@ const OTHER_NAMES = new Set([
   ...["statement_timeout", "lock_timeout", "idle_in_transaction_session_timeout", "query_timeout"],
 ]);
 
+/** In `postgres://app:12?ab@db`, the `?` of the password begins the parameters, so their names are parts of the password. */
+const SPLIT_PASSWORD = /^\w+:\/\/[^/?@]*:\d*(?:\/[^?]*)?\?.*@/s;
+const UNNAMED_PARAMETERS =
+  "Some parameters are unknown. They are not shown, because they may be part of a password. In a password, write ? as %3F and / as %2F.";
+
 const PARAMETERS: ReadonlyMap<string, Parameter> = new Map(Object.entries(LIBPQ_PARAMETERS));
 
 /** The parameters of one URL, with the environment's defaults. */
@@ -125,11 +130,13 @@ export class UrlParameters {
   /** Those in the URL itself. */
   readonly given: URLSearchParams;
   readonly #environment: NodeJS.ProcessEnv;
+  readonly #mayHaveSplitPassword: boolean;
 
   constructor(url: string, environment: NodeJS.ProcessEnv = process.env) {
     // For libpq, a `+` is no space.
     this.given = new URLSearchParams(/\?(.*)/s.exec(url)?.[1]?.replaceAll("+", "%2B"));
     this.#environment = environment;
+    this.#mayHaveSplitPassword = SPLIT_PASSWORD.test(url);
   }
 
   /** As in libpq, the last of several values counts, and an empty one means none. */
@@ -165,7 +172,8 @@ export class UrlParameters {
         (name) =>
           `${JSON.stringify(name.slice(0, 40))} has no effect: it is no parameter of libpq.`,
       );
-    return [...known, ...unknown];
+    const isHidden = this.#mayHaveSplitPassword && unknown.length > 0;
+    return [...known, ...(isHidden ? [UNNAMED_PARAMETERS] : unknown)];
   }
 
   #unhonoured(): readonly (readonly [string, Parameter])[] {

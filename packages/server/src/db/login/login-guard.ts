@@ -27,11 +27,13 @@ export function guardLogin(client: pg.Client, parameters: UrlParameters): void {
         ? "channel_binding=require, which needs TLS and scram-sha-256"
         : !isAllowed(method, methods) && `require_auth=${methods}`;
     if (demand === false) return;
+    const isBindingMissing = method === "scram-sha-256" && binding === "require" && !isBound;
+    const lack = client.ssl ? " without channel binding" : " without TLS";
     const offer =
       method === "none"
         ? "has not completed any authentication"
-        : `has asked for the authentication method ${method}`;
-    connection.emit("error", new Error(`PostgreSQL ${offer}, but the connection has ${demand}.`));
+        : `has asked for the authentication method ${method}${isBindingMissing ? lack : ""}`;
+    connection.emit("error", new Error(`PostgreSQL ${offer}, but the connection has ${demand}`));
     // The driver's own listener runs next, and must find nothing to write the password to.
     connection.stream.destroy();
   };
