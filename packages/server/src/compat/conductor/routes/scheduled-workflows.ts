@@ -10,6 +10,7 @@ import type { HttpApp } from "../../../api/http/app.ts";
 import { forDisplay } from "../../../app/display.ts";
 import type { Entrance } from "../../../app/entrance.ts";
 import type { Operations } from "../../../app/operations.ts";
+import { refusalOf } from "../../../api/http/refuse-first.ts";
 import { AppError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { workflowOf } from "../../../engine/jobs/domain/job-target.ts";
@@ -59,7 +60,10 @@ export type ScheduledQuery = z.infer<typeof ScheduledQuery>;
 
 export function scheduledWorkflowRoutes(app: HttpApp, entrance: Entrance): void {
   const path = "/scheduling/metadata/scheduleWf";
-  app.post(path, async (request, reply) => {
+  app.post(path, { config: { calls: ["schedulePut"] } }, async (request, reply) => {
+    // A caller without the permission is told that, and not what is wrong in the body.
+    const refusal = refusalOf(request);
+    if (refusal !== undefined) throw refusal;
     await register(entrance, request);
     return reply.send();
   });
