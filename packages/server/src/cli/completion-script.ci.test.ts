@@ -36,7 +36,7 @@ _baton; printf '%s\\n' "\${COMPREPLY[@]}"`;
   const offers: readonly (readonly [readonly string[], readonly string[]])[] = [
     [
       ["baton", "st"],
-      ["status", "streams"],
+      ["standalone", "status", "streams"],
     ],
     [
       ["baton", "dlq", ""],

@@ -96,7 +96,10 @@ describe("settings of other schedulers", () => {
           environment: { CONFIG_PATH: file, ...variables },
           directory,
         });
-        return { config, warningCount: warnings.length };
+        // Like the text of a warning, `join.from` names the file or the variable.
+        const { join, ...others } = config.compatibility;
+        const compatibility = { ...others, hasJoinAddress: join?.hasAddress };
+        return { config: { ...config, compatibility }, warningCount: warnings.length };
       } catch (error) {
         assert.ok(error instanceof AppError, String(error));
         return error.code;
