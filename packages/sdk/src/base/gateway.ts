@@ -15,9 +15,7 @@ const RESERVED =
 export function checkedGatewayHeaders(given: unknown): HeaderValues {
   if (typeof given !== "object" || given === null || Array.isArray(given) || "then" in given)
     throw invalidGatewayHeaders("must be an object of names and values, and cannot be async");
-  // The entries of a `Headers` or a `Map` are no properties.
-  const entries: readonly (readonly unknown[])[] =
-    given instanceof Map || given instanceof Headers ? [...given] : Object.entries(given);
+  const entries = isCollection(given) ? [...given] : Object.entries(given);
   return Object.fromEntries(
     entries.map(([written, value]) => {
       const name = String(written).trim().toLowerCase();
@@ -29,6 +27,11 @@ export function checkedGatewayHeaders(given: unknown): HeaderValues {
       return [name, value.trim()];
     }),
   );
+}
+
+/** Recognises a `Map` or the `Headers` of any fetch library. Their entries are no properties, so `Object.entries` would find none. */
+function isCollection(given: object): given is Iterable<readonly [unknown, unknown]> {
+  return Symbol.iterator in given;
 }
 
 /**
