@@ -13,7 +13,7 @@ import { PERMISSIONS, type Permission } from "../../src/base/scope.ts";
 import { anEngine, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
-import type { Call } from "./calls/call.ts";
+import { named, rest, type Call } from "./calls/call.ts";
 import { CASES } from "./calls/cases.ts";
 import { openDoors, SECRET_KEYS, type Doors } from "./calls/doors.ts";
 import {
@@ -25,6 +25,28 @@ import {
 } from "./two-namespaces.ts";
 
 type Rule = (typeof DECLARATIONS)[OperationName];
+
+/** The routes of scheduledwf, in the order in which a namespace uses them. Each calls several operations. */
+const SCHEDULED = "only-theirs";
+const SCHEDULING_SET_UP = [
+  rest("POST /api/metadata/workflow", {
+    body: { name: SCHEDULED, tasks: [{ name: "t", taskReferenceName: "t", type: "SIMPLE" }] },
+  }),
+  rest("POST /api/scheduling/metadata/scheduleWf", {
+    body: { wfName: SCHEDULED, status: "RUN", cronExpression: "0 0 0 1 1 ? 2090" },
+  }),
+];
+const SCHEDULING_READS = [
+  rest("GET /api/scheduling/metadata/scheduleWf"),
+  rest("GET /api/scheduling/metadata/scheduleWf/{name}", named(SCHEDULED)),
+  rest("GET /api/scheduler/scheduled/workflows", { query: `?name=${SCHEDULED}` }),
+  rest("GET /api/scheduler/scheduled/workflows/executions", { query: `?name=${SCHEDULED}` }),
+];
+const SCHEDULING_SHUTDOWN = rest("PUT /api/scheduling/metadata/scheduleWf/{name}", {
+  ...named(SCHEDULED),
+  query: "?status=SHUTDOWN",
+});
+const SCHEDULING_MANAGERS = rest("GET /api/scheduler/managers");
 
 describe("another namespace with the same names", () => {
   const cleanup = suiteCleanup();
@@ -81,13 +103,45 @@ describe("another namespace with the same names", () => {
     }
   }
 
+  it("neither sees nor changes a scheduled Conductor workflow", async () => {
+    const { mine, theirs } = await twoNamespaces(doors);
+    const setUp = async (as: Tenant) => {
+      for (const { ask } of SCHEDULING_SET_UP)
+        assert.equal((await ask(as, theirs, doors)).outcome, "ok");
+    };
+    const readBy = async (as: Tenant) => {
+      const texts = await Promise.all(SCHEDULING_READS.map(({ ask }) => seenBy(as, theirs, ask)));
+      return texts.map((text) => text.includes(`"wfName":"${SCHEDULED}"`));
+    };
+    await setUp(theirs);
+    await theirs.operations.scheduleRun(SCHEDULED);
+    const schedule = await theirs.operations.scheduleGet(SCHEDULED);
+
+    assert.deepEqual(await readBy(mine), [false, false, false, false]);
+    assert.deepEqual(await readBy(theirs), [true, true, true, true]);
+    assert.equal((await SCHEDULING_SHUTDOWN.ask(mine, theirs, doors)).outcome, "refused");
+    await setUp(mine);
+    assert.equal((await SCHEDULING_SHUTDOWN.ask(mine, theirs, doors)).outcome, "ok");
+
+    const { pause, updatedAt } = await theirs.operations.scheduleGet(SCHEDULED);
+    assert.deepEqual([pause, updatedAt], [undefined, schedule.updatedAt]);
+    const managers = (as: Tenant) => seenBy(as, theirs, SCHEDULING_MANAGERS.ask);
+    assert.equal(await managers(mine), await managers(theirs));
+  });
+
   it("is tried with every operation, every route and every method", async () => {
     const cases = Object.values(CASES).map(({ shows = [], changes = [], same = [] }) => [
       ...shows,
       ...changes,
       ...same,
     ]);
-    const tried = new Set(cases.flat().map(({ through }) => through));
+    const scheduling = [
+      ...SCHEDULING_SET_UP,
+      ...SCHEDULING_READS,
+      SCHEDULING_SHUTDOWN,
+      SCHEDULING_MANAGERS,
+    ];
+    const tried = new Set([...cases.flat(), ...scheduling].map(({ through }) => through));
     const { paths } = (await doors.app.inject("/api/v1/openapi.json")).json<{ paths: object }>();
     const routes = Object.entries(paths).flatMap(([path, methods]) =>
       ["get", "post", "put", "delete"]
