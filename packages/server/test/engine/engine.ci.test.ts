@@ -306,6 +306,25 @@ describe("the engine", () => {
     assert.equal(rest.nextCursor, undefined);
   });
 
+  it("keeps the progress that a handler reports just before it ends", async () => {
+    const worker = await workerFor("last-progress");
+    const kept: unknown[] = [];
+
+    for (let count = 0; count < 10; count += 1) {
+      await submit({ queue: "last-progress" });
+      const job = await worker.job();
+      worker.connection.progress([{ ...refOf(job), value: "50" }]);
+      // The last report arrives while the first one is being written.
+      await new Promise((resolve) => setImmediate(resolve));
+      worker.connection.progress([{ ...refOf(job), value: "100" }]);
+      await worker.succeed(job);
+      for await (const view of engine.operations.watchJob(job.id, AbortSignal.timeout(120_000)))
+        kept[count] = view.progress;
+    }
+
+    assert.deepEqual(kept, Array(10).fill("100"));
+  });
+
   it("does not pass over events that are not kept any more", async () => {
     await db.query(sql`update baton.event_floor set sequence = 100`);
     const { signal } = new AbortController();

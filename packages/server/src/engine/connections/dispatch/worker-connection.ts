@@ -110,7 +110,9 @@ export class WorkerConnection {
       outcomes = await this.#passedOn(outcomes);
     if (sent.some(({ result }) => hasOpaque(result))) outcomes = await this.#checked(outcomes);
     const logsWritten = this.#dependencies.reports.logsWritten();
+    const progressWritten = this.#dependencies.reports.progressWritten(outcomes);
     if (logsWritten !== undefined) await logsWritten;
+    if (progressWritten !== undefined) await progressWritten;
     return this.#dependencies.outcomes.report(
       this.#dependencies.session,
       this.#dependencies.secrets.outcomes(outcomes),

@@ -30,6 +30,10 @@ export class Reports {
   readonly #logs: Batcher<LogEntry>;
   /** The latest unwritten progress of each attempt, by fence. */
   #progress = new Map<string, ProgressReport>();
+  /** The progress in the running statement, by fence. */
+  #progressInWrite = new Map<string, ProgressReport>();
+  /** Calls of {@link progressWritten} that wait until all of `#progress` is written. */
+  readonly #progressWaiters: (() => void)[] = [];
   #writing: Promise<void> | undefined;
 
   constructor(options: ReportsOptions) {
@@ -81,6 +85,21 @@ export class Reports {
     return new Promise((reached) => this.#logs.add({ kind: "mark", reached }, 1));
   }
 
+  /**
+   * Resolves when the progress accepted so far for these attempts is written; `undefined` if it is already. An outcome waits for this.
+   * Progress is stored only for a running attempt, so a job whose outcome overtook its last report would show 90% for ever.
+   */
+  progressWritten(
+    attempts: readonly Pick<ProgressReport, "jobId" | "attempt">[],
+  ): Promise<void> | undefined {
+    if (this.#writing === undefined) return undefined;
+    const isUnwritten = attempts.some(({ jobId, attempt }) => {
+      const fence = fenceOf(jobId, attempt);
+      return this.#progress.has(fence) || this.#progressInWrite.has(fence);
+    });
+    return isUnwritten ? new Promise((written) => this.#progressWaiters.push(written)) : undefined;
+  }
+
   /** Waits until everything is written. */
   async idle(): Promise<void> {
     await this.#logs.idle();
@@ -90,11 +109,17 @@ export class Reports {
   async #writeProgress(): Promise<void> {
     // Waits for one event-loop tick, so that reports that arrive together share a statement.
     await new Promise((resolve) => setImmediate(resolve));
-    while (this.#progress.size > 0) {
+    while (this.#progress.size > 0 || this.#progressWaiters.length > 0) {
+      const waiters = this.#progressWaiters.splice(0);
       const reports = [...this.#progress.values()];
+      this.#progressInWrite = this.#progress;
       this.#progress = new Map();
-      await this.#writeEach(reports, (group) => jobProgress(this.#options.db, group));
-      this.#options.announce({ changedJobIds: reports.map((report) => report.jobId) });
+      if (reports.length > 0) {
+        await this.#writeEach(reports, (group) => jobProgress(this.#options.db, group));
+        this.#options.announce({ changedJobIds: reports.map((report) => report.jobId) });
+      }
+      this.#progressInWrite.clear();
+      for (const written of waiters) written();
     }
     this.#writing = undefined;
   }
