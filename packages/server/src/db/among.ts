@@ -6,6 +6,8 @@ export interface Among {
   readonly ids: readonly string[];
   /** true: only these; false: all others. */
   readonly isOnly: boolean;
+  /** No item is due before this time, so a statement need not read the dead index entries before it. See due-index.ts. */
+  readonly from?: Date | undefined;
 }
 
 export const ALL: Among = { ids: [], isOnly: false };

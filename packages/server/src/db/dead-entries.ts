@@ -24,6 +24,6 @@ export function restMsAfter(entryCount: number): number {
  * cost almost nothing. Behind a snapshot it cannot mark any. Unlike a duration, the count does not depend on the load. It stays 0 if
  * `track_counts` is off.
  */
-export function entriesReadOf(index: "job_ready" | "job_due"): Statement {
+export function entriesReadOf(index: string): Statement {
   return sql`pg_stat_get_xact_tuples_returned(${`baton.${index}`}::regclass)`;
 }

@@ -15,38 +15,33 @@ import type { JobOwners } from "./jobs/transactions/job-owner.ts";
 import { openKeys } from "./limits/transactions/wake-keys.ts";
 import { expireJobs } from "./outcomes/transactions/sweep.ts";
 import type { DueWork } from "./background/dispatch/due-batches.ts";
-import { DueStart } from "./background/dispatch/due-start.ts";
 
 /** Moves scheduled jobs whose time has come to the state `queued`. */
 export function promotion(
   db: Database,
-  promote: (most: number, among: Among, from: Date | undefined) => ReturnType<typeof jobPromote>,
-  now = (): number => performance.now(),
+  promote: (most: number, among: Among) => ReturnType<typeof jobPromote>,
 ): DueWork {
-  const start = new DueStart(db, now);
   return {
     loop: "promote_jobs",
     noun: "job",
     batchMax: SWEEP_BATCH_MAX,
-    next: async (most, among) => jobNextDue(db, most, among, await start.current()),
+    index: "job_due",
+    next: (most, among) => jobNextDue(db, most, among),
     take: async (most, among) => {
-      const moved = await promote(most, among, await start.current());
-      start.noteBatch();
+      const moved = await promote(most, among);
       const queuedLaneIds = [...new Set(moved.map((row) => row.lane_id))];
       return { count: moved.length, effects: moved.length === 0 ? NO_EFFECTS : { queuedLaneIds } };
     },
   };
 }
 
-/**
- * Ends jobs that wait past their queue timeout or deadline. It scans their index from the start, which is slow while a long snapshot
- * keeps the entries of ended jobs there.
- */
+/** Ends jobs that wait past their queue timeout or deadline. */
 export function expiry(db: Database, owners: JobOwners): DueWork {
   return {
     loop: "expire_jobs",
     noun: "job",
     batchMax: SWEEP_BATCH_MAX,
+    index: "job_expiring",
     next: (most, among) => jobExpired(db, most, among),
     take: async (most, among) => {
       const { endedIds, effects } = await expireJobs(db, owners, most, among);
@@ -61,6 +56,7 @@ export function keyOpening(db: Database): DueWork {
     loop: "open_keys",
     noun: "limit key",
     batchMax: SWEEP_BATCH_MAX,
+    index: "limit_key_opens",
     next: (most, among) => limitKeyNextOpening(db, most, among),
     take: (most, among) => openKeys(db, most, among),
   };

@@ -91,9 +91,7 @@ export function enginePasses(
   };
   const failedSteps: FailedSteps = new Map();
   return {
-    promote_jobs: passOf(
-      promotion(db, (most, among, from) => promoteFairly(db, lanes, most, among, from)),
-    ),
+    promote_jobs: passOf(promotion(db, (most, among) => promoteFairly(db, lanes, most, among))),
     open_keys: passOf(keyOpening(db)),
     end_pauses: passOf(pauseEnding(db)),
     bulk_changes: () => changeBulkOnce(db, bulkDependencies, announce, failedSteps),

@@ -3,7 +3,7 @@
  * loops, risks and retention. It also registers runs as the owners of jobs: see run-owner.ts.
  */
 import { partitionDrop } from "../engine/jobs/store/event.ts";
-import { RATE_MS_MAX, RUN_BATCH_MAX, SWEEP_BATCH_MAX } from "../base/limits.ts";
+import { RATE_MS_MAX, SWEEP_BATCH_MAX } from "../base/limits.ts";
 import { atStart } from "../engine/core.ts";
 import { Hint } from "../engine/background/dispatch/hint-listeners.ts";
 import { historyDays, untilDone, type Prune } from "../engine/background/dispatch/pruner.ts";
@@ -30,9 +30,8 @@ import { unresolvedPrune } from "./runs/store/run-unresolved.ts";
 import { LargeHistories } from "./runs/dispatch/large-histories.ts";
 import { StepQueues } from "./limits/dispatch/step-queues.ts";
 import { claimPrune, stepKeyPrune } from "./limits/store/step-claim.ts";
-import { timerNextDue } from "./runs/store/timer.ts";
 import { deciderOf } from "./decisions/transactions/deciders/choose-decider.ts";
-import { failWaking, fireDueTimers } from "./decisions/transactions/fire-timers.ts";
+import { messageRelay, timerFiring } from "./due-work.ts";
 import { WorkflowLookup } from "./definitions/dispatch/workflow-lookup.ts";
 import { NO_TRANSLATIONS, type Translations } from "./definitions/domain/dialect.ts";
 import { APPROVALS } from "./approvals/operations/approvals.ts";
@@ -64,8 +63,6 @@ import { AddressQueues } from "./messages/dispatch/address-queues.ts";
 import { MESSAGES } from "./messages/operations/messages.ts";
 import { messagePrune } from "./mailboxes/store/run-message.ts";
 import { rolloutNextEnded } from "./functions/store/function-rollout.ts";
-import { outgoingNextDue } from "./mailboxes/store/run-outgoing.ts";
-import { relayDue } from "./messages/transactions/relay-outgoing.ts";
 import type { Db } from "../db/sql.ts";
 import { workflowSection } from "./deployments/operations/workflow-section.ts";
 
@@ -146,27 +143,8 @@ export async function workflowModule(
     largeHistories: new LargeHistories(),
   };
   const stepQueues = new StepQueues({ ...core, announce });
-  const timers = new DueBatches(
-    { ...core, announce },
-    {
-      loop: "timers",
-      noun: "run",
-      batchMax: RUN_BATCH_MAX,
-      next: (most, among) => timerNextDue(db, most, among),
-      take: (most, among) => fireDueTimers(db, runs, most, among),
-      fail: (id, error) => failWaking(db, runs, id, error),
-    },
-  );
-  const messages = new DueBatches(
-    { ...core, announce },
-    {
-      loop: "messages",
-      noun: "message",
-      batchMax: RELAYED_BATCH_MAX,
-      next: (most, among) => outgoingNextDue(db, most, among),
-      take: (most, among) => relayDue({ db, runs, announce }, most, among),
-    },
-  );
+  const timers = new DueBatches({ ...core, announce }, timerFiring(db, runs));
+  const messages = new DueBatches({ ...core, announce }, messageRelay({ db, runs, announce }));
   const rollouts = new DueBatches(
     { ...core, announce },
     {
@@ -223,9 +201,6 @@ const DEADLOCK_POLL_MS = 5_000;
 
 /** How often the leader wakes runs that may wait behind a kept step after a rolling upgrade. Each pass reads all commands of runs. */
 const KEPT_RUNS_POLL_MS = 60_000;
-
-/** Messages between runs in one pass of the loop. Small, because each needs a transaction of its own. */
-const RELAYED_BATCH_MAX = 50;
 
 /** Runs whose history one statement renews. Small, because each run can have thousands of changes. */
 const RENEWED_RUNS_MAX = 100;

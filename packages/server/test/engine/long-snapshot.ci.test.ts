@@ -4,11 +4,8 @@ import { describe, it } from "node:test";
 
 import fastCheck from "fast-check";
 
-import { ALL } from "../../src/db/among.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
-import { promotion } from "../../src/engine/due-work.ts";
-import { jobPromote } from "../../src/engine/jobs/store/job-change.ts";
 import { rangesOf, type PlacedJob } from "../../src/engine/jobs/domain/position-ranges.ts";
 import { ReadyRanges } from "../../src/engine/lease/dispatch/ready-ranges.ts";
 import { readyLock } from "../../src/engine/limits/store/waiting.ts";
@@ -16,6 +13,7 @@ import { jobInsert } from "../../src/engine/submit/store/job-insert.ts";
 import { anEngine, aPlayedWorker } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { pagesOf, plansOf } from "../plans.ts";
+import { holdSnapshot, pagesRead } from "../snapshot.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import { aLane, aNewJob, aShare, present } from "./a-job.ts";
@@ -23,23 +21,6 @@ import { aLane, aNewJob, aShare, present } from "./a-job.ts";
 const DEAD_COUNT = 5_000;
 /** For each job. With the protection, this test reads about 100, and without it 8,000. */
 const PAGES_MAX = 500;
-
-async function holdSnapshot(db: Database): Promise<AsyncDisposable> {
-  const backup = await db.connect("backup");
-  await backup.query("set idle_in_transaction_session_timeout = 0");
-  await backup.query("begin isolation level repeatable read");
-  await backup.query("select 1");
-  return { [Symbol.asyncDispose]: () => backup.end() };
-}
-
-/** The pages of the table of jobs and its indexes that have been read. The database must have one connection, whose counts this reports. */
-async function pagesRead(db: Database): Promise<number> {
-  await db.query(sql`select pg_stat_force_next_flush()`);
-  const [row] = await db.query<{ count: number }>(sql`
-    select heap_blks_hit + heap_blks_read + idx_blks_hit + idx_blks_read as count
-      from pg_statio_user_tables where relid = 'baton.job'::regclass`);
-  return row?.count ?? NaN;
-}
 
 /** Leaves dead entries in a lane, each on another page than the one before it, as after jobs that ended in any order. */
 async function leaveDeadEntries(db: Database, laneId: number): Promise<void> {
@@ -113,53 +94,12 @@ describe("a lane with limits behind a snapshot", () => {
     // The protection begins after some leases, and after some seconds in which slow submits can commit.
     const pagesPerJob: number[] = [];
     while (pagesPerJob.length < 100 && pagesPerJob.every((count) => count > PAGES_MAX)) {
-      const before = await pagesRead(db);
+      const before = await pagesRead(db, "job");
       for (let left = 25; left > 0; left -= 1) await played.succeed(await played.job());
-      pagesPerJob.push(((await pagesRead(db)) - before) / 25);
+      pagesPerJob.push(((await pagesRead(db, "job")) - before) / 25);
     }
 
     assert.ok(headPages > 10 * PAGES_MAX, `a search from the head reads only ${headPages} pages`);
     assert.ok(present(pagesPerJob.at(-1)) <= PAGES_MAX, pagesPerJob.join());
-  });
-});
-
-describe("the promotion of scheduled jobs behind a snapshot", () => {
-  it("reads few pages for each job, and finds a job before its start after a rest", async (t) => {
-    const db = await aDatabase(t, { connectionsMax: 1 });
-    const laneId = await aLane(db);
-    await using _ = await holdSnapshot(db);
-    let nowMs = 0;
-    const work = promotion(
-      db,
-      (most, among, from) => jobPromote(db, most, among, from),
-      () => nowMs,
-    );
-    const schedule = async (count: number, agoMs: number) => {
-      const jobs = Array.from({ length: count }, () =>
-        aNewJob(laneId, { extra: { delayMs: 1e6 } }),
-      );
-      await jobInsert(db, jobs, false);
-      await db.query(sql`
-        update baton.job set run_at = baton.clock() - ${agoMs}::integer * (1 + queue_position * 7919 % 1000) * interval '1 ms'
-         where state = 'scheduled'`);
-    };
-    const promoteOne = async (agoMs: number) => {
-      await schedule(1, agoMs);
-      const before = await pagesRead(db);
-      await work.next(1, ALL);
-      const { count } = await work.take(100, ALL);
-      return { count, pageCount: (await pagesRead(db)) - before };
-    };
-    await schedule(DEAD_COUNT, 5_000);
-    await work.take(DEAD_COUNT, ALL);
-    const unprotected = await promoteOne(0);
-    for (let left = 20; left > 0; left -= 1) await work.take(1, ALL);
-
-    const [timely, late] = [await promoteOne(0), await promoteOne(10_000)];
-    nowMs += 30_000;
-
-    assert.ok(unprotected.pageCount > 10 * PAGES_MAX, `${unprotected.pageCount} pages`);
-    assert.ok(timely.pageCount < PAGES_MAX, `${timely.pageCount} pages`);
-    assert.deepEqual([timely.count, late.count, (await work.take(100, ALL)).count], [1, 0, 1]);
   });
 });

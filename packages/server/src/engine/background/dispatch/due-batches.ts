@@ -11,10 +11,12 @@ import { SLOW_POLL_MS } from "../../../base/limits.ts";
 import type { LoopTally } from "../../../base/loop-tally.ts";
 import { only, type Among, type DueItem } from "../../../db/among.ts";
 import type { Database } from "../../../db/db.ts";
+import type { DueIndex } from "../../../db/due-index.ts";
 import { isDatabaseTrouble, isOutage } from "../../../db/errors.ts";
 import { isolate } from "../../../db/isolate.ts";
 import { quarantineClear, quarantineNote } from "../store/quarantine.ts";
 import type { Effects } from "../../jobs/transactions/effects.ts";
+import { DueStart } from "./due-start.ts";
 
 /** A pass ends after this time even if more is due, so that it is counted and the server can stop. */
 const PASS_MS = 1_000;
@@ -48,6 +50,8 @@ export interface DueWork {
   /** What an item is, such as `run`. */
   readonly noun: string;
   readonly batchMax: number;
+  /** The index that `next` and `take` read from `among.from` on. A loop needs this if its items are as many as jobs or runs. */
+  readonly index?: DueIndex | undefined;
   /** The first items in the order in which they are due. Locks nothing. */
   readonly next: (most: number, among: Among) => Promise<readonly DueItem[]>;
   /** Processes items that are due in one transaction, except those that another server has locked. */
@@ -60,11 +64,17 @@ export class DueBatches {
   readonly #dependencies: LoopDependencies;
   readonly #work: DueWork;
   readonly #quarantined = new Map<string, { readonly item: DueItem; readonly retryAtMs: number }>();
+  readonly #start: DueStart | undefined;
   #outageCount = 0;
 
-  constructor(dependencies: LoopDependencies, work: DueWork) {
+  constructor(
+    dependencies: LoopDependencies,
+    work: DueWork,
+    now = (): number => performance.now(),
+  ) {
     this.#dependencies = dependencies;
     this.#work = work;
+    this.#start = work.index && new DueStart(dependencies.db, work.index, now);
   }
 
   /** Selects all items except the quarantined ones. */
@@ -87,7 +97,7 @@ export class DueBatches {
 
   /** The time until the next item is due. It is at most SLOW_POLL_MS, because another server may insert an item that is due earlier. */
   async dueInMs(): Promise<number> {
-    const [first] = await this.#work.next(1, this.others);
+    const [first] = await this.#work.next(1, await this.#nextRead());
     const dueInMs = Math.min(SLOW_POLL_MS, Math.ceil(first?.due_in_ms ?? Infinity));
     this.#dependencies.loops.lags(this.#work.loop, -dueInMs);
     return dueInMs;
@@ -103,8 +113,9 @@ export class DueBatches {
     // An outage says nothing about the items, so it only fails the pass. But an item can cause errors that look like an outage. If they
     // repeat while the search for due items works, the batch is halved all the same.
     const isTransient = this.#outageCount < OUTAGES_MAX ? isOutage : () => false;
+    const among = await this.#nextRead();
     try {
-      const batch = await this.#take(batchMax, this.others);
+      const batch = await this.#take(batchMax, among);
       this.#outageCount = 0;
       return batch;
     } catch (error) {
@@ -115,7 +126,7 @@ export class DueBatches {
     }
     // The batch has failed, and does not say on which item. So the due items are listed, and tried in halves.
     this.#outageCount = 0;
-    const due = (await next(batchMax, this.others)).filter((item) => item.due_in_ms <= 0);
+    const due = (await next(batchMax, among)).filter((item) => item.due_in_ms <= 0);
     const items = [...new Map(due.map((item) => [item.id, item])).values()];
     let startMs = 0;
     await isolate<DueItem, unknown>(
@@ -147,6 +158,10 @@ export class DueBatches {
       await quarantineClear(this.#dependencies.db, this.#work.loop, this.#nameOf(item));
       this.#quarantined.delete(item.id);
     }
+  }
+
+  async #nextRead(): Promise<Among> {
+    return { ...this.others, from: await this.#start?.next() };
   }
 
   async #take(most: number, among: Among): Promise<Batch> {

@@ -1,46 +1,49 @@
 /**
- * Remembers the time from which the promotion reads the index of scheduled jobs. Behind a snapshot, that index begins with a dead entry for
- * every job that has become due since, and each pass would read them all.
+ * Remembers the time from which a loop reads the index of its due items. Behind a snapshot, that index begins with a dead entry for every
+ * item that has become due since, and each pass would read them all.
  *
- * No statement schedules a job for a time in the past, so the start can follow the clock. A job can still be before it, if its commit was
+ * No statement adds an item for a time in the past, so the start can follow the clock. An item can still be before it, if its commit was
  * very slow or the clock was set back. So a read from the start of the index follows after a rest.
  */
 import type { Db } from "../../../db/db.ts";
 import { DEAD_ENTRIES_MAX, restMsAfter } from "../../../db/dead-entries.ts";
-import { dueSurvey } from "../../jobs/store/due-survey.ts";
+import { dueSurvey, type DueIndex } from "../../../db/due-index.ts";
 
-/** While reads begin at the start of the index, the dead entries are counted after this many batches. An idle server counts nothing. */
-const BATCHES_PER_SURVEY = 20;
+/** While reads begin at the start of the index, the dead entries are counted after this many reads. */
+const READS_PER_SURVEY = 20;
 /** How often the start moves on. */
 const MOVE_MS = 1_000;
 
 export class DueStart {
   readonly #db: Db;
+  readonly #index: DueIndex;
   readonly #now: () => number;
   #start: Date | undefined;
-  #batchCount = 0;
+  #readCount = 0;
   #movesAtMs = 0;
   #fullSurveyAtMs = 0;
 
-  constructor(db: Db, now: () => number) {
+  constructor(db: Db, index: DueIndex, now: () => number) {
     this.#db = db;
+    this.#index = index;
     this.#now = now;
   }
 
-  noteBatch(): void {
-    this.#batchCount += 1;
-  }
-
-  /** @returns undefined while the index has few dead entries */
-  async current(): Promise<Date | undefined> {
+  /** The time at which the next read begins. @returns undefined while the index has few dead entries */
+  async next(): Promise<Date | undefined> {
+    this.#readCount += 1;
     const nowMs = this.#now();
     const isSurveyDue =
-      this.#start === undefined ? this.#batchCount >= BATCHES_PER_SURVEY : nowMs >= this.#movesAtMs;
+      this.#start === undefined ? this.#readCount >= READS_PER_SURVEY : nowMs >= this.#movesAtMs;
     if (!isSurveyDue) return this.#start;
     const isFull = this.#start === undefined || nowMs >= this.#fullSurveyAtMs;
-    const { start, entryCount } = await dueSurvey(this.#db, isFull ? undefined : this.#start);
+    const { start, entryCount } = await dueSurvey(
+      this.#db,
+      this.#index,
+      isFull ? undefined : this.#start,
+    );
     this.#start = isFull && entryCount <= DEAD_ENTRIES_MAX ? undefined : start;
-    [this.#batchCount, this.#movesAtMs] = [0, this.#now() + MOVE_MS];
+    [this.#readCount, this.#movesAtMs] = [0, this.#now() + MOVE_MS];
     if (isFull) this.#fullSurveyAtMs = this.#now() + restMsAfter(entryCount);
     return this.#start;
   }

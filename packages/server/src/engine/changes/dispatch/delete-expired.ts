@@ -14,6 +14,7 @@ export function expiredDeletions(db: Database): DueWork {
     loop: "delete_expired_jobs",
     noun: "finished job",
     batchMax: BULK_DELETE_STEP_JOBS,
+    index: "job_expiry_due",
     next: (most, among) => expiryNext(db, most, among),
     take: (limit, among) =>
       db.transaction(async (tx) => {

@@ -1,17 +1,18 @@
 /** Statements about finished jobs with a retention of their own. The trigger `job_expiry_note` inserts their rows when the jobs end. */
 import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
+import { isDue, isDueSoon } from "../../../db/due-index.ts";
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 
 const namespaceOfLane = sql`(select namespace_id from baton.lane where lane.id = job_expiry.lane_id)`;
 
-/** The jobs whose retention ends first. Locks nothing. */
+/** The jobs whose retention ends soon, the earliest first. Locks nothing. */
 export function expiryNext(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
   return db.query(sql`
     select job_id::text as id, ${namespaceOfLane} as namespace_id, ${dueIn(sql`delete_at`)}
       from baton.job_expiry
-     where ${isAmong(sql`job_id`, among)}
+     where ${isDueSoon(sql`delete_at`, among)} and ${isAmong(sql`job_id`, among)}
      order by delete_at
      limit ${limit}`);
 }
@@ -25,7 +26,7 @@ export function expiryLockDue(
   return tx.query(sql`
     select job_id as "jobId", ${namespaceOfLane} as "namespaceId"
       from baton.job_expiry
-     where delete_at <= baton.clock() and ${isAmong(sql`job_id`, among)}
+     where ${isDue(sql`delete_at`, among)} and ${isAmong(sql`job_id`, among)}
      order by delete_at
      limit ${limit}
        for update skip locked`);

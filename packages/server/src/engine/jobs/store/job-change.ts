@@ -7,10 +7,10 @@
  * (transactions/job-owner.ts). So each locking statement checks its condition again.
  */
 import { ALL, dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
+import { isDue, isDueSoon } from "../../../db/due-index.ts";
 import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import { isDueFrom } from "./due-survey.ts";
 import { IN_DOUBT } from "../domain/at-most-once.ts";
 import type { JobError, JobState } from "../domain/job.ts";
 import type { RedrivePreview } from "../domain/job-statistics.ts";
@@ -325,14 +325,11 @@ const FOLLOWER_POLL = sql`interval '250 ms'`;
  * Two kinds of job are postponed instead (`is_early`): a debounced job while an earlier job with its key (the option `afterIds`) is live,
  * and a redriven tick while another tick of its schedule runs. Queueing them would let both jobs run at once. Their `start_by` moves too,
  * so that this wait does not use up their queue timeout.
- *
- * @param from jobs that were due earlier are not read, see due-start.ts
  */
 export function jobPromote(
   db: Db,
   limit: number,
   among: Among = ALL,
-  from?: Date,
 ): Promise<readonly { readonly id: string; readonly lane_id: number }[]> {
   return db.query(
     sql`
@@ -344,7 +341,7 @@ export function jobPromote(
                                 where earlier.id = any(array(select jsonb_array_elements_text(job.options->'afterIds')::uuid)))
                   else false end as is_early
         from baton.job
-       where state = 'scheduled' and ${isDueFrom(from)} and run_at <= baton.clock() and ${isAmong(sql`id`, among)}
+       where state = 'scheduled' and ${isDue(sql`run_at`, among)} and ${isAmong(sql`id`, among)}
        order by run_at
        limit ${limit}
          for update skip locked
@@ -376,18 +373,13 @@ export function jobPromote(
 
 const namespaceOfJob = sql`(select namespace_id from baton.lane where lane.id = job.lane_id) as namespace_id`;
 
-/** Scheduled jobs, earliest first. */
-export function jobNextDue(
-  db: Db,
-  limit: number,
-  among: Among,
-  from?: Date,
-): Promise<readonly DueItem[]> {
+/** Scheduled jobs that are due soon, earliest first. */
+export function jobNextDue(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
   return db.query(
     sql`
     select id, ${namespaceOfJob}, ${dueIn(sql`run_at`)}
       from baton.job
-     where state = 'scheduled' and ${isDueFrom(from)} and ${isAmong(sql`id`, among)}
+     where state = 'scheduled' and ${isDueSoon(sql`run_at`, among)} and ${isAmong(sql`id`, among)}
      order by run_at
      limit ${limit}`,
     "job_next_due",
@@ -395,9 +387,11 @@ export function jobNextDue(
 }
 
 /** A job that waits past its queue timeout or total deadline. */
-const expiredJob = sql`state in ('waiting', 'scheduled', 'queued')
+function isExpired(among: Among): Statement {
+  return sql`state in ('waiting', 'scheduled', 'queued')
        and (start_by is not null or finish_by is not null)
-       and least(start_by, finish_by) <= baton.clock()`;
+       and ${isDue(sql`least(start_by, finish_by)`, among)}`;
+}
 
 /** Jobs that wait past their queue timeout or total deadline. Locks nothing, because the caller must lock their owners first. */
 export function jobExpired(
@@ -409,7 +403,7 @@ export function jobExpired(
     sql`
     select job.id, ${ownerColumns}, ${namespaceOfJob}, ${dueIn(sql`least(start_by, finish_by)`)}
       from baton.job
-     where ${expiredJob} and ${isAmong(sql`id`, among)}
+     where ${isExpired(among)} and ${isAmong(sql`id`, among)}
      order by least(start_by, finish_by)
      limit ${limit}`,
     "job_expired",
@@ -426,7 +420,7 @@ export function jobLockExpired(
     select id
       from baton.job
      where id = any(${uuidArray(jobIds)}::uuid[])
-       and ${expiredJob}
+       and ${isExpired(ALL)}
      order by id
        for update skip locked`,
     "job_lock_expired",

@@ -173,17 +173,16 @@ export function promoteFairly(
   lanes: Lanes,
   most: number,
   among: Among,
-  from?: Date,
 ): ReturnType<typeof jobPromote> {
   // Only an optimisation: without any fair share, one statement does it all.
-  if (!lanes.limits.hasShares) return jobPromote(db, most, among, from);
+  if (!lanes.limits.hasShares) return jobPromote(db, most, among);
   const mayBeShared = (laneId: number): boolean => {
     const lane = lanes.byId(laneId);
     return lane === undefined || lanes.limits.of(lane.namespaceId, lane.queue, lane.task).isShared;
   };
   return withConflictRetry(db, () =>
     db.transaction(async (tx) => {
-      const moved = await jobPromote(tx, most, among, from);
+      const moved = await jobPromote(tx, most, among);
       const ids = moved.filter((job) => mayBeShared(job.lane_id)).map(({ id }) => id);
       const jobs = ids.length === 0 ? [] : await store.jobsLiveById(tx, ids);
       // A job without permits is in a lane for unlimited jobs, which has no fair share.

@@ -5,6 +5,7 @@
  * it is exact after any crash, and needs no repair.
  */
 import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
+import { isDue, isDueSoon } from "../../../db/due-index.ts";
 import { integerArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
@@ -217,7 +218,7 @@ export function limitKeyOpen(
     with due as (
       select key
         from baton.limit_key
-       where opens_at <= baton.clock() and ${isAmong(sql`key`, among)}
+       where ${isDue(sql`opens_at`, among)} and ${isAmong(sql`key`, among)}
        order by opens_at
        limit ${limit}
          for update skip locked
@@ -230,7 +231,7 @@ export function limitKeyOpen(
   );
 }
 
-/** The keys that have an opening time, the earliest first. */
+/** The keys that open soon, the earliest first. */
 export function limitKeyNextOpening(
   db: Db,
   limit: number,
@@ -241,7 +242,7 @@ export function limitKeyNextOpening(
     select key as id, ${dueIn(sql`opens_at`)},
            (select namespace_id from baton.job_limit where job_limit.id = limit_id) as namespace_id
       from baton.limit_key
-     where opens_at is not null and ${isAmong(sql`key`, among)}
+     where ${isDueSoon(sql`opens_at`, among)} and ${isAmong(sql`key`, among)}
      order by opens_at
      limit ${limit}`,
     "limit_key_next_opening",

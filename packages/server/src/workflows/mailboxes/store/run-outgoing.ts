@@ -3,6 +3,7 @@
  * the row, and workflows/messages/transactions/relay-outgoing.ts carries it out when it is due.
  */
 import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
+import { isDueSoon } from "../../../db/due-index.ts";
 import { sql, type Db } from "../../../db/sql.ts";
 import type { Outgoing } from "../../runs/domain/message.ts";
 import type { RunRow } from "../../runs/store/run.ts";
@@ -35,7 +36,7 @@ export function outgoingNextDue(db: Db, limit: number, among: Among): Promise<re
     sql`
     select id, namespace_id, ${dueIn(sql`due_at`)}
       from baton.run_outgoing
-     where ${isAmong(sql`id`, among)}
+     where ${isDueSoon(sql`due_at`, among)} and ${isAmong(sql`id`, among)}
      order by due_at, number
      limit ${limit}`,
     "outgoing_next_due",

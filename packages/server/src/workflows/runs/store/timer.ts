@@ -5,9 +5,10 @@
  * A timer is deleted in the transaction that locks its run and decides about it. So a crash neither loses it nor fires it twice.
  */
 import { ALL, dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
+import { isDue, isDueSoon } from "../../../db/due-index.ts";
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
-import { sql } from "../../../db/sql.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
 import type { TimerKind } from "../domain/decision.ts";
 
 /**
@@ -42,7 +43,7 @@ export interface NewTimer {
   readonly step: number;
   readonly branch?: number | undefined;
   readonly what: TimerWhat;
-  /** Absent: now. */
+  /** Absent or in the past: now, because the loop of timers may not read earlier times (see db/due-index.ts). */
   readonly dueMs?: number | undefined;
   readonly childId?: string | undefined;
 }
@@ -61,7 +62,7 @@ export async function timerInsert(tx: Db, timers: readonly NewTimer[]): Promise<
   await tx.query(
     sql`
     insert into baton.timer (due_at, run_id, step, branch, what, child_id, namespace_id)
-    select coalesce(to_timestamp(due_ms::float8 / 1000), baton.clock()), run_id, step, branch::integer, what, child_id::uuid,
+    select greatest(to_timestamp(due_ms::float8 / 1000), baton.clock()), run_id, step, branch::integer, what, child_id::uuid,
            coalesce((select namespace_id from baton.run where id = run_id), 0)
       from unnest(
              ${textArray(timers.map((timer) => timer.dueMs?.toString()))}::text[],
@@ -84,12 +85,15 @@ export function timerDueRuns(
   limit: number,
   among: Among = ALL,
 ): Promise<readonly { readonly run_id: string }[]> {
+  // The condition on the time is tested inside the index, which spares reading the row of each dead entry.
+  const spaceAfter = (id: Statement): Statement => sql`(
+    select namespace_id from baton.timer where namespace_id > ${id} and ${isDue(sql`due_at`, among)} order by namespace_id, due_at limit 1)`;
   return db.query(
     sql`
     with recursive space as (
-      select min(namespace_id) as id from baton.timer
+      select ${spaceAfter(sql`-1`)} as id
       union all
-      select (select min(namespace_id) from baton.timer where namespace_id > space.id) from space where id is not null
+      select ${spaceAfter(sql`space.id`)} from space where id is not null
     )
     select distinct run_id
       from (select run_id
@@ -97,7 +101,7 @@ export function timerDueRuns(
              cross join lateral (
                      select run_id, row_number() over (order by due_at) as turn
                        from baton.timer
-                      where namespace_id = space.id and due_at <= (select baton.clock())
+                      where namespace_id = space.id and ${isDue(sql`due_at`, among)}
                         and ${isAmong(sql`run_id`, among)}
                       order by due_at
                       limit ${limit}) as own
@@ -171,13 +175,13 @@ export async function timerDeleteCancels(tx: Db, runId: string): Promise<void> {
   await tx.query(sql`delete from baton.timer where run_id = ${runId} and what = 'cancel'`);
 }
 
-/** The runs of timers, earliest first. */
+/** The runs of timers that are due soon, earliest first. */
 export function timerNextDue(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
   return db.query(
     sql`
     select run_id as id, namespace_id, ${dueIn(sql`due_at`)}
       from baton.timer
-     where ${isAmong(sql`run_id`, among)}
+     where ${isDueSoon(sql`due_at`, among)} and ${isAmong(sql`run_id`, among)}
      order by due_at
      limit ${limit}`,
     "timer_next_due",
