@@ -12,6 +12,7 @@ import { buildDashboard } from "./build/dashboard.ts";
 import { bundleEmbeddedServer } from "./build/embedded-bundle.ts";
 import { SERVER_ENTRIES, writeSdkEntries, writeServerEntry } from "./build/entries.ts";
 import { assembleRootPackage, PACKAGES } from "./build/root-package.ts";
+import { removeUnreachableDeclarations } from "./build/unreachable-declarations.ts";
 import { vendorLibraries } from "./build/vendor.ts";
 import { runTool } from "./gates/run-tool.ts";
 
@@ -36,6 +37,7 @@ for (const name of PACKAGES.slice(0, last + 1)) {
   await vendorLibraries(root, name);
   if (name === "sdk") await Promise.all([writeSdkEntries(dist), copyProtos(join(root, folder))]);
   if (name === "sdk") await compactGenerated(dist);
+  if (name === "sdk") removeUnreachableDeclarations(dist);
   if (name === "sdk") await cp(join(root, "docs"), join(dist, "docs"), { recursive: true });
   if (name === "server") for (const entry of SERVER_ENTRIES) await writeServerEntry(dist, entry);
   if (name === "server") await bundleEmbeddedServer(root, dist);

@@ -40,7 +40,7 @@ const PROGRAMS = [
   "packages/tasks/src/{index,*/serve-*s}.ts",
 ];
 const COPIED = `{LICENSE,README.md,migrations,schemas,site,ui/dist,dist/{${SERVER_ENTRIES.join(",")}}.d.ts,dist/vendor/static}`;
-/** The dashboard keeps gzip, which every browser takes. No page loads that build of Swagger UI. */
+/** The dashboard keeps only gzip, which every browser takes. No page loads that build of Swagger UI. */
 const NOT_COPIED = /\.map$|\.(?:css|js|svg)\.br$|swagger-ui\.js$/;
 const BUNDLE = "dist/vendor/lib";
 
@@ -51,6 +51,8 @@ export async function buildLightPackage(root: string): Promise<void> {
   const filter = (file: string): boolean => !NOT_COPIED.test(file);
   for (const file of globSync(COPIED, { cwd: server }))
     cpSync(join(server, file), join(light, file), { recursive: true, filter });
+  for (const file of globSync("ui/dist/assets/*.gz", { cwd: light }))
+    rmSync(join(light, file.replace(/\.gz$/, "")));
   writeManifests(root, light);
   const inputs = [...(await bundlePrograms(root, light)), ...(await bundleEntries(root, light))];
   assertComplete(root, inputs);

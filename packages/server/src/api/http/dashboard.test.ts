@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
+import { gzipSync } from "node:zlib";
 import fastify from "fastify";
 import type { HttpApp } from "./app.ts";
 import { dashboard } from "./dashboard.ts";
@@ -12,7 +13,7 @@ const PAGE = '<script src="./assets/a-1.js"></script>';
 /** A server of the dashboard's files alone. */
 async function anApp(
   test: TestContext,
-  files: Readonly<Record<string, string>> = { "index.html": PAGE },
+  files: Readonly<Record<string, string | Buffer>> = { "index.html": PAGE },
 ): Promise<HttpApp> {
   const directory = await mkdtemp(join(tmpdir(), "baton-ui-"));
   test.after(() => rm(directory, { recursive: true }));
@@ -38,6 +39,14 @@ describe("the dashboard's files", () => {
       assert.match(String(response.headers["content-security-policy"]), /^default-src 'none';/);
     });
   }
+
+  it("are sent plain to a client without gzip, also where only gzip is installed", async (test) => {
+    const app = await anApp(test, { "assets/a-1.js.gz": gzipSync("start()") });
+
+    const { body, headers } = await app.inject("/ui/assets/a-1.js");
+
+    assert.deepEqual([body, headers["content-encoding"]], ["start()", undefined]);
+  });
 
   it("start the first read of a list, with its filter, before the code is there", async (test) => {
     const app = await anApp(test, { "index.html": "<head></head>" });

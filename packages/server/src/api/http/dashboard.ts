@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
 import { extname, join, relative, sep } from "node:path";
+import { gunzipSync } from "node:zlib";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import type { HttpApp } from "./app.ts";
 import { answerRouteNotFound } from "./problem.ts";
@@ -67,7 +68,7 @@ async function readFiles(directory: string): Promise<Files> {
     () => [],
   );
   const files = entries.filter((entry) => entry.isFile());
-  return new Map(
+  const found = new Map<string, Buffer>(
     await Promise.all(
       files.map(async ({ parentPath, name }) => {
         const path = join(parentPath, name);
@@ -76,6 +77,12 @@ async function readFiles(directory: string): Promise<Files> {
       }),
     ),
   );
+  // The light install has its assets only in gzip. A proxy or a script may still ask for the plain file.
+  for (const [path, content] of found) {
+    const plainPath = path.replace(/\.gz$/, "");
+    if (!found.has(plainPath)) found.set(plainPath, gunzipSync(content));
+  }
+  return found;
 }
 
 /** Names of assets hold a hash of their content, so a browser asks for each only once. */
