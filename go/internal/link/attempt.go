@@ -1,0 +1,130 @@
+package link
+
+import (
+	"context"
+
+	"baton.invalid/baton.git/go/internal/gen"
+)
+
+type attemptPhase int
+
+const (
+	// attemptWaiting: it waits for its slots, or for a lease.
+	attemptWaiting attemptPhase = iota
+	attemptRunning
+	// attemptReported: its outcome waits for an acknowledgement.
+	attemptReported
+	// attemptOver: the worker does not hold it any more.
+	attemptOver
+)
+
+// An Attempt is one delivery of a job. Its methods are safe for concurrent use, and have no effect
+// once the attempt has ended.
+type Attempt struct {
+	// Job must not be changed.
+	Job *gen.LeasedJob
+
+	link   *Link
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+
+	// The link's mutex guards the other fields.
+	phase     attemptPhase
+	startedAt instant
+	// stop is the first reason to stop. Later ones change nothing.
+	stop *Stop
+	// stopBeforeReturn is the stop that the handler could have seen.
+	stopBeforeReturn *Stop
+	graceEndsAt      instant
+	holdsPermits     bool
+	// isOverdue is set when the handler has outlived its grace period, and keeps its permits.
+	isOverdue bool
+	// voided is set when the handler was aborted for an expired lease. It may return with half of
+	// its work done, so its result is dropped.
+	voided      *Stop
+	hasReturned bool
+	isAbandoned bool
+	// transferEndedAt is never during a transfer.
+	transferEndedAt    instant
+	isTransferReported bool
+	logShare           logShare
+	writer             *chunkWriter
+	lifetime           context.Context
+	endLifetime        context.CancelCauseFunc
+}
+
+// Context is for the handler. It is cancelled when the handler should stop, with a *Stop as the
+// cause, and when the attempt has ended.
+func (a *Attempt) Context() context.Context { return a.ctx }
+
+// Lifetime is cancelled only when the attempt has ended. It is for work that a stop must not
+// interrupt, such as the upload of a result.
+func (a *Attempt) Lifetime() context.Context {
+	a.link.mutex.Lock()
+	defer a.link.mutex.Unlock()
+	if a.lifetime == nil {
+		a.lifetime, a.endLifetime = context.WithCancelCause(a.link.handlerContext)
+		if a.phase != attemptRunning {
+			a.endLifetime(errAttemptOver)
+		}
+	}
+	return a.lifetime
+}
+
+// Returned says that the handler has ended. It reports whether the handler's result still counts.
+// It can be called more than once.
+func (a *Attempt) Returned() bool {
+	l := a.link
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if !a.hasReturned {
+		l.checkLease()
+		a.hasReturned, a.stopBeforeReturn = true, a.stop
+		l.forgetAbandoned(a)
+	}
+	return a.phase == attemptRunning && a.voided == nil
+}
+
+// Finish reports the outcome, and follows Returned. isHandlerError says that the outcome stands
+// for an error of the handler: after a stop, any such error means that the handler has stopped.
+func (a *Attempt) Finish(outcome *gen.Outcome, isHandlerError bool) {
+	l := a.link
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	switch {
+	case a.phase != attemptRunning:
+		return
+	case a.voided != nil:
+		outcome = a.voided.outcome(a.voided.Message)
+	case isHandlerError && a.stopBeforeReturn != nil:
+		outcome = a.stopBeforeReturn.outcome(a.stopBeforeReturn.Message + " (" + outcome.Error.GetMessage() + ")")
+	}
+	if outcome.Error != nil && outcome.Kind != "cancelled" {
+		l.log.aboutAttempt(a, "an attempt did not succeed", "outcome", outcome.Kind,
+			"code", outcome.Error.Code, "error", outcome.Error.Message)
+	}
+	l.report(a, outcome)
+	l.startWaiting()
+}
+
+// slots is how many slots the job takes. Older servers say nothing of that.
+func (a *Attempt) slots() int { return max(1, int(a.Job.Slots)) }
+
+// askToStop tells the handler.
+func (a *Attempt) askToStop(stop *Stop) {
+	if a.stop == nil {
+		a.stop = stop
+		a.cancel(stop)
+	}
+}
+
+// void aborts the handler because the lease has expired. The attempt keeps its slots until the
+// handler ends. void reports whether it has changed anything.
+func (a *Attempt) void(message string) bool {
+	if a.voided != nil || a.hasReturned {
+		return false
+	}
+	a.voided = &Stop{ReasonLeaseLost, message}
+	a.askToStop(a.voided)
+	return true
+}

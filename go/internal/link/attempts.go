@@ -1,0 +1,165 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"baton.invalid/baton.git/go/internal/gen"
+)
+
+// postponement is the delay of a job whose earlier handler still runs in this process.
+const postponement = 2 * time.Second
+
+// accept takes jobs in. It ignores an attempt that is held already, or older than the held one.
+func (l *Link) accept(jobs []*gen.LeasedJob, now instant) {
+	for _, job := range jobs {
+		if known := l.held[job.JobId]; known != nil {
+			if known.Job.Attempt >= job.Attempt {
+				continue
+			}
+			l.disown(known, "a newer attempt of the job has arrived")
+		}
+		attempt := &Attempt{Job: job, link: l, graceEndsAt: never}
+		l.held[job.JobId] = attempt
+		hasRoom := l.runningSlots+l.waitingSlots+attempt.slots() <= int(l.hello.Slots+l.hello.Prefetch)
+		l.waiting = append(l.waiting, attempt)
+		l.waitingSlots += attempt.slots()
+		switch {
+		case l.hasDisownedHandler(job.JobId, now):
+			l.report(attempt, &gen.Outcome{Kind: "snoozed", DelayMs: proto.Int64(postponement.Milliseconds())})
+		case l.phase != linkRunning || !hasRoom:
+			l.returnJob(attempt)
+		}
+	}
+}
+
+// startWaiting starts jobs in their order of arrival, because the server counts timeouts in that order.
+func (l *Link) startWaiting() {
+	if len(l.waiting) == 0 {
+		return
+	}
+	now := l.checkLease()
+	for len(l.waiting) > 0 && l.lease.isValid(now) && !l.outcomes.isFull() {
+		attempt := l.waiting[0]
+		if l.runningSlots > 0 && l.runningSlots+attempt.slots() > int(l.hello.Slots) {
+			return
+		}
+		l.release(attempt)
+		attempt.phase, attempt.startedAt = attemptRunning, now
+		attempt.ctx, attempt.cancel = context.WithCancelCause(l.handlerContext)
+		l.running[attempt] = struct{}{}
+		l.runningSlots += attempt.slots()
+		if attempt.Job.GetHasStreams() {
+			attempt.openWriter()
+		}
+		go l.config.Run(attempt)
+	}
+}
+
+// report ends a waiting or running attempt with an outcome.
+func (l *Link) report(attempt *Attempt, outcome *gen.Outcome) {
+	outcome.JobId, outcome.Attempt = attempt.Job.JobId, attempt.Job.Attempt
+	if attempt.phase == attemptRunning {
+		outcome.DurationMs = (l.now() - attempt.startedAt).Round(time.Millisecond).Milliseconds()
+	}
+	if l.progress.waiting[attempt] != nil {
+		// The server drops a report that follows the outcome.
+		l.progress.dueAt = 0
+	}
+	l.release(attempt)
+	attempt.phase = attemptReported
+	l.outcomes.add(outcome, l.logs.added)
+	l.wakeWriter()
+}
+
+// returnJob puts an unstarted job back into its queue, which counts neither as a failure nor as a loss.
+func (l *Link) returnJob(attempt *Attempt) {
+	l.report(attempt, &gen.Outcome{Kind: "snoozed", DelayMs: proto.Int64(0), IsUnstarted: proto.Bool(true)})
+}
+
+func (l *Link) returnWaiting() {
+	for len(l.waiting) > 0 {
+		l.returnJob(l.waiting[0])
+	}
+}
+
+// release frees the slots that an attempt takes or waits for. The caller sets the next phase.
+func (l *Link) release(attempt *Attempt) {
+	switch attempt.phase {
+	case attemptWaiting:
+		l.waitingSlots -= attempt.slots()
+		if index := slices.Index(l.waiting, attempt); index == 0 {
+			l.waiting[0], l.waiting = nil, l.waiting[1:]
+		} else {
+			l.waiting = slices.Delete(l.waiting, index, index+1)
+		}
+	case attemptRunning:
+		l.runningSlots -= attempt.slots()
+		delete(l.running, attempt)
+		attempt.cancel(nil)
+		if attempt.endLifetime != nil {
+			attempt.endLifetime(errAttemptOver)
+		}
+		if attempt.writer != nil {
+			l.appends.fail(attempt.writer, errStaleWriter)
+		}
+	case attemptReported, attemptOver:
+	}
+}
+
+func (l *Link) acknowledge(ack *gen.OutcomesAck) {
+	l.outcomes.acknowledge(ack, func(outcome *gen.Outcome) {
+		if attempt := l.find(outcome.JobId, outcome.Attempt); attempt != nil && attempt.phase == attemptReported {
+			attempt.phase = attemptOver
+			delete(l.held, outcome.JobId)
+		}
+	})
+	for _, stale := range ack.Stale {
+		l.log.warn("the server has rejected an outcome, because this worker no longer owns the attempt",
+			"jobId", stale.JobId, "attempt", stale.Attempt)
+	}
+}
+
+// claims lists for a Hello all that the worker holds.
+func (l *Link) claims(now instant) []*gen.HeldAttempt {
+	claims := make([]*gen.HeldAttempt, 0, len(l.held))
+	for _, attempt := range l.heldInOrder() {
+		claim := &gen.HeldAttempt{JobId: attempt.Job.JobId, Attempt: attempt.Job.Attempt}
+		if attempt.phase == attemptRunning {
+			// The timeout starts anew after a transfer.
+			claim.RunningMs = proto.Int64(max(0, now-max(attempt.startedAt, attempt.transferEndedAt)).Milliseconds())
+			if attempt.isTransferReported {
+				attempt.reportTransfer(true)
+			}
+		}
+		claims = append(claims, claim)
+	}
+	return claims
+}
+
+// heldInOrder has the waiting attempts last, in the order in which they will start.
+func (l *Link) heldInOrder() []*Attempt {
+	begun := make([]*Attempt, 0, len(l.held))
+	for _, attempt := range l.held {
+		if attempt.phase != attemptWaiting {
+			begun = append(begun, attempt)
+		}
+	}
+	slices.SortFunc(begun, func(a, b *Attempt) int {
+		return cmp.Or(cmp.Compare(a.startedAt, b.startedAt), cmp.Compare(a.Job.JobId, b.Job.JobId))
+	})
+	return append(begun, l.waiting...)
+}
+
+func (l *Link) find(jobID string, number int32) *Attempt {
+	if attempt := l.held[jobID]; attempt != nil && attempt.Job.Attempt == number {
+		return attempt
+	}
+	return nil
+}
+
+func (l *Link) isIdle() bool { return len(l.held) == 0 && l.outcomes.count == 0 }

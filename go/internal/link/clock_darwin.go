@@ -1,0 +1,6 @@
+package link
+
+import "golang.org/x/sys/unix"
+
+// sleepCountingClock goes on while the machine sleeps.
+const sleepCountingClock = unix.CLOCK_MONOTONIC

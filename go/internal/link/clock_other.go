@@ -1,0 +1,5 @@
+//go:build !linux && !darwin
+
+package link
+
+func systemClock() instant { return runtimeClock() }

@@ -1,0 +1,147 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"baton.invalid/baton.git/go/internal/gen"
+)
+
+const (
+	reconnectBase = 200 * time.Millisecond
+	reconnectMax  = 2 * time.Second
+	// After patientAfter without a server, a worker that holds nothing waits up to patientReconnectMax.
+	patientAfter        = time.Minute
+	patientReconnectMax = 10 * time.Second
+	// A shorter stream does not reset the backoff.
+	healthySession = time.Second
+	// Of the failures in one outage, a warning is logged for each new cause and for every tenth.
+	outageWarningEvery = 10
+)
+
+var errStreamClosed = errors.New("the server has ended the stream")
+
+// Dial opens a new connection. Successive routes lead to different servers, if there are several.
+type Dial func(route int) (Connection, error)
+
+// A Connection leads to one server.
+type Connection interface {
+	Connect(ctx context.Context) (Stream, error)
+	RenewLease(ctx context.Context, request *gen.RenewLeaseRequest) (*gen.RenewLeaseResponse, error)
+	Close()
+}
+
+// A Stream is one call of WorkerService.Connect. The errors of Recv keep their gRPC status.
+type Stream interface {
+	Send(*gen.WorkerMessage) error
+	CloseSend() error
+	// AwaitHeaders reports whether the server has sent its response headers before the stream ended.
+	AwaitHeaders() bool
+	Recv() (*gen.ServerMessage, error)
+}
+
+// stayConnected opens one stream after the other, until ctx ends. It takes the mutex.
+func (l *Link) stayConnected(ctx context.Context) {
+	for route, failureCount := 0, 0; ; route++ {
+		l.mutex.Lock()
+		if l.phase != linkRunning && l.isIdle() || l.phase == linkEnded {
+			l.mutex.Unlock()
+			return
+		}
+		s := l.beginSession(ctx, route, failureCount)
+		l.mutex.Unlock()
+
+		s.end(l.converse(s))
+		if ctx.Err() != nil {
+			return
+		}
+
+		l.mutex.Lock()
+		if s.isWelcomed && l.now()-s.helloAt >= healthySession {
+			failureCount = 0
+		}
+		failureCount++
+		delay := l.reconnectDelay(failureCount)
+		l.endSession(context.Cause(s.ctx), failureCount)
+		l.mutex.Unlock()
+
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// converse runs one stream, and returns why it has ended. It takes the mutex.
+func (l *Link) converse(s *session) error {
+	connection, err := l.config.Dial(s.route)
+	if err != nil {
+		return err
+	}
+	defer connection.Close()
+	stream, err := connection.Connect(s.ctx)
+	if err != nil {
+		return err
+	}
+	written := make(chan struct{})
+	go func() {
+		defer close(written)
+		l.write(s, stream)
+	}()
+	err = l.read(s, stream)
+	if errors.Is(err, io.EOF) {
+		err = errStreamClosed
+	}
+	s.end(err)
+	<-written
+	return err
+}
+
+func (l *Link) endSession(cause error, failureCount int) {
+	l.session = nil
+	l.outcomes.restart()
+	l.appends.restart()
+	l.wakeTicker()
+	if l.phase == linkEnded {
+		return
+	}
+	if l.welcome == nil && isRefusal(cause) {
+		l.refuse(cause)
+		return
+	}
+	// The first failure is often just a cut, and the next one has the cause.
+	isNew := failureCount <= outageWarningEvery && (l.outage == nil || l.outage.Error() != cause.Error())
+	level := slog.LevelDebug
+	if isNew || failureCount%outageWarningEvery == 0 {
+		level = slog.LevelWarn
+	}
+	l.outage = cause
+	l.log.add(level, "reconnecting", "error", cause.Error(), "failureCount", failureCount)
+}
+
+func (l *Link) reconnectDelay(failureCount int) time.Duration {
+	limit := reconnectMax
+	// A returning server waits only seconds for a worker that holds jobs.
+	if l.isIdle() && l.now()-l.lease.answeredAt >= patientAfter {
+		limit = patientReconnectMax
+	}
+	return rand.N(min(limit, reconnectBase<<min(failureCount-1, 8)))
+}
+
+// isRefusal is true for the answers that another try would get again.
+func isRefusal(err error) bool {
+	switch status.Code(err) {
+	case codes.InvalidArgument, codes.FailedPrecondition, codes.Unimplemented, codes.Unauthenticated, codes.PermissionDenied:
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,225 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"baton.invalid/baton.git/go/internal/gen"
+)
+
+const (
+	// welcomeTimeout is for a server's first sign of life.
+	welcomeTimeout = 10 * time.Second
+	// Behind a load balancer, a quick next try may reach a server that is not frozen.
+	quickWelcomeTimeout = 3 * time.Second
+	// queuedWelcomeTimeout is for a server that has queued the Hello. A new Hello would only queue again.
+	queuedWelcomeTimeout   = time.Minute
+	defaultMessageBytesMax = 4 << 20
+)
+
+// A session is one stream, from its connection to its end.
+type session struct {
+	ctx context.Context
+	// end can be called without the mutex. The first cause counts.
+	end      context.CancelCauseFunc
+	route    int
+	writeNow chan struct{}
+
+	// helloAt is zero until the Hello is sent.
+	helloAt    instant
+	isWelcomed bool
+	// endsAt is when the worker gives the stream up, for endCause.
+	endsAt   instant
+	endCause error
+	// urgent messages go before all others.
+	urgent []*gen.WorkerMessage
+	beats  heartbeats
+	// drainedAt is when no job is on its way any more, after a Drain.
+	drainedAt     instant
+	drainSequence int64
+}
+
+func (l *Link) beginSession(ctx context.Context, route, failureCount int) *session {
+	s := &session{route: route, writeNow: make(chan struct{}, 1), drainedAt: never}
+	s.ctx, s.end = context.WithCancelCause(ctx)
+	// Every other try waits longer, in case the servers were rolled back to a release that is
+	// silent until its Welcome.
+	if l.renewer.isOffered && failureCount%2 == 1 {
+		s.awaitWelcome(l.now(), quickWelcomeTimeout)
+	} else {
+		s.awaitWelcome(l.now(), welcomeTimeout)
+	}
+	l.session = s
+	l.wakeTicker()
+	return s
+}
+
+func (s *session) awaitWelcome(now instant, timeout time.Duration) {
+	s.endsAt, s.endCause = now+timeout, fmt.Errorf("no server has welcomed the worker within %v", timeout)
+}
+
+// isOpen is true while messages can be sent.
+func (l *Link) isOpen() bool {
+	return l.session != nil && l.session.isWelcomed && l.session.ctx.Err() == nil
+}
+
+// tickSession returns when it is due again.
+func (l *Link) tickSession(now instant) instant {
+	s := l.session
+	if s == nil || s.ctx.Err() != nil {
+		return never
+	}
+	if now >= s.endsAt {
+		s.end(s.endCause)
+		return never
+	}
+	if !s.isWelcomed {
+		return s.endsAt
+	}
+	return min(s.endsAt, l.tickHeartbeats(now))
+}
+
+// read handles the server's messages until the stream ends. It takes the mutex.
+func (l *Link) read(s *session, stream Stream) error {
+	if stream.AwaitHeaders() {
+		l.mutex.Lock()
+		s.awaitWelcome(l.now(), queuedWelcomeTimeout)
+		l.mutex.Unlock()
+	}
+	for {
+		message, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		l.mutex.Lock()
+		// Once the worker has ended, it only waits for the server to close the stream.
+		if l.phase != linkEnded && s.ctx.Err() == nil {
+			l.receive(s, message)
+		}
+		l.mutex.Unlock()
+	}
+}
+
+func (l *Link) receive(s *session, message *gen.ServerMessage) {
+	now := l.checkLease()
+	if s.isWelcomed == (message.GetWelcome() != nil) {
+		s.end(errors.New("the server's first message, and no other, must be a Welcome"))
+		return
+	}
+	switch message := message.Message.(type) {
+	case *gen.ServerMessage_Welcome:
+		l.receiveWelcome(s, message.Welcome)
+	case *gen.ServerMessage_Jobs:
+		l.stopResting(now)
+		l.accept(message.Jobs.Jobs, now)
+	case *gen.ServerMessage_OutcomesAck:
+		l.acknowledge(message.OutcomesAck)
+		if len(l.outcomes.waiting) > 0 {
+			l.wakeWriter()
+		}
+	case *gen.ServerMessage_Stop:
+		for _, order := range message.Stop.Attempts {
+			l.stopAttempt(order, now)
+		}
+	case *gen.ServerMessage_HeartbeatAck:
+		l.receiveHeartbeatAck(message.HeartbeatAck, now)
+	case *gen.ServerMessage_StreamAcks:
+		for _, ack := range message.StreamAcks.Acks {
+			l.appends.acknowledge(ack)
+		}
+		l.wakeWriter()
+	case *gen.ServerMessage_Drain:
+		l.log.warn("an operator has asked the worker to drain")
+		l.drain()
+	case *gen.ServerMessage_Goodbye:
+		s.end(fmt.Errorf("the server said goodbye: %s", message.Goodbye.Reason))
+	}
+	l.startWaiting()
+	l.endIfDone(now)
+	if !l.isTicking {
+		l.wakeTicker()
+	}
+}
+
+// write sends messages until the stream ends. It takes the mutex.
+func (l *Link) write(s *session, stream Stream) {
+	l.mutex.Lock()
+	messages, isLast := []*gen.WorkerMessage{l.nextHello(s)}, false
+	l.mutex.Unlock()
+	for {
+		for _, message := range messages {
+			// The reader gets the status of a stream that has failed.
+			if stream.Send(message) != nil {
+				return
+			}
+		}
+		if len(messages) == 0 {
+			if isLast {
+				_ = stream.CloseSend()
+				return
+			}
+			select {
+			case <-s.writeNow:
+			case <-s.ctx.Done():
+				return
+			}
+		}
+		l.mutex.Lock()
+		clear(messages)
+		messages, isLast = l.takeMessages(s, messages[:0]), l.phase == linkEnded
+		l.mutex.Unlock()
+	}
+}
+
+func (l *Link) wakeWriter() {
+	if l.session == nil {
+		return
+	}
+	select {
+	case l.session.writeNow <- struct{}{}:
+	default:
+	}
+}
+
+func (l *Link) nextHello(s *session) *gen.WorkerMessage {
+	s.helloAt = l.now()
+	l.hello.Connection++
+	hello := proto.CloneOf(l.hello)
+	hello.Held = l.claims(s.helloAt)
+	return &gen.WorkerMessage{Message: &gen.WorkerMessage_Hello{Hello: hello}}
+}
+
+// takeMessages appends one round of messages. Each kind gets its turn, so that a flood of one kind
+// delays neither heartbeats nor outcomes. What was written during the previous round goes out
+// together, so batches form without a timer.
+func (l *Link) takeMessages(s *session, messages []*gen.WorkerMessage) []*gen.WorkerMessage {
+	if !l.isOpen() {
+		return messages
+	}
+	messages, s.urgent = append(messages, s.urgent...), nil
+	logsTaken := l.logs.added
+	if !l.outcomes.isResending() {
+		if logs := l.logs.take(); logs != nil {
+			messages = append(messages, &gen.WorkerMessage{Message: &gen.WorkerMessage_Logs{Logs: logs}})
+		}
+		logsTaken = l.logs.taken
+	}
+	if len(l.progress.waiting) > 0 {
+		for _, reports := range l.progress.take(l.now()) {
+			messages = append(messages, &gen.WorkerMessage{Message: &gen.WorkerMessage_Progress{Progress: reports}})
+		}
+	}
+	bytesMax := int(cmp.Or(l.welcome.MessageBytesMax, defaultMessageBytesMax))
+	if outcomes := l.outcomes.take(logsTaken, bytesMax); outcomes != nil {
+		messages = append(messages, &gen.WorkerMessage{Message: &gen.WorkerMessage_Outcomes{Outcomes: outcomes}})
+	}
+	if len(l.appends.unsent) > 0 && hasFeature(l.welcome, "streams") {
+		messages = append(messages, &gen.WorkerMessage{Message: &gen.WorkerMessage_StreamAppends{StreamAppends: l.appends.take()}})
+	}
+	return messages
+}

@@ -1,0 +1,106 @@
+package baton
+
+import (
+	"cmp"
+
+	"google.golang.org/protobuf/proto"
+
+	"baton.invalid/baton.git/go/internal/fault"
+	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/internal/values"
+)
+
+// The current defaults give a task 10 attempts, where the server would give it 3. See docs/defaults.md.
+const taskMaxAttemptsDefault = 10
+
+// Task is a named kind of work, with the types of its input and its result. Callers enqueue it, and workers register a handler for it, so
+// it is usually a variable in a package that both import. Inputs and results are encoded by encoding/json.
+type Task[In, Out any] struct {
+	settings taskSettings
+}
+
+// taskSettings is the part of a task that does not depend on its types. It never changes after NewTask.
+type taskSettings struct {
+	definition *gen.TaskDefinition
+	// isReference is true for the result of TaskNamed, whose definition has only a name and must never reach a server.
+	isReference bool
+	// err is the first mistake in the options. NewTask initialises variables, so the first use of the task reports it.
+	err error
+}
+
+// NewTask defines a task. Its options are the defaults of its jobs.
+//
+// A worker sends the definition to the server when it connects. If a client enqueues the task before any worker has done so, the client
+// sends the definition. An invalid name or option is reported then.
+func NewTask[In, Out any](name string, options ...TaskOption) *Task[In, Out] {
+	builder := taskBuilder{
+		taskSettings: taskSettings{definition: &gen.TaskDefinition{Name: name}},
+		shared:       jobOptions{spec: &gen.JobSpec{MaxAttempts: proto.Int32(taskMaxAttemptsDefault)}},
+	}
+	for _, option := range options {
+		option.applyToTask(&builder)
+	}
+	return &Task[In, Out]{builder.finish()}
+}
+
+// TaskNamed refers to a task that is defined elsewhere, such as in a TypeScript or Python worker. Unlike with [NewTask], a client never
+// defines the task, so a misspelt name fails with [ErrTaskNotFound].
+func TaskNamed[In, Out any](name string) *Task[In, Out] {
+	return &Task[In, Out]{taskSettings{definition: &gen.TaskDefinition{Name: name}, isReference: true}}
+}
+
+// Name returns the name of the task.
+func (t *Task[In, Out]) Name() string { return t.settings.definition.GetName() }
+
+// taskBuilder collects the options of a task. Those that a job can have too are written to a JobSpec first, so that each is written once.
+type taskBuilder struct {
+	taskSettings
+	shared jobOptions
+}
+
+func (b *taskBuilder) finish() taskSettings {
+	definition, spec := b.definition, b.shared.spec
+	definition.Queue = spec.Queue
+	definition.MaxAttempts = spec.MaxAttempts
+	definition.Retry = spec.Retry
+	definition.AttemptTimeoutMs = spec.AttemptTimeoutMs
+	definition.QueueTimeoutMs = spec.QueueTimeoutMs
+	definition.DeadlineMs = spec.DeadlineMs
+	definition.HeartbeatTimeoutMs = spec.HeartbeatTimeoutMs
+	definition.CancelGraceMs = spec.CancelGraceMs
+	definition.Wants = spec.Wants
+	definition.Idempotent = spec.Idempotent
+	definition.RetentionMs = spec.RetentionMs
+	definition.DeadRetentionMs = spec.DeadRetentionMs
+	b.err = cmp.Or(b.err, b.shared.err)
+	return b.taskSettings
+}
+
+// TaskOption is an option of [NewTask].
+type TaskOption interface{ applyToTask(*taskBuilder) }
+
+type taskOption func(*taskBuilder)
+
+func (apply taskOption) applyToTask(builder *taskBuilder) { apply(builder) }
+
+// WithDescription describes a task for the dashboard and the baton command.
+func WithDescription(description string) TaskOption {
+	return taskOption(func(b *taskBuilder) { b.definition.Description = description })
+}
+
+// WithInputSchema gives a task a JSON Schema, as a value that encodes to one, such as a json.RawMessage. The server then refuses jobs whose
+// input violates the schema, from callers in any language.
+func WithInputSchema(schema any) TaskOption {
+	return taskOption(func(b *taskBuilder) {
+		text, err := values.Marshal(schema)
+		if err != nil {
+			b.err = fault.New(ErrInvalidArgument, "the input schema of task %q is not JSON: %w", b.definition.Name, err)
+		}
+		b.definition.InputSchema = text
+	})
+}
+
+// WithNotify names the channels that are told when a job of the task is dead.
+func WithNotify(channels ...string) TaskOption {
+	return taskOption(func(b *taskBuilder) { b.definition.Notify = append(b.definition.Notify, channels...) })
+}
