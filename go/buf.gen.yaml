@@ -16,6 +16,7 @@ plugins:
 inputs:
   - directory: ../proto
     paths:
+      - ../proto/baton/v1/access.proto
       - ../proto/baton/v1/app_event.proto
       - ../proto/baton/v1/call.proto
       - ../proto/baton/v1/function.proto

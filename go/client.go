@@ -3,8 +3,12 @@ package baton
 import (
 	"context"
 	"crypto/tls"
+	"sync/atomic"
+
+	"google.golang.org/grpc"
 
 	"baton.invalid/baton.git/go/internal/transport"
+	"baton.invalid/baton.git/go/internal/values"
 )
 
 // Version is the release of this module.
@@ -47,6 +51,11 @@ type Config struct {
 type Client struct {
 	endpoint *transport.Endpoint
 	channel  *transport.Channel
+	// repeating is the channel for calls that change nothing, which are repeated through an outage.
+	repeating grpc.ClientConnInterface
+	submits   submitQueue
+	// valueLimits are those that the server has named last, or its defaults.
+	valueLimits atomic.Pointer[values.Limits]
 }
 
 // NewClient checks the configuration and returns a client. The client connects at its first call.
@@ -55,7 +64,10 @@ func NewClient(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{endpoint: endpoint, channel: endpoint.NewChannel()}, nil
+	channel := endpoint.NewChannel()
+	client := &Client{endpoint: endpoint, channel: channel, repeating: channel.Repeating(transport.Safe), submits: submitQueue{channel: channel}}
+	client.valueLimits.Store(&values.Limits{PayloadBytesMax: values.PayloadBytesMaxDefault})
+	return client, nil
 }
 
 // Close ends the client's connections and the calls that are still open. It always returns nil.

@@ -1,6 +1,11 @@
 package baton
 
-import "baton.invalid/baton.git/go/internal/fault"
+import (
+	"errors"
+	"slices"
+
+	"baton.invalid/baton.git/go/internal/fault"
+)
 
 // Error is a failed call. Get it with [errors.As], or test its code with [errors.Is]. It has these fields:
 //
@@ -49,3 +54,60 @@ const (
 	ErrDeadlineExceeded    Code = fault.DeadlineExceeded  // The call has timed out.
 	ErrCancelled           Code = fault.Cancelled         // The call's context was cancelled, or the client was closed.
 )
+
+// FailedError is the error of waiting for a job or run that has ended without success. It matches [ErrJobFailed] or [ErrRunFailed].
+type FailedError struct {
+	// ID is that of the job or run.
+	ID string
+	// State is [StateDead] for a job, [StateFailed] for a run, or [StateCancelled].
+	State State
+	// Reason is the last error of the job or run. It is nil if a job was cancelled before any attempt failed.
+	Reason *JobError
+
+	cause *Error
+}
+
+// Error names the job or run and its reason.
+func (e *FailedError) Error() string { return e.cause.Error() }
+
+// Unwrap returns an [Error] with the code job_failed or run_failed.
+func (e *FailedError) Unwrap() error { return e.cause }
+
+// BulkError lists the jobs for which a whole bulk was refused. It matches [ErrBulkRejected].
+type BulkError struct {
+	// Items are in the order of the bulk.
+	Items []BulkItem
+
+	cause *Error
+}
+
+// BulkItem is a job that was refused.
+type BulkItem struct {
+	// Index is the position in the bulk, from 0.
+	Index   int
+	Code    Code
+	Message string
+}
+
+// Error describes the refusal.
+func (e *BulkError) Error() string { return e.cause.Error() }
+
+// Unwrap returns an [Error] with the code bulk_rejected.
+func (e *BulkError) Unwrap() error { return e.cause }
+
+// refusedItem reports a job that this client cannot send as the server would report one that it refuses.
+func refusedItem(index int, err error) error {
+	reason := fault.Of(err)
+	return &BulkError{
+		Items: []BulkItem{{index, reason.Code, reason.Message}},
+		cause: fault.New(ErrBulkRejected, "Nothing was accepted. Item %d: %s", index, reason.Message),
+	}
+}
+
+// hasCode reports whether a call, or any job of a bulk, was refused with this code.
+func hasCode(err error, code Code) bool {
+	if bulk, ok := errors.AsType[*BulkError](err); ok {
+		return slices.ContainsFunc(bulk.Items, func(item BulkItem) bool { return item.Code == code })
+	}
+	return errors.Is(err, code)
+}

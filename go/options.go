@@ -269,7 +269,7 @@ func WithContentType(contentType string) JobOption {
 	return option(func(o *jobOptions) { o.spec.InputContentType = contentType })
 }
 
-// WithTraceParent names the span that the job belongs to, in the form of the W3C header traceparent.
-func WithTraceParent(traceParent string) JobOption {
+// WithTraceParent names the span that the job or run belongs to, in the form of the W3C header traceparent.
+func WithTraceParent(traceParent string) JobOrRunOption {
 	return option(func(o *jobOptions) { o.spec.TraceParent = traceParent })
 }

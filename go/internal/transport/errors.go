@@ -53,8 +53,8 @@ func IsLasting(err error) bool {
 	return ok
 }
 
-// isUncertain reports whether only the server knows if it has executed the call.
-func isUncertain(err error) bool {
+// IsUncertain reports whether only the server knows if it has executed the call.
+func IsUncertain(err error) bool {
 	switch fault.Of(err).Code {
 	// The code request_id_used means that a proxy has delivered the call twice.
 	case fault.ConnectionFailed, fault.DeadlineExceeded, fault.Cancelled, fault.Unavailable, fault.RequestIDUsed:

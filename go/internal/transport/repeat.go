@@ -47,7 +47,7 @@ func Repeat(ctx context.Context, safety Safety, try func(context.Context) error)
 		if err == nil {
 			return nil
 		}
-		isInDoubt = isInDoubt || (safety != Safe && isUncertain(err))
+		isInDoubt = isInDoubt || (safety != Safe && IsUncertain(err))
 		if mayRepeat(err, safety) {
 			if previous = err; Pause(ctx, failures) {
 				continue

@@ -1,0 +1,234 @@
+package baton
+
+// The format of the entries is in "Outbox" in docs/protocol.md.
+
+import (
+	"context"
+	"database/sql"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"baton.invalid/baton.git/go/internal/fault"
+	"baton.invalid/baton.git/go/internal/values"
+)
+
+// Tx is an open transaction in your PostgreSQL database. Make one with [PgxTx] or [SQLTx].
+//
+// A method whose name ends in Tx calls no server. It writes an entry to the outbox in that database, and the entry takes effect if and only
+// if the transaction commits. The command "baton outbox install" creates the outbox; see docs/outbox.md.
+type Tx struct {
+	queryText func(ctx context.Context, statement string, argument string) (string, error)
+}
+
+// PgxTx wraps a pgx.Tx. The parameter needs a method Commit so that a pool, which would commit each entry at once, does not compile.
+func PgxTx[Row interface{ Scan(...any) error }](tx interface {
+	QueryRow(context.Context, string, ...any) Row
+	Commit(context.Context) error
+}) Tx {
+	return Tx{func(ctx context.Context, statement, argument string) (text string, err error) {
+		err = tx.QueryRow(ctx, statement, argument).Scan(&text)
+		return text, err
+	}}
+}
+
+// SQLTx wraps a transaction of database/sql, with any driver for PostgreSQL.
+func SQLTx(tx *sql.Tx) Tx {
+	return Tx{func(ctx context.Context, statement, argument string) (text string, err error) {
+		err = tx.QueryRowContext(ctx, statement, argument).Scan(&text)
+		return text, err
+	}}
+}
+
+// EnqueueTx enqueues a job if and only if the transaction commits.
+//
+// If the outbox is in Baton's database, the handle's ID is that of the job, and you can wait for its result after the commit. With an outbox
+// in another database the job gets another id, so the handle's methods fail with [ErrJobNotFound]. The handle never has IsDuplicate.
+func (t *Task[In, Out]) EnqueueTx(ctx context.Context, client *Client, tx Tx, input In, options ...JobOption) (*JobHandle[Out], error) {
+	request := t.Request(input, options...)
+	if request.err != nil {
+		return nil, request.err
+	}
+	ids, err := client.writeEntries(ctx, tx, request.outboxEntry())
+	if err != nil {
+		return nil, err
+	}
+	return t.Job(client, ids[0]), nil
+}
+
+// EnqueueManyTx is [Task.EnqueueTx] for jobs of any tasks, in one statement. The server accepts or refuses each job by itself.
+func (c *Client) EnqueueManyTx(ctx context.Context, tx Tx, requests []JobRequest) ([]*JobHandle[json.RawMessage], error) {
+	if err := checkRequests(requests); err != nil || len(requests) == 0 {
+		return nil, err
+	}
+	entries := make([]outboxEntry, len(requests))
+	for index, request := range requests {
+		entries[index] = request.outboxEntry()
+	}
+	ids, err := c.writeEntries(ctx, tx, entries...)
+	var handles []*JobHandle[json.RawMessage]
+	for _, id := range ids {
+		handles = append(handles, &JobHandle[json.RawMessage]{ID: id, client: c})
+	}
+	return handles, err
+}
+
+// StartTx starts a run if and only if the transaction commits. Its handle is like that of [Task.EnqueueTx].
+func (w *Workflow[In, Out]) StartTx(ctx context.Context, client *Client, tx Tx, input In, options ...RunOption) (*RunHandle[Out], error) {
+	// A workflow name that comes from a user could otherwise emit any event.
+	if w.name == eventEntryName {
+		return nil, fault.New(ErrInvalidArgument, "%q is not the name of a workflow; use EmitTx", w.name)
+	}
+	request, text, err := w.request(input, options)
+	if err != nil {
+		return nil, err
+	}
+	entryOptions := outboxOptions(request.ProtoReflect())
+	delete(entryOptions, "workflow")
+	ids, err := client.writeEntries(ctx, tx, outboxEntry{Kind: "run", Name: w.name, Input: string(values.Respell(text)), Options: entryOptions})
+	if err != nil {
+		return nil, err
+	}
+	return w.Run(client, ids[0]), nil
+}
+
+// SignalTx sends a signal to the run if and only if the transaction commits.
+func (h *RunHandle[Out]) SignalTx(ctx context.Context, tx Tx, signal Signal) error {
+	if signal.Name == "" {
+		return fault.New(ErrInvalidArgument, "a signal needs a name")
+	}
+	text, err := encodePayload("payload", signal.Payload)
+	if err != nil {
+		return err
+	}
+	options := map[string]any{"name": signal.Name, "id": nullIfEmpty(signal.ID)}
+	_, err = h.client.writeEntries(ctx, tx, outboxEntry{Kind: "signal", Name: h.ID, Input: string(values.Respell(text)), Options: options})
+	return err
+}
+
+// EmitTx emits an event if and only if the transaction commits.
+func (c *Client) EmitTx(ctx context.Context, tx Tx, event Event) error {
+	if event.Name == "" {
+		return fault.New(ErrInvalidArgument, "an event needs a name")
+	}
+	text, err := encodePayload("payload", event.Payload)
+	if err != nil {
+		return err
+	}
+	// This is the row that the SQL function baton_outbox.emit writes, which has no argument for the trace.
+	options := map[string]any{
+		"correlationId":  event.Name,
+		"idempotencyKey": nullIfEmpty(event.ID),
+		"tags":           event.Tags,
+		"traceParent":    nullIfEmpty(event.TraceParent),
+		"debounce":       map[string]any{"key": "order", "delayMs": 1},
+	}
+	_, err = c.writeEntries(ctx, tx, outboxEntry{Kind: "run", Name: eventEntryName, Input: string(values.Respell(text)), Options: options})
+	return err
+}
+
+const eventEntryName = "*app event"
+
+// outboxEntry has the arguments of the SQL function baton_outbox.enqueue, which drops the options that are null.
+type outboxEntry struct {
+	Kind      string         `json:"kind"`
+	Name      string         `json:"name"`
+	Input     string         `json:"input"`
+	Options   map[string]any `json:"options"`
+	Namespace string         `json:"namespace"`
+}
+
+func (r JobRequest) outboxEntry() outboxEntry {
+	options := outboxOptions(r.spec.ProtoReflect())
+	delete(options, "task")
+	delete(options, "input")
+	if wants, ok := options["wants"].(map[string]any); ok {
+		maps.Copy(options, wants)
+		delete(options, "wants")
+	}
+	entry := outboxEntry{Kind: "job", Name: r.spec.Task, Options: options}
+	if values.IsJSON(r.spec.InputContentType) {
+		entry.Input = string(values.Respell(r.spec.Input))
+	} else {
+		entry.Input = `"` + base64.StdEncoding.EncodeToString(r.spec.Input) + `"`
+	}
+	return entry
+}
+
+// outboxOptions returns the fields that are set, under their names in REST. So a new option needs no code here. The package protojson would
+// write 64-bit numbers as strings, which the server reads as durations with a unit.
+func outboxOptions(message protoreflect.Message) map[string]any {
+	options := map[string]any{}
+	for field, value := range message.Range {
+		switch {
+		case field.IsList():
+			items := make([]any, value.List().Len())
+			for index := range items {
+				items[index] = value.List().Get(index).Interface()
+			}
+			options[field.JSONName()] = items
+		case field.IsMap():
+			labels := map[string]any{}
+			for name, label := range value.Map().Range {
+				labels[name.String()] = label.Interface()
+			}
+			options[field.JSONName()] = labels
+		case field.Message() == nil:
+			options[field.JSONName()] = value.Interface()
+		default:
+			if instant, ok := value.Message().Interface().(*timestamppb.Timestamp); ok {
+				options[field.JSONName()] = instant.AsTime().Format("2006-01-02T15:04:05.000Z")
+			} else {
+				options[field.JSONName()] = outboxOptions(value.Message())
+			}
+		}
+	}
+	return options
+}
+
+func nullIfEmpty(text string) any {
+	if text == "" {
+		return nil
+	}
+	return text
+}
+
+const writeEntriesStatement = `select string_agg(baton_outbox.enqueue(kind, name, input, options, namespace)::text, ',')
+  from json_to_recordset($1::text::json) as entry(kind text, name text, input text, options jsonb, namespace text)`
+
+// writeEntries returns the ids of the entries, in their order. An error of the driver stays in the chain, so that the application can
+// still recognise a serialisation failure.
+func (c *Client) writeEntries(ctx context.Context, tx Tx, entries ...outboxEntry) ([]string, error) {
+	if tx.queryText == nil {
+		return nil, fault.New(ErrInvalidArgument, "the Tx is empty; make it with PgxTx or SQLTx")
+	}
+	for index := range entries {
+		entries[index].Namespace = c.endpoint.Namespace
+	}
+	argument, err := values.Marshal(entries)
+	if err != nil {
+		return nil, fault.New(ErrInvalidArgument, "cannot write the outbox entry: %w", err)
+	}
+	ids, err := tx.queryText(ctx, writeEntriesStatement, string(argument))
+	if driverErr, ok := errors.AsType[sqlStateError](err); ok && driverErr.SQLState() == invalidSchemaName {
+		return nil, fmt.Errorf("baton: this database has no outbox; run \"baton outbox install\": %w", err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("baton: cannot write the outbox entry: %w", err)
+	}
+	return strings.Split(ids, ","), nil
+}
+
+// The errors of both pgx and lib/pq have this method.
+type sqlStateError interface {
+	error
+	SQLState() string
+}
+
+const invalidSchemaName = "3F000"

@@ -1,0 +1,218 @@
+package baton
+
+// Submits that arrive while an earlier one awaits its response form the next group, which is one call and one commit (ADR 21). A lone submit
+// is sent at once. A group gets only one try. If that does not succeed, each caller goes on by itself, under its own context, and so gets
+// its own error.
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"baton.invalid/baton.git/go/internal/fault"
+	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/internal/transport"
+)
+
+const (
+	// A group is written by one statement, and these bounds are those of the TypeScript SDK.
+	groupJobsMax = 200
+	// A larger job goes alone: one group is in flight at a time, and it would hold too few of them.
+	groupedJobBytesMax = 4 << 10
+	// A group that takes longer may be waiting for a lock, and must not hold up the next one.
+	groupWaitMax = 250 * time.Millisecond
+	// No groups are sent for this time after one was declined. The cause, such as a bad input, tends to last.
+	groupCooldown = time.Second
+)
+
+// submitQueue has one entry for each goroutine that waits in it, so its callers bound its size.
+type submitQueue struct {
+	channel *transport.Channel
+
+	mutex      sync.Mutex
+	waiting    []*queuedSubmit
+	isSending  bool
+	coolsUntil time.Time
+}
+
+type queuedSubmit struct {
+	spec *gen.JobSpec
+	// done is closed once the fields below it are set. Without a response or an error, the server has declined the group.
+	done     chan struct{}
+	try      submitTry
+	index    int
+	isAlone  bool
+	response *gen.SubmitResponse
+	err      error
+}
+
+// submit sends one job whose input is sealed.
+func (c *Client) submit(ctx context.Context, spec *gen.JobSpec) (*gen.SubmitResponse, error) {
+	// With a token function, each call can have another caller. A debounced job needs a lookup of its own, for which a server would decline the group.
+	if !c.endpoint.HasTokenFunction() && spec.Debounce == nil && proto.Size(spec) <= groupedJobBytesMax {
+		if response, err := c.submitInGroup(ctx, spec); response != nil || err != nil {
+			return response, err
+		}
+	}
+	send := func(ctx context.Context) (*gen.SubmitResponse, error) {
+		return gen.NewJobServiceClient(c.channel).Submit(ctx, spec)
+	}
+	return submitOnce(ctx, send, c.recoverJob(0))
+}
+
+// submitInGroup returns neither a response nor an error if the job has surely not been accepted, and should be sent alone.
+func (c *Client) submitInGroup(ctx context.Context, spec *gen.JobSpec) (*gen.SubmitResponse, error) {
+	queued := &queuedSubmit{spec: spec, done: make(chan struct{})}
+	if ctx.Err() != nil || !c.submits.add(queued) {
+		return nil, nil
+	}
+	select {
+	case <-queued.done:
+	case <-ctx.Done():
+		if c.submits.remove(queued) {
+			return nil, transport.ContextError(ctx)
+		}
+		return nil, fault.InDoubt(transport.ContextError(ctx))
+	}
+	switch err := queued.err; {
+	case err == nil:
+		return queued.response, nil
+	// A limit may have refused only the second copy of a group that a proxy has delivered twice.
+	case mayHaveCommitted(err), !queued.isAlone && errors.Is(err, ErrResourceExhausted):
+		return settle(ctx, queued.try, err, c.recoverJob(queued.index))
+	case queued.isAlone && !transport.WasNeverSent(err):
+		return nil, err
+	default:
+		return nil, nil
+	}
+}
+
+// add returns false during a cooldown.
+func (q *submitQueue) add(queued *queuedSubmit) bool {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	if time.Now().Before(q.coolsUntil) {
+		return false
+	}
+	q.waiting = append(q.waiting, queued)
+	if !q.isSending {
+		q.isSending = true
+		go q.sendGroups()
+	}
+	return true
+}
+
+// remove returns false if the job has been sent.
+func (q *submitQueue) remove(queued *queuedSubmit) bool {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	at := slices.Index(q.waiting, queued)
+	if at >= 0 {
+		q.waiting = slices.Delete(q.waiting, at, at+1)
+	}
+	return at >= 0
+}
+
+// sendGroups runs while jobs wait. If a group is slow, another goroutine takes the queue over.
+func (q *submitQueue) sendGroups() {
+	for {
+		var takeOver *time.Timer
+		q.sendGroup(func() { takeOver = time.AfterFunc(groupWaitMax, q.sendGroups) })
+		if takeOver != nil && !takeOver.Stop() {
+			return
+		}
+		// The callers that have just got their responses can add their next jobs to the next group.
+		runtime.Gosched()
+		q.mutex.Lock()
+		q.isSending = len(q.waiting) > 0
+		isIdle := !q.isSending
+		q.mutex.Unlock()
+		if isIdle {
+			return
+		}
+	}
+}
+
+// sendGroup takes its jobs only once there is a connection, so that a caller who gives up before that knows that nothing was sent.
+func (q *submitQueue) sendGroup(onSend func()) {
+	ctx, cancel := context.WithTimeout(context.Background(), transport.CallTimeout)
+	defer cancel()
+	var group []*queuedSubmit
+	var responses []*gen.SubmitResponse
+	var try submitTry
+	isConnected := false
+	err := q.channel.Use(ctx, func(conn *transport.Conn) (err error) {
+		if isConnected, group = true, q.takeGroup(); len(group) == 0 {
+			return nil
+		}
+		onSend()
+		try = newSubmitTry()
+		responses, err = sendJobs(transport.WithRequestID(ctx, try.requestID), gen.NewJobServiceClient(conn), group)
+		return err
+	})
+	if !isConnected {
+		group = q.takeAll()
+	}
+	if len(group) > 1 && len(responses) == 0 && !transport.IsTransient(err) {
+		q.mutex.Lock()
+		q.coolsUntil = time.Now().Add(groupCooldown)
+		q.mutex.Unlock()
+	}
+	for index, queued := range group {
+		queued.try, queued.index, queued.isAlone, queued.err = try, index, len(group) == 1, err
+		if len(responses) > 0 {
+			queued.response = responses[index]
+		}
+		close(queued.done)
+	}
+}
+
+func (q *submitQueue) takeAll() []*queuedSubmit {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	all := q.waiting
+	q.waiting = nil
+	return all
+}
+
+// takeGroup stops before a job that repeats a key of the group, because the server would decline that group.
+func (q *submitQueue) takeGroup() []*queuedSubmit {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	count, keys := 0, map[string]bool{}
+	for _, queued := range q.waiting[:min(len(q.waiting), groupJobsMax)] {
+		if keys[queued.spec.IdempotencyKey] || keys[queued.spec.UniqueKey] {
+			break
+		}
+		keys[queued.spec.IdempotencyKey], keys[queued.spec.UniqueKey], keys[""] = true, true, false
+		count++
+	}
+	group := slices.Clone(q.waiting[:count])
+	q.waiting = slices.Delete(q.waiting, 0, count)
+	return group
+}
+
+// sendJobs returns a response for each job, or none.
+func sendJobs(ctx context.Context, jobs gen.JobServiceClient, group []*queuedSubmit) ([]*gen.SubmitResponse, error) {
+	if len(group) == 1 {
+		response, err := jobs.Submit(ctx, group[0].spec)
+		if err != nil {
+			return nil, err
+		}
+		return []*gen.SubmitResponse{response}, nil
+	}
+	request := &gen.SubmitManyRequest{Jobs: make([]*gen.JobSpec, len(group))}
+	for index, queued := range group {
+		request.Jobs[index] = queued.spec
+	}
+	response, err := jobs.SubmitGroup(ctx, request)
+	if count := len(response.GetJobs()); count != 0 && count != len(group) {
+		return nil, fault.New(fault.Internal, "the server answered a group of %d jobs with %d", len(group), count)
+	}
+	return response.GetJobs(), err
+}

@@ -1,0 +1,234 @@
+package baton
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"baton.invalid/baton.git/go/internal/fault"
+	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/internal/transport"
+	"baton.invalid/baton.git/go/internal/values"
+)
+
+// Workflow refers to a durable function or a graph, with the types of its input and its output. The workflow itself is defined in
+// TypeScript, in Python or in a file.
+type Workflow[In, Out any] struct {
+	name string
+}
+
+// WorkflowNamed returns the workflow of this name. It makes no call.
+func WorkflowNamed[In, Out any](name string) *Workflow[In, Out] { return &Workflow[In, Out]{name} }
+
+// Name returns the name of the workflow.
+func (w *Workflow[In, Out]) Name() string { return w.name }
+
+type runOption func(*runOptions)
+
+func (apply runOption) applyToRun(options *runOptions) { apply(options) }
+
+// WithWorkflowVersion starts this version of the workflow instead of the latest.
+func WithWorkflowVersion(version int) RunOption {
+	return runOption(func(o *runOptions) { o.request.Version = proto.Int32(clampedInt32(version)) })
+}
+
+// WithCorrelationID gives a run an id of yours, such as that of an order, by which it can be found.
+func WithCorrelationID(id string) RunOption {
+	return runOption(func(o *runOptions) { o.request.CorrelationId = id })
+}
+
+// WithRunLimit lets at most count runs with this key run at the same time.
+func WithRunLimit(key string, count int, whenFull WhenFull) RunOption {
+	return runOption(func(o *runOptions) {
+		o.request.Limit = &gen.RunLimit{Key: o.shared.key("WithRunLimit", key), Count: clampedInt32(count)}
+		o.request.WhenFull = string(whenFull)
+	})
+}
+
+// request returns the request without its input, and the user's JSON of that input.
+func (w *Workflow[In, Out]) request(input In, options []RunOption) (*gen.StartRunRequest, []byte, error) {
+	collected := runOptions{jobOptions{spec: &gen.JobSpec{}}, &gen.StartRunRequest{Workflow: w.name}}
+	for _, option := range options {
+		option.applyToRun(&collected)
+	}
+	if collected.shared.err != nil {
+		return nil, nil, collected.shared.err
+	}
+	request, shared := collected.request, collected.shared.spec
+	request.DelayMs, request.RunAt, request.Debounce = shared.DelayMs, shared.RunAt, shared.Debounce
+	request.Tags, request.IdempotencyKey, request.TraceParent = shared.Tags, shared.IdempotencyKey, shared.TraceParent
+	if shared.UniqueKey != "" {
+		request.UniqueKey = &shared.UniqueKey
+	}
+	text, err := encodePayload("input", input)
+	return request, text, err
+}
+
+// Start starts a run, and returns after its commit. Like [Task.Enqueue], it never creates the run twice.
+func (w *Workflow[In, Out]) Start(ctx context.Context, client *Client, input In, options ...RunOption) (*RunHandle[Out], error) {
+	request, text, err := w.request(input, options)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := transport.Bounded(ctx)
+	defer cancel()
+	response, err := withSealing(ctx, client, "input", func(sealing values.Sealing) (*gen.StartRunResponse, error) {
+		sealed, err := values.Seal(ctx, text, sealing)
+		if err != nil {
+			return nil, err
+		}
+		request.Input = string(sealed)
+		return submitOnce(ctx, func(ctx context.Context) (*gen.StartRunResponse, error) { return client.sendStart(ctx, request) }, client.recoverRun)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &RunHandle[Out]{ID: response.RunId, IsDuplicate: response.IsDuplicate, client: client}, nil
+}
+
+func (c *Client) sendStart(ctx context.Context, request *gen.StartRunRequest) (*gen.StartRunResponse, error) {
+	runs := gen.NewRunServiceClient(c.channel)
+	if request.UniqueKey == nil {
+		return runs.Start(ctx, request)
+	}
+	// A server that would ignore the unique key does not have this method. It reports a refusal as that of a bulk.
+	response, err := runs.StartUnique(ctx, &gen.StartRunsRequest{Runs: []*gen.StartRunRequest{request}})
+	if bulk, ok := asBulkError(err).(*BulkError); ok && len(bulk.Items) == 1 {
+		return nil, fault.New(bulk.Items[0].Code, "%s", bulk.Items[0].Message)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(response.Runs) != 1 {
+		return nil, fault.New(fault.Internal, "the server answered the start of one run with %d", len(response.Runs))
+	}
+	return response.Runs[0], nil
+}
+
+// RunHandle refers to a run whose workflow returns Out.
+type RunHandle[Out any] struct {
+	// ID identifies the run in any process; see [Workflow.Run].
+	ID string
+	// IsDuplicate is true if an idempotency, unique or debounce key has led to an earlier run.
+	IsDuplicate bool
+
+	client *Client
+}
+
+// Run returns the handle of an existing run of this workflow. It makes no call.
+func (w *Workflow[In, Out]) Run(client *Client, id string) *RunHandle[Out] {
+	return &RunHandle[Out]{ID: id, client: client}
+}
+
+// Result waits for the end of the run, through any number of reconnects, and returns its output. If the run has failed or was cancelled,
+// the error is a [FailedError]. If the context ends first, the run goes on.
+func (h *RunHandle[Out]) Result(ctx context.Context) (Out, error) {
+	run, err := h.awaitSuccess(ctx)
+	if err != nil {
+		var none Out
+		return none, err
+	}
+	return readResult[Out](ctx, h.client, "run "+h.ID, []byte(run.Output))
+}
+
+// Wait is [RunHandle.Result] without the output. It does not need the permission payloads:read.
+func (h *RunHandle[Out]) Wait(ctx context.Context) error {
+	_, err := h.awaitSuccess(ctx)
+	return err
+}
+
+func (h *RunHandle[Out]) awaitSuccess(ctx context.Context) (*gen.Run, error) {
+	open := func(ctx context.Context, conn *transport.Conn) (grpc.ServerStreamingClient[gen.Run], error) {
+		return gen.NewRunServiceClient(conn).Watch(ctx, &gen.WatchRunRequest{RunId: h.ID, IsEndOnly: proto.Bool(true), StepLimit: proto.Int32(0)})
+	}
+	run, err := watchToEnd(ctx, h.client, open, func(run *gen.Run) bool { return State(run.State).IsFinal() })
+	if err != nil {
+		return nil, explainWait(err, "run "+h.ID, "")
+	}
+	if State(run.State) == StateSucceeded {
+		return run, nil
+	}
+	message := fmt.Sprintf("run %s of the workflow %s has ended as %s", run.Id, run.Workflow, run.State)
+	if run.Error != nil {
+		message += ": " + run.Error.Message
+	}
+	return nil, &FailedError{run.Id, State(run.State), toJobError(run.Error), fault.New(ErrRunFailed, "%s", message)}
+}
+
+// RunStatus is a run as the server has it.
+type RunStatus struct {
+	ID       string
+	Workflow string
+	State    State
+	// Activity is "active", "waiting", "paused" or "stopping" while the run is running.
+	Activity      string
+	CorrelationID string
+	Tags          []string
+	// Error is nil unless the run has failed or was cancelled.
+	Error     *JobError
+	StartedAt time.Time
+	// FinishedAt is zero while the run is running.
+	FinishedAt time.Time
+}
+
+// Status returns the run as it is now.
+func (h *RunHandle[Out]) Status(ctx context.Context) (*RunStatus, error) {
+	run, err := gen.NewRunServiceClient(h.client.repeating).Get(ctx, &gen.GetRunRequest{RunId: h.ID, StepLimit: proto.Int32(0)})
+	if err != nil {
+		return nil, err
+	}
+	return &RunStatus{
+		ID: run.Id, Workflow: run.Workflow, State: State(run.State), Activity: run.GetActivity(), CorrelationID: run.CorrelationId,
+		Tags: run.Tags, Error: toJobError(run.Error), StartedAt: toTime(run.StartedAt), FinishedAt: toTime(run.FinishedAt),
+	}, nil
+}
+
+// Cancel stops the steps of the run, which then runs its compensations. Cancelling twice is no error, but for a run that has ended in
+// another way, Cancel fails with [ErrRunFinished].
+func (h *RunHandle[Out]) Cancel(ctx context.Context, reason string) error {
+	runs := gen.NewRunServiceClient(h.client.channel.Repeating(transport.Idempotent))
+	_, err := runs.Cancel(ctx, &gen.CancelRunRequest{RunId: h.ID, Reason: reason})
+	return unlessCancelled(err)
+}
+
+// Signal is a message to a run.
+type Signal struct {
+	// Name is the one that the run waits for, now or later.
+	Name string
+	// Payload is encoded as JSON.
+	Payload any
+	// ID is optional. A run ignores a second signal with the same id, which makes your own retries safe.
+	ID string
+}
+
+// Signal sends a signal to the run, and returns after its commit. It never delivers the signal twice.
+func (h *RunHandle[Out]) Signal(ctx context.Context, signal Signal) error {
+	text, err := encodePayload("payload", signal.Payload)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := transport.Bounded(ctx)
+	defer cancel()
+	_, err = withSealing(ctx, h.client, "payload", func(sealing values.Sealing) (*gen.StartRunResponse, error) {
+		if strings.HasPrefix(signal.Name, "approval:") {
+			// The server must be able to read a decision.
+			sealing.ValueBytesMax = 0
+		}
+		sealed, err := values.Seal(ctx, text, sealing)
+		if err != nil {
+			return nil, err
+		}
+		request := &gen.SignalRunRequest{RunId: h.ID, Name: signal.Name, Payload: string(sealed), SignalId: signal.ID}
+		// The receipt of a signal has the form of that of a start.
+		send := func(ctx context.Context) (*gen.StartRunResponse, error) {
+			_, err := gen.NewRunServiceClient(h.client.channel).Signal(ctx, request)
+			return nil, err
+		}
+		return submitOnce(ctx, send, h.client.recoverRun)
+	})
+	return err
+}
