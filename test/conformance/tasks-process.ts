@@ -6,11 +6,20 @@ import os from "node:os";
 import path from "node:path";
 import { createInterface } from "node:readline";
 
+import { buildGoProgram, lacksGo } from "../go-environment.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import type { Stage } from "../stage.ts";
 import { lacksRuntime, RUNTIME, runtimeCommand } from "./other-runtime.ts";
 
-export const WORKERS = [
+interface WorkerKind {
+  readonly name: string;
+  readonly style: string;
+  readonly skip: string | boolean;
+  /** The optional features that its SDK does not have. */
+  readonly lacks?: readonly string[];
+}
+
+export const WORKERS: readonly WorkerKind[] = [
   { name: "TypeScript", style: "", skip: false },
   { name: `TypeScript on ${RUNTIME}`, style: RUNTIME, skip: lacksRuntime() },
   ...["def", "async", "isolated"].map((style) => ({
@@ -18,15 +27,27 @@ export const WORKERS = [
     style,
     skip: lacksPython(),
   })),
+  { name: "Go", style: "go", skip: lacksGo(), lacks: ["encryption", "worker lifetimes"] },
 ];
+
+/** @returns why a test that needs this optional feature is skipped for a worker, or false */
+export function skipOf({ name, skip, lacks }: WorkerKind, feature?: string): string | boolean {
+  if (feature !== undefined && lacks?.includes(feature))
+    return `the ${name} SDK does not support ${feature}`;
+  return skip;
+}
 
 // Before any test: the first installation blocks for a minute, in which the waits for other workers would time out.
 const python = lacksPython() === false ? pythonEnvironment() : "";
 const otherRuntime = lacksRuntime() === false ? runtimeCommand("tasks-program.ts") : [];
+// After a data race, the program exits with the code 66.
+const go =
+  lacksGo() === false ? await buildGoProgram("./internal/conformance/tasks", { race: true }) : "";
 
 function commandOf(style: string): readonly string[] {
   if (style === "") return [process.execPath, "--conditions=source", "tasks-program.ts"];
   if (style === RUNTIME) return otherRuntime;
+  if (style === "go") return [go];
   return [python, "tasks_worker.py"];
 }
 

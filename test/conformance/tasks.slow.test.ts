@@ -10,13 +10,12 @@ import { aSite } from "../a-site.ts";
 import { lacksPython } from "../python-environment.ts";
 import { aStage } from "../stage.ts";
 import { until, within } from "../until.ts";
-import { aDirectory, aTasksWorker, WORKERS } from "./tasks-process.ts";
+import { aDirectory, aTasksWorker, skipOf, WORKERS } from "./tasks-process.ts";
 import { lacksNginx } from "../a-nginx.ts";
 import { ACCESS, aPlatform } from "./a-platform.ts";
 
 const WAIT_MS_MAX = 180_000;
 const CODEC = `k:${Buffer.alloc(32, 7).toString("base64")}`;
-const STYLES = WORKERS.filter(({ skip }) => !skip).map(({ style }) => style);
 const NOTES = ["é😀", '{"$baton":"encoded:k::AAAA"}', "", "x".repeat(1_500_000)];
 
 for (const { codec, isByUrl } of [{}, { codec: CODEC }, { isByUrl: true }])
@@ -24,6 +23,12 @@ for (const { codec, isByUrl } of [{}, { codec: CODEC }, { isByUrl: true }])
     `pays each order once under kills${codec ? ", encrypted" : ""}${isByUrl ? ", by a URL" : ""}`,
     { skip: lacksPython() || (isByUrl === true && lacksNginx()) },
     async (t) => {
+      const styles: string[] = [];
+      for (const worker of WORKERS) {
+        const skip = skipOf(worker, codec && "encryption");
+        if (skip === false) styles.push(worker.style);
+        else await t.test(worker.name, { skip });
+      }
       const stage = aStage(t);
       const { server } = await aSite(stage, isByUrl ? ACCESS : {});
       const address = isByUrl
@@ -50,7 +55,7 @@ for (const { codec, isByUrl } of [{}, { codec: CODEC }, { isByUrl: true }])
       const orders: Awaited<ReturnType<typeof enqueue>>[] = [];
       await client.tasks.put({ name: "pay", maxAttempts: 5 });
 
-      for (const style of STYLES) {
+      for (const style of styles) {
         for (let count = 0; count < 24; count += 1) orders.push(await enqueue(orders.length));
         const [first, second] = [start(style), start(style)];
         await until("payments", WAIT_MS_MAX, () => first.starts[3] ?? second.starts[3]);
@@ -62,7 +67,7 @@ for (const { codec, isByUrl } of [{}, { codec: CODEC }, { isByUrl: true }])
         await until("further payments", WAIT_MS_MAX, () => other.starts[seen + 5]);
         other.signalGroup("SIGKILL");
       }
-      for (const style of STYLES) start(style);
+      for (const style of styles) start(style);
 
       for (const { order, note, job } of orders) {
         const result = await within(WAIT_MS_MAX, order, job.result());

@@ -69,7 +69,9 @@ describe("one URL", { skip: lacksPython() || lacksNginx() }, () => {
     });
   });
 
-  for (const { name, style, skip } of WORKERS.slice(0, 3))
+  for (const { name, style, skip } of WORKERS.filter((one) =>
+    ["", RUNTIME, "def", "go"].includes(one.style),
+  ))
     it(`restarts no attempt of ${name} for a cut`, { skip }, async (t) => {
       const stage = aStage(t);
       const server = await aServer(stage, { ...ACCESS, BATON_CLUSTER_WORKER_LEASE_MS: "30000" });

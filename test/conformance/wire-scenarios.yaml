@@ -317,6 +317,7 @@
   exitCode: 1
 
 - name: tells its deadline on each connection, and returns a job that no longer fits
+  needs: worker lifetimes
   worker: { run: { until: 10m } }
   steps:
     - hello: { hasDeadline: true }
@@ -336,6 +337,7 @@
   exitCode: 0
 
 - name: with a deadline, returns the jobs of a server that knows none, and fails
+  needs: worker lifetimes
   worker: { run: { until: 10m } }
   steps:
     - welcome: { features: deadlines }
@@ -352,6 +354,7 @@
   exitCode: 1
 
 - name: with a deadline, fails if its first server knows none
+  needs: worker lifetimes
   worker: { run: { until: 10m } }
   steps: [{ welcome: {} }, { next: { drain: {} } }]
   starts: []
@@ -359,6 +362,7 @@
 
 # After graphile/worker#185 and PostHog/posthog#19363, where an outage has ended the work silently.
 - name: fails at its deadline if no server has answered
+  needs: worker lifetimes
   worker: { run: { until: 3s } }
   steps: []
   starts: []
@@ -366,6 +370,7 @@
 
 # After HumanCellAtlas/data-store#1306 and cachewerk/bref-laravel-bridge#24.
 - name: ends by its deadline although a handler goes on and no outcome is acknowledged
+  needs: worker lifetimes
   worker: { run: { until: 15s } }
   steps:
     - welcome: { features: deadlines }
@@ -376,6 +381,7 @@
 
 # After python-arq/arq#501.
 - name: ends when idle without a first job, also on a server that knows no deadlines
+  needs: worker lifetimes
   worker: { run: { idle: 1s } }
   steps: [{ welcome: {} }, { next: { drain: {} } }]
   starts: []

@@ -12,7 +12,7 @@ import { aLeasedJob, FakeServer, Mailbox } from "../../packages/sdk/test/fake-se
 import type { FakeConnection } from "../../packages/sdk/test/fake-server.ts";
 import { aStage } from "../stage.ts";
 import { until, within } from "../until.ts";
-import { aDirectory, aTasksWorker, WORKERS } from "./tasks-process.ts";
+import { aDirectory, aTasksWorker, skipOf, WORKERS } from "./tasks-process.ts";
 import { lacksNginx } from "../a-nginx.ts";
 import { aTunnelTo } from "./a-platform.ts";
 
@@ -25,12 +25,15 @@ const SCENARIOS: Data[] = parse(
 
 for (const scenario of SCENARIOS)
   describe("a worker", { concurrency: true }, () => {
-    for (const { name, style, skip } of WORKERS)
+    for (const worker of WORKERS) {
+      const { name, style } = worker;
+      const skip = skipOf(worker, scenario.needs);
       it(`${name}: ${scenario.name}`, { skip }, (t) => play(t, style, scenario));
-    for (const { name, style, skip } of WORKERS.filter((one) => ["", "def"].includes(one.style)))
-      it(`${name}, by a URL: ${scenario.name}`, { skip: skip || lacksNginx() }, (t) =>
-        play(t, style, { ...scenario, isByUrl: true }),
-      );
+      if (["", "def", "go"].includes(style))
+        it(`${name}, by a URL: ${scenario.name}`, { skip: skip || lacksNginx() }, (t) =>
+          play(t, style, { ...scenario, isByUrl: true }),
+        );
+    }
   });
 
 async function play(t: TestContext, style: string, scenario: Data): Promise<void> {

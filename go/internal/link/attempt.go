@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"sync/atomic"
 
 	"baton.invalid/baton.git/go/internal/gen"
 )
@@ -24,9 +25,12 @@ type Attempt struct {
 	// Job must not be changed.
 	Job *gen.LeasedJob
 
-	link   *Link
-	ctx    context.Context
-	cancel context.CancelCauseFunc
+	link    *Link
+	arrival int64
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	// checkpointCount numbers the saves of the job's checkpoint.
+	checkpointCount atomic.Int32
 
 	// The link's mutex guards the other fields.
 	phase     attemptPhase
@@ -70,6 +74,9 @@ func (a *Attempt) Lifetime() context.Context {
 	}
 	return a.lifetime
 }
+
+// NextCheckpoint returns the sequence for a save of the job's checkpoint.
+func (a *Attempt) NextCheckpoint() int32 { return a.checkpointCount.Add(1) }
 
 // Returned says that the handler has ended. It reports whether the handler's result still counts.
 // It can be called more than once.

@@ -3,6 +3,7 @@ package link
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -23,7 +24,8 @@ func (l *Link) accept(jobs []*gen.LeasedJob, now instant) {
 			}
 			l.disown(known, "a newer attempt of the job has arrived")
 		}
-		attempt := &Attempt{Job: job, link: l, graceEndsAt: never}
+		l.arrivalCount++
+		attempt := &Attempt{Job: job, link: l, arrival: l.arrivalCount, graceEndsAt: never}
 		l.held[job.JobId] = attempt
 		hasRoom := l.runningSlots+l.waitingSlots+attempt.slots() <= int(l.hello.Slots+l.hello.Prefetch)
 		l.waiting = append(l.waiting, attempt)
@@ -124,10 +126,11 @@ func (l *Link) acknowledge(ack *gen.OutcomesAck) {
 	}
 }
 
-// claims lists for a Hello all that the worker holds.
+// claims lists for a Hello all that the worker holds, in the order in which the waiting jobs will start.
 func (l *Link) claims(now instant) []*gen.HeldAttempt {
+	byArrival := func(a, b *Attempt) int { return cmp.Compare(a.arrival, b.arrival) }
 	claims := make([]*gen.HeldAttempt, 0, len(l.held))
-	for _, attempt := range l.heldInOrder() {
+	for _, attempt := range slices.SortedFunc(maps.Values(l.held), byArrival) {
 		claim := &gen.HeldAttempt{JobId: attempt.Job.JobId, Attempt: attempt.Job.Attempt}
 		if attempt.phase == attemptRunning {
 			// The timeout starts anew after a transfer.
@@ -139,20 +142,6 @@ func (l *Link) claims(now instant) []*gen.HeldAttempt {
 		claims = append(claims, claim)
 	}
 	return claims
-}
-
-// heldInOrder has the waiting attempts last, in the order in which they will start.
-func (l *Link) heldInOrder() []*Attempt {
-	begun := make([]*Attempt, 0, len(l.held))
-	for _, attempt := range l.held {
-		if attempt.phase != attemptWaiting {
-			begun = append(begun, attempt)
-		}
-	}
-	slices.SortFunc(begun, func(a, b *Attempt) int {
-		return cmp.Or(cmp.Compare(a.startedAt, b.startedAt), cmp.Compare(a.Job.JobId, b.Job.JobId))
-	})
-	return append(begun, l.waiting...)
 }
 
 func (l *Link) find(jobID string, number int32) *Attempt {

@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 
+	"baton.invalid/baton.git/go/internal/fault"
 	"baton.invalid/baton.git/go/internal/gen"
 )
 
@@ -15,12 +16,7 @@ const (
 	chunkOverheadBytes = 64
 )
 
-// A RefusedChunks error says why the chunks of an attempt were not all stored.
-type RefusedChunks struct{ Code, Message string }
-
-func (e *RefusedChunks) Error() string { return e.Message }
-
-var errStaleWriter = &RefusedChunks{"stale_lease", "this attempt can no longer write to streams"}
+var errStaleWriter = fault.New("stale_lease", "this attempt can no longer write to streams")
 
 type chunk struct {
 	stream string
@@ -40,7 +36,7 @@ type chunkWriter struct {
 	// pending has no acknowledgement yet, and is sent again on the next stream.
 	pending  *gen.StreamAppend
 	isClosed bool
-	failure  *RefusedChunks
+	failure  *fault.Error
 	// changed is closed and replaced at each acknowledgement or failure.
 	changed chan struct{}
 }
@@ -64,7 +60,7 @@ func (a *Attempt) WriteChunk(ctx context.Context, stream string, json []byte) er
 	writer := a.openWriter()
 	if err := l.awaitWriter(ctx, writer, func() bool { return writer.bytes <= chunkBytesWaitingMax }); err != nil {
 		// A handler that ignores this error must not succeed with a gap in its stream.
-		l.appends.fail(writer, &RefusedChunks{"cancelled", "a chunk was not written: " + err.Error()})
+		l.appends.fail(writer, fault.New(fault.Cancelled, "a chunk was not written: %w", err))
 		return err
 	}
 	if writer.isClosed {
@@ -80,7 +76,7 @@ func (a *Attempt) WriteChunk(ctx context.Context, stream string, json []byte) er
 }
 
 // RefuseChunks ends the attempt's streams because the handler has given an invalid chunk.
-func (a *Attempt) RefuseChunks(refusal *RefusedChunks) {
+func (a *Attempt) RefuseChunks(refusal *fault.Error) {
 	a.link.mutex.Lock()
 	defer a.link.mutex.Unlock()
 	if a.phase == attemptRunning {
@@ -90,7 +86,7 @@ func (a *Attempt) RefuseChunks(refusal *RefusedChunks) {
 
 // CloseChunks waits until all chunks are stored, or the attempt is over. It returns nil if they
 // are stored.
-func (a *Attempt) CloseChunks() (refusal *RefusedChunks) {
+func (a *Attempt) CloseChunks() (refusal *fault.Error) {
 	l := a.link
 	l.mutex.Lock()
 	writer := a.writer
@@ -195,7 +191,7 @@ func (q *appendQueue) acknowledge(ack *gen.StreamAck) {
 	case ack.IsStale:
 		q.fail(writer, errStaleWriter)
 	case ack.Refusal != nil:
-		q.fail(writer, &RefusedChunks{ack.Refusal.Code, ack.Refusal.Message})
+		q.fail(writer, &fault.Error{Code: fault.Code(ack.Refusal.Code), Message: ack.Refusal.Message})
 	default:
 		writer.pending = nil
 		if writer.hasUnstored() {
@@ -206,7 +202,7 @@ func (q *appendQueue) acknowledge(ack *gen.StreamAck) {
 }
 
 // fail ends a writer. The first failure counts.
-func (q *appendQueue) fail(writer *chunkWriter, failure *RefusedChunks) {
+func (q *appendQueue) fail(writer *chunkWriter, failure *fault.Error) {
 	if writer.failure != nil {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/internal/transport"
 )
 
 const (
@@ -28,34 +28,15 @@ const (
 
 var errStreamClosed = errors.New("the server has ended the stream")
 
-// Dial opens a new connection. Successive routes lead to different servers, if there are several.
-type Dial func(route int) (Connection, error)
-
-// A Connection leads to one server.
-type Connection interface {
-	Connect(ctx context.Context) (Stream, error)
-	RenewLease(ctx context.Context, request *gen.RenewLeaseRequest) (*gen.RenewLeaseResponse, error)
-	Close()
-}
-
-// A Stream is one call of WorkerService.Connect. The errors of Recv keep their gRPC status.
-type Stream interface {
-	Send(*gen.WorkerMessage) error
-	CloseSend() error
-	// AwaitHeaders reports whether the server has sent its response headers before the stream ended.
-	AwaitHeaders() bool
-	Recv() (*gen.ServerMessage, error)
-}
-
 // stayConnected opens one stream after the other, until ctx ends. It takes the mutex.
 func (l *Link) stayConnected(ctx context.Context) {
-	for route, failureCount := 0, 0; ; route++ {
+	for failureCount := 0; ; {
 		l.mutex.Lock()
 		if l.phase != linkRunning && l.isIdle() || l.phase == linkEnded {
 			l.mutex.Unlock()
 			return
 		}
-		s := l.beginSession(ctx, route, failureCount)
+		s := l.beginSession(ctx, failureCount)
 		l.mutex.Unlock()
 
 		s.end(l.converse(s))
@@ -82,11 +63,16 @@ func (l *Link) stayConnected(ctx context.Context) {
 
 // converse runs one stream, and returns why it has ended. It takes the mutex.
 func (l *Link) converse(s *session) error {
-	connection, err := l.config.Dial(s.route)
+	// Only this goroutine changes the peer.
+	connection, err := l.config.Dial(s.ctx, l.streamPeer)
 	if err != nil {
 		return err
 	}
-	defer connection.Close()
+	// Closing can wait for a write to a server that is gone.
+	defer l.network.Go(connection.Close)
+	l.mutex.Lock()
+	l.streamPeer = connection.Peer()
+	l.mutex.Unlock()
 	stream, err := connection.Connect(s.ctx)
 	if err != nil {
 		return err
@@ -142,6 +128,6 @@ func isRefusal(err error) bool {
 	case codes.InvalidArgument, codes.FailedPrecondition, codes.Unimplemented, codes.Unauthenticated, codes.PermissionDenied:
 		return true
 	default:
-		return false
+		return transport.IsLasting(err)
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/internal/transport"
 )
 
 // tickInterval is the precision of grace periods and progress. An idle worker does not tick.
@@ -69,6 +70,8 @@ type Link struct {
 	isReady bool
 	// session is nil between two connections.
 	session *session
+	// streamPeer is the server of the latest stream. New connections try it last.
+	streamPeer transport.Peer
 	// outage is why the latest connection has failed.
 	outage  error
 	lease   lease
@@ -76,6 +79,7 @@ type Link struct {
 
 	// held has the attempts in all phases, by their job.
 	held                       map[string]*Attempt
+	arrivalCount               int64
 	waiting                    []*Attempt
 	running                    map[*Attempt]struct{}
 	waitingSlots, runningSlots int
@@ -138,7 +142,7 @@ func (l *Link) Run(ctx context.Context) error {
 	}
 	l.closeStream()
 	disconnect()
-	l.network.Wait()
+	l.awaitNetwork()
 	return l.result(ctx)
 }
 
@@ -185,8 +189,8 @@ func (a *Attempt) Welcome() *gen.Welcome {
 
 // Stats is the state of a link at one moment.
 type Stats struct {
-	IsConnected, HasLease, IsDraining bool
-	RunningCount, AbandonedCount      int
+	IsConnected, IsDraining      bool
+	RunningCount, AbandonedCount int
 }
 
 // Stats can be called at any time.
@@ -194,7 +198,7 @@ func (l *Link) Stats() Stats {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	return Stats{
-		IsConnected: l.isOpen(), HasLease: l.lease.isValid(l.now()), IsDraining: l.phase != linkRunning,
+		IsConnected: l.isOpen(), IsDraining: l.phase != linkRunning,
 		RunningCount: len(l.running), AbandonedCount: l.abandonedCount,
 	}
 }

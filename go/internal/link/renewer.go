@@ -1,11 +1,13 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"time"
 
 	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/internal/transport"
 )
 
 const (
@@ -22,14 +24,13 @@ const (
 type renewer struct {
 	// isOffered stays set after a rollback. Older servers just refuse the call.
 	isOffered bool
-	// streamRoute leads to the server whose stream has let the lease run down, which is tried last.
-	streamRoute int
-	dueAt       instant
+	// failedPeer is the server of the latest call that has not renewed the lease.
+	failedPeer transport.Peer
+	dueAt      instant
 	// calls has the function that cancels each open call, by the call's context.
-	calls     map[context.Context]context.CancelFunc
-	kept      Connection
-	dialCount int
-	pause     time.Duration
+	calls map[context.Context]context.CancelFunc
+	kept  Connection
+	pause time.Duration
 	// isOnlyServer is set if the cluster has no other server that a new connection could reach.
 	isOnlyServer bool
 }
@@ -51,11 +52,8 @@ func (l *Link) tickRenewer(ctx context.Context, now instant) {
 	} else {
 		l.planRenewal(now, r.pause)
 	}
-	connection := r.kept
-	if r.kept = nil; connection == nil {
-		r.dialCount++
-	}
-	route := r.streamRoute + r.dialCount
+	connection, avoid := r.kept, cmp.Or(r.failedPeer, l.streamPeer)
+	r.kept = nil
 	request := &gen.RenewLeaseRequest{WorkerId: l.hello.WorkerId, LeaseMs: l.hello.LeaseMs}
 	// A later answer would grant a lease that is already over.
 	call, cancel := context.WithTimeout(ctx, l.lease.length)
@@ -65,7 +63,7 @@ func (l *Link) tickRenewer(ctx context.Context, now instant) {
 		var response *gen.RenewLeaseResponse
 		var err error
 		if connection == nil {
-			connection, err = l.config.Dial(route)
+			connection, err = l.config.Dial(call, avoid)
 		}
 		// Errors need no log here: the stream fails for the same causes, and logs them.
 		if err == nil {
@@ -94,6 +92,9 @@ func (l *Link) receiveRenewal(call context.Context, connection Connection, sentA
 	} else {
 		// Without a growing pause, a fleet would flood its servers during an outage.
 		r.pause = min(r.pause*3/2, l.lease.length)
+		if connection != nil {
+			r.failedPeer = connection.Peer()
+		}
 		if r.isOnlyServer {
 			l.keepConnection(connection)
 			l.planRenewal(now, r.pause)
@@ -118,7 +119,7 @@ func (l *Link) restRenewer() {
 	}
 	r.cancelCalls()
 	l.keepConnection(nil)
-	*r = renewer{isOffered: r.isOffered, streamRoute: r.streamRoute}
+	*r = renewer{isOffered: r.isOffered}
 }
 
 func (r *renewer) cancelCalls() {

@@ -27,7 +27,6 @@ type session struct {
 	ctx context.Context
 	// end can be called without the mutex. The first cause counts.
 	end      context.CancelCauseFunc
-	route    int
 	writeNow chan struct{}
 
 	// helloAt is zero until the Hello is sent.
@@ -44,8 +43,8 @@ type session struct {
 	drainSequence int64
 }
 
-func (l *Link) beginSession(ctx context.Context, route, failureCount int) *session {
-	s := &session{route: route, writeNow: make(chan struct{}, 1), drainedAt: never}
+func (l *Link) beginSession(ctx context.Context, failureCount int) *session {
+	s := &session{writeNow: make(chan struct{}, 1), drainedAt: never}
 	s.ctx, s.end = context.WithCancelCause(ctx)
 	// Every other try waits longer, in case the servers were rolled back to a release that is
 	// silent until its Welcome.

@@ -134,6 +134,19 @@ func (l *Link) closeStream() {
 	}
 }
 
+// awaitNetwork gives the connections a moment to close. A dead one must not delay the exit.
+func (l *Link) awaitNetwork() {
+	closed := make(chan struct{})
+	go func() {
+		l.network.Wait()
+		close(closed)
+	}()
+	select {
+	case <-closed:
+	case <-time.After(closeTimeout):
+	}
+}
+
 // result is what Run returns. It takes the mutex.
 func (l *Link) result(ctx context.Context) error {
 	l.mutex.Lock()

@@ -23,7 +23,6 @@ func (l *Link) receiveWelcome(s *session, welcome *gen.Welcome) {
 		l.hello.LeaseMs = l.lease.length.Milliseconds()
 	}
 	l.renewer.isOffered = l.renewer.isOffered || hasFeature(welcome, "renewals")
-	l.renewer.streamRoute = s.route
 
 	l.outcomes.discard(welcome.Stale)
 	for _, stale := range welcome.Stale {
@@ -69,8 +68,8 @@ func (l *Link) register(s *session, welcome *gen.Welcome) {
 		switch {
 		case refusal.Code == "unavailable":
 			s.endsAt, s.endCause, isAccepted = l.now()+registrationRetry, err, false
-		case !l.isReady:
-			// A schedule or a subscription that is not in force would lose work without an error.
+		case refusal.Kind == "subscription" && !l.isReady:
+			// Events would be accepted, and start no job.
 			l.refuse(err)
 			isAccepted = false
 		}

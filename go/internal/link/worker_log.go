@@ -77,3 +77,6 @@ func (w *workerLog) aboutAttempt(attempt *Attempt, message string, fields ...any
 	job := attempt.Job
 	w.warn(message, append([]any{"task", job.Task, "jobId", job.JobId, "attempt", job.Attempt}, fields...)...)
 }
+
+// Warn writes a line about the attempt to the worker's own log. It never blocks.
+func (a *Attempt) Warn(message string, fields ...any) { a.link.log.aboutAttempt(a, message, fields...) }

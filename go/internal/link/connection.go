@@ -1,0 +1,63 @@
+package link
+
+import (
+	"context"
+
+	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/internal/transport"
+)
+
+// Dial opens a new connection, and tries the server to avoid last.
+type Dial func(ctx context.Context, avoid transport.Peer) (Connection, error)
+
+// A Connection leads to one server.
+type Connection interface {
+	Peer() transport.Peer
+	Connect(ctx context.Context) (Stream, error)
+	RenewLease(ctx context.Context, request *gen.RenewLeaseRequest) (*gen.RenewLeaseResponse, error)
+	Close()
+}
+
+// A Stream is one call of WorkerService.Connect. The errors of Recv keep their gRPC status.
+type Stream interface {
+	Send(*gen.WorkerMessage) error
+	CloseSend() error
+	// AwaitHeaders reports whether the server has sent its response headers before the stream ended.
+	AwaitHeaders() bool
+	Recv() (*gen.ServerMessage, error)
+}
+
+// DialOf returns the Dial for real servers.
+func DialOf(endpoint *transport.Endpoint) Dial {
+	return func(ctx context.Context, avoid transport.Peer) (Connection, error) {
+		conn, err := endpoint.Dial(ctx, avoid)
+		if err != nil {
+			return nil, err
+		}
+		return grpcConnection{conn}, nil
+	}
+}
+
+type grpcConnection struct{ conn *transport.Conn }
+
+func (c grpcConnection) Peer() transport.Peer { return c.conn.Peer }
+
+func (c grpcConnection) Close() { c.conn.Close() }
+
+func (c grpcConnection) Connect(ctx context.Context) (Stream, error) {
+	stream, err := gen.NewWorkerServiceClient(c.conn).Connect(ctx)
+	return grpcStream{stream}, err
+}
+
+func (c grpcConnection) RenewLease(ctx context.Context, request *gen.RenewLeaseRequest) (*gen.RenewLeaseResponse, error) {
+	return gen.NewWorkerServiceClient(c.conn).RenewLease(ctx, request)
+}
+
+type grpcStream struct {
+	gen.WorkerService_ConnectClient
+}
+
+func (s grpcStream) AwaitHeaders() bool {
+	headers, err := s.Header()
+	return err == nil && headers != nil
+}

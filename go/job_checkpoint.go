@@ -1,0 +1,81 @@
+package baton
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"baton.invalid/baton.git/go/internal/fault"
+	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/internal/redact"
+	"baton.invalid/baton.git/go/internal/transport"
+	"baton.invalid/baton.git/go/internal/values"
+)
+
+const checkpointBytesMax = 64 << 10
+
+// SaveCheckpoint stores a value of up to 64 KiB of JSON, from which a later attempt of the job can continue. It returns after the commit,
+// and counts as a [JobInfo.Heartbeat]. During an outage it waits until ctx or the attempt ends. See docs/reliable-handlers.md.
+//
+// A handler that was told to stop can still save its position, with [context.WithoutCancel]. Once the worker has lost the attempt, the
+// error matches [ErrStopLeaseLost].
+func (j *JobInfo) SaveCheckpoint(ctx context.Context, value any) error {
+	text, err := encodeBounded("checkpoint", value, checkpointBytesMax)
+	if err != nil || j.attempt == nil {
+		return err
+	}
+	job := j.attempt.Job
+	// To redact it would let the next attempt continue from another value than the saved one.
+	if !bytes.Equal(redact.New(job.Secrets).JSON(text), text) {
+		return fault.New(ErrInvalidArgument, "a checkpoint must not contain a secret of the job's input; read it from the input in each attempt")
+	}
+	j.Heartbeat()
+	// The server ignores a save that arrives after one with a higher number.
+	request := &gen.SaveJobCheckpointRequest{JobId: job.JobId, Attempt: job.Attempt, Sequence: j.attempt.NextCheckpoint(), Checkpoint: values.Escape(text)}
+	return j.callForCheckpoint(ctx, func(ctx context.Context, workers gen.WorkerServiceClient) error {
+		_, err := workers.SaveJobCheckpoint(ctx, request)
+		return err
+	})
+}
+
+// LoadCheckpoint decodes the job's latest checkpoint into target, which is a pointer. If no attempt has saved one, it returns false and
+// leaves the target as it is. It waits during an outage like [JobInfo.SaveCheckpoint].
+func (j *JobInfo) LoadCheckpoint(ctx context.Context, target any) (bool, error) {
+	if j.attempt == nil {
+		return false, nil
+	}
+	job := j.attempt.Job
+	var response *gen.LoadJobCheckpointResponse
+	err := j.callForCheckpoint(ctx, func(ctx context.Context, workers gen.WorkerServiceClient) (err error) {
+		response, err = workers.LoadJobCheckpoint(ctx, &gen.LoadJobCheckpointRequest{JobId: job.JobId, Attempt: job.Attempt})
+		return err
+	})
+	if err != nil || response.Checkpoint == nil {
+		return false, err
+	}
+	text, err := values.Open(ctx, response.Checkpoint, j.worker.valueStore(""))
+	if err != nil {
+		return false, err
+	}
+	if err := values.Unmarshal(text, target); err != nil {
+		return false, fault.New(ErrInvalidArgument, "the checkpoint does not fit the type %T: %w", target, err)
+	}
+	return true, nil
+}
+
+func (j *JobInfo) callForCheckpoint(ctx context.Context, call func(context.Context, gen.WorkerServiceClient) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(j.attempt.Lifetime(), func() { cancel(ErrStopLeaseLost) })()
+	workers := gen.NewWorkerServiceClient(j.worker.channel.Repeating(transport.Safe))
+	isFinal := func(err error) bool { return !transport.IsTransient(err) && !errors.Is(err, ErrDeadlineExceeded) }
+	err := whileAttemptLasts(ctx, isFinal, func(ctx context.Context) error { return call(ctx, workers) })
+	switch {
+	case errors.Is(err, Code("stale_lease")):
+		return ErrStopLeaseLost
+	case errors.Is(err, fault.RouteNotFound):
+		return fault.New(ErrInvalidArgument, "the server is too old for the checkpoints of jobs; upgrade it")
+	default:
+		return err
+	}
+}

@@ -1,0 +1,139 @@
+package baton
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/internal/link"
+	"baton.invalid/baton.git/go/internal/redact"
+)
+
+// The reasons for which a handler's context is cancelled. Test them with errors.Is(context.Cause(ctx), reason).
+var (
+	// ErrStopCancelled means that the job was cancelled.
+	ErrStopCancelled error = &link.Stop{Reason: link.ReasonCancelled, Message: "the job was cancelled"}
+	// ErrStopTimedOut means that the attempt timeout, the heartbeat timeout or the job's deadline has expired.
+	ErrStopTimedOut error = &link.Stop{Reason: link.ReasonTimedOut, Message: "the attempt has timed out"}
+	// ErrStopLeaseLost means that another worker has the job by now, or may get it soon. The handler's result is ignored.
+	ErrStopLeaseLost error = &link.Stop{Reason: link.ReasonLeaseLost, Message: "the worker has lost the attempt"}
+	// ErrStopShutdown means that the worker's shutdown was forced.
+	ErrStopShutdown error = &link.Stop{Reason: link.ReasonWorkerStopped, Message: "the worker was stopped"}
+)
+
+const (
+	// delayMax is the server's bound.
+	delayMax = 10 * 365 * 24 * time.Hour
+	// Redaction takes time, and an outcome keeps only half as much of a text.
+	describedBytesMax = 32 << 10
+)
+
+// controlError is an error by which a handler decides what happens to its job.
+type controlError struct {
+	kind         string
+	code         string
+	delay        *time.Duration
+	closesLimits bool
+	// message is for an error without a cause.
+	message string
+	cause   error
+}
+
+func (e *controlError) Error() string {
+	if e.cause == nil {
+		return e.message
+	}
+	return e.cause.Error()
+}
+
+func (e *controlError) Unwrap() error { return e.cause }
+
+// Fatal returns an error that makes the job dead at once, without further attempts. The handler thereby says that the attempt has had no
+// effect. The result is an error even if err is nil.
+//
+// To give any error of a handler a code that callers can test, wrap a [Code]:
+//
+//	return receipt, baton.Fatal(fmt.Errorf("%w: insufficient funds", baton.Code("declined")))
+func Fatal(err error) error {
+	return &controlError{kind: "failed", code: "Fatal", message: "the job cannot succeed", cause: err}
+}
+
+// RetryAfter returns an error that counts as a failure, and after which the next attempt waits for this delay instead of that of the retry
+// policy. The result is an error even if err is nil.
+func RetryAfter(delay time.Duration, err error) error {
+	return &controlError{kind: "retry", code: "RetryAfter", delay: &delay, message: "retry after " + delay.String(), cause: err}
+}
+
+// Snooze returns an error that runs the job again after the delay, and that does not count as a failure.
+func Snooze(delay time.Duration) error {
+	return &controlError{kind: "snoozed", delay: &delay, message: "snoozed for " + delay.String()}
+}
+
+// RateLimited is [Snooze] for an answer such as HTTP 429. During the delay, no job starts that shares the key of a limit with this job.
+func RateLimited(delay time.Duration) error {
+	return &controlError{kind: "snoozed", delay: &delay, closesLimits: true, message: "rate limited for " + delay.String()}
+}
+
+// CancelJob returns an error that ends the job as cancelled. The result is an error even if err is nil.
+func CancelJob(err error) error {
+	return &controlError{kind: "cancelled", code: "cancelled", message: "the handler has cancelled the job", cause: err}
+}
+
+func (e *execution) outcomeOfError(err error) *gen.Outcome {
+	control, isControl := errors.AsType[*controlError](err)
+	if !isControl {
+		control = &controlError{kind: "retry", code: "Error"}
+	}
+	outcome := &gen.Outcome{Kind: control.kind}
+	if control.kind != "snoozed" {
+		code, message := control.code, err.Error()
+		if own := codeOfError(err); own != "" && control.kind != "cancelled" {
+			code = string(own)
+		}
+		// Errors that have a stack print it for this verb.
+		stack := fmt.Sprintf("%+v", err)
+		if stack == message {
+			stack = ""
+		}
+		outcome = e.failure(control.kind, code, message, stack)
+	}
+	if control.delay != nil {
+		outcome.DelayMs = proto.Int64(milliseconds(min(max(*control.delay, 0), delayMax)))
+	}
+	outcome.ClosesLimits = control.closesLimits
+	return outcome
+}
+
+func codeOfError(err error) Code {
+	if code, hasCode := errors.AsType[Code](err); hasCode {
+		return code
+	}
+	if known, isKnown := errors.AsType[*Error](err); isKnown {
+		return known.Code
+	}
+	return ""
+}
+
+// failure returns an outcome with an error. The worker's own log gets that error too, so it has no secrets.
+func (e *execution) failure(kind, code, message, stack string) *gen.Outcome {
+	redactor := redact.New(e.attempt.Job.Secrets)
+	clean := func(text string) string {
+		return redactor.Message(withoutSecretTags(text[:min(len(text), describedBytesMax)]))
+	}
+	return &gen.Outcome{Kind: kind, Error: link.NewJobError(clean(code), clean(message), clean(stack))}
+}
+
+var secretTag = regexp.MustCompile(`(\$\{secret\.[^{}#\s]+)#[\da-f]{32}\}`)
+
+// withoutSecretTags removes what makes a result of [Secret] a reference. A user who had read the tag could name that secret in an input.
+func withoutSecretTags(text string) string {
+	if !strings.Contains(text, "${secret.") {
+		return text
+	}
+	return secretTag.ReplaceAllString(text, "$1}")
+}

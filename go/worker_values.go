@@ -1,0 +1,137 @@
+package baton
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"baton.invalid/baton.git/go/internal/fault"
+	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/internal/redact"
+	"baton.invalid/baton.git/go/internal/transport"
+	"baton.invalid/baton.git/go/internal/values"
+)
+
+// outageRetry is the pause before a call that an attempt cannot do without is made again.
+const outageRetry = time.Second
+
+func (w *Worker) valueStore(jobID string) values.Store {
+	return values.Store{Client: gen.NewValueServiceClient(w.channel.Repeating(transport.Safe)), JobID: jobID}
+}
+
+// openInput returns the user's input, or else the outcome of an attempt that cannot read it.
+func (e *execution) openInput() (input []byte, unreadable *gen.Outcome) {
+	job, ctx := e.attempt.Job, e.attempt.Context()
+	if !values.HasMarker(job.Input) {
+		return job.Input, nil
+	}
+	open := values.Open
+	if !values.IsJSON(job.InputContentType) {
+		open = values.OpenBytes
+	}
+	var err error
+	e.attempt.Transfer(func() { input, err = open(ctx, job.Input, e.worker.valueStore("")) })
+	if ctx.Err() != nil {
+		e.isHandlerError = true
+		return nil, e.failure("retry", string(ErrCancelled), "the handler has not started", "")
+	}
+	if err == nil {
+		return input, nil
+	}
+	cause := fault.Of(err)
+	if isFaultOfPayload(err) {
+		return nil, e.failure("failed", string(cause.Code), cause.Message, "")
+	}
+	// Another worker may be able to read the input, or this one after an outage. So the job uses up no attempt.
+	unreadable = e.failure("snoozed", string(cause.Code), cause.Message, "")
+	unreadable.DelayMs = proto.Int64(int64(min(100*math.Pow(1.3, float64(job.Attempt)), 60_000)))
+	return nil, unreadable
+}
+
+func decodeInput[In any](text []byte, contentType string, input *In) error {
+	if values.IsJSON(contentType) {
+		if err := values.Unmarshal(text, input); err != nil {
+			return err
+		}
+	} else if data, isBytes := any(input).(*[]byte); isBytes {
+		*data = bytes.Clone(text)
+	} else {
+		return fmt.Errorf("its content type is %s, so the task's input type must be []byte", contentType)
+	}
+	type validator interface{ Validate() error }
+	if checked, canValidate := any(input).(validator); canValidate {
+		return checked.Validate()
+	}
+	if checked, canValidate := any(*input).(validator); canValidate {
+		return checked.Validate()
+	}
+	return nil
+}
+
+// sealResult turns the user's JSON in an outcome into a payload, and uploads what is too large for a message.
+func (e *execution) sealResult(outcome *gen.Outcome) *gen.Outcome {
+	job, welcome, text := e.attempt.Job, e.attempt.Welcome(), outcome.Result
+	limits := values.Limits{
+		PayloadBytesMax: int(cmp.Or(welcome.PayloadBytesMax, values.PayloadBytesMaxDefault)),
+		ValueBytesMax:   int(welcome.GetValueBytesMax()),
+	}
+	if job.ResultBytesMax != nil {
+		// Conductor's interpreter reads this result, and cannot follow a reference.
+		limits = values.Limits{PayloadBytesMax: int(*job.ResultBytesMax)}
+	}
+	if len(text) <= limits.PayloadBytesMax {
+		// A server that names no limit for stored values knows no markers either, and would keep the escapes.
+		if welcome.ValueBytesMax != nil {
+			outcome.Result = values.Escape(text)
+		}
+		if len(outcome.Result) <= limits.PayloadBytesMax {
+			return outcome
+		}
+	}
+	var err error
+	e.attempt.Transfer(func() {
+		// The server cannot redact a stored value.
+		text := redact.New(job.Secrets).JSON(text)
+		sealing := values.Sealing{Limits: limits, Store: e.worker.valueStore(job.JobId), Field: "result"}
+		// The work is done, so only the end of the attempt or a fault of the result itself ends the tries.
+		err = whileAttemptLasts(e.attempt.Lifetime(), isFaultOfPayload, func(ctx context.Context) (err error) {
+			if outcome.Result, err = values.Seal(ctx, text, sealing); err != nil && ctx.Err() == nil && !isFaultOfPayload(err) {
+				e.attempt.Warn("cannot upload a result; trying again", "error", err.Error())
+			}
+			return err
+		})
+	})
+	switch {
+	case err == nil:
+		return outcome
+	case errors.Is(err, ErrPayloadTooLarge):
+		return e.failure("failed", string(ErrPayloadTooLarge), fault.Of(err).Message, "")
+	default:
+		return e.failure("failed", string(ErrInvalidResult), fault.Of(err).Message, "")
+	}
+}
+
+func isFaultOfPayload(err error) bool {
+	return errors.Is(err, fault.PayloadTooLarge) || errors.Is(err, fault.MalformedJSON) || errors.Is(err, fault.OpaqueValue)
+}
+
+// whileAttemptLasts repeats a call until it succeeds, fails for good, or ctx ends.
+func whileAttemptLasts(ctx context.Context, isFinal func(error) bool, call func(context.Context) error) error {
+	for {
+		err := call(ctx)
+		if err == nil || ctx.Err() == nil && isFinal(err) {
+			return err
+		}
+		select {
+		case <-time.After(outageRetry):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
