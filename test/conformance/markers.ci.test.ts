@@ -1,4 +1,4 @@
-/** Users' data is never control data: JSON with Baton's markers arrives unchanged by every route, in both languages. */
+/** Users' data is never control data: JSON with Baton's markers arrives unchanged by every route, in all languages. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { createHmac, randomUUID } from "node:crypto";
@@ -13,11 +13,13 @@ import { databaseUrl } from "../../packages/server/test/database.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { testCleanup } from "../../packages/server/test/suite.ts";
 import { aSite } from "../../packages/server/test/values/a-site.ts";
+import { buildGoProgram, lacksGo } from "../go-environment.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import { markedObjects } from "./marked-json.ts";
 
 const skip = lacksPython();
 const python = skip === false ? pythonEnvironment() : "";
+const go = lacksGo() === false ? await buildGoProgram("./internal/conformance/markers") : "";
 const VALUES = markedObjects(SEED, sized({ usual: 3, full: 10 }));
 const INLINE_BYTES_MAX = 65_536;
 const LARGE = { ...VALUES[1], stored: { ...VALUES[2], text: "x".repeat(INLINE_BYTES_MAX) } };
@@ -39,7 +41,24 @@ const FUNCTIONS = [
     },
   }),
   durable({ name: "ts-waiter", run: async (_: unknown, ctx) => report(await ctx.waitFor("go")) }),
+  // Go has no durable functions. These pass their values on to its task.
+  durable({
+    name: "go-function",
+    run: (value: unknown, ctx) => ctx.call("other", "go-task", value),
+  }),
+  durable({
+    name: "go-waiter",
+    run: async (_: unknown, ctx) => ctx.call("other", "go-task", await ctx.waitFor("go")),
+  }),
 ];
+
+function languagesOf(codec: string | undefined): readonly string[] {
+  return goSkipOf(codec) === false ? ["ts", "py", "go"] : ["ts", "py"];
+}
+
+function goSkipOf(codec: string | undefined): string | false {
+  return codec === undefined ? lacksGo() : "the Go SDK does not support encryption";
+}
 
 /** Sends a value to a handler of the language `to`. @returns the handler's report */
 type Route = (to: string, value: object) => Promise<unknown>;
@@ -57,22 +76,26 @@ async function someRoutes(cleanup: ReturnType<typeof testCleanup>, codec: string
   const options = { secretsInText: false, ...(codec !== undefined && { codec }) };
   const client = connect(options);
   await work({ ...options, tasks: [echo], workflows: FUNCTIONS });
-  const worker = spawn(python, ["markers_worker.py", databaseUrl(site.connection)], {
-    cwd: import.meta.dirname,
-    env: {
-      BATON_ADDRESS: address,
-      BATON_URL: url,
-      BATON_SECRETS_IN_TEXT: "false",
-      BATON_CODEC_KEYS: codec,
-    },
-    stdio: ["pipe", "pipe", "inherit"],
-  });
-  const exited = once(worker, "exit");
-  cleanup.after(() => worker.stdin.end() && exited);
-  await Promise.race([once(worker.stdout, "data"), exited]);
-  assert.equal(worker.exitCode, null);
+  const startWorker = async (program: string, ...words: string[]) => {
+    const worker = spawn(program, [...words, databaseUrl(site.connection)], {
+      cwd: import.meta.dirname,
+      env: {
+        BATON_ADDRESS: address,
+        BATON_URL: url,
+        BATON_SECRETS_IN_TEXT: "false",
+        BATON_CODEC_KEYS: codec,
+      },
+      stdio: ["pipe", "pipe", "inherit"],
+    });
+    const exited = once(worker, "exit");
+    cleanup.after(() => worker.stdin.end() && exited);
+    await Promise.race([once(worker.stdout, "data"), exited]);
+    assert.equal(worker.exitCode, null);
+  };
+  const hasGo = goSkipOf(codec) === false;
+  await Promise.all([startWorker(python, "markers_worker.py"), hasGo && startWorker(go)]);
   await client.secrets.set("key", KEY);
-  for (const to of ["ts", "py"]) {
+  for (const to of languagesOf(codec)) {
     await client.webhooks.put({ name: to, scheme: "github", secrets: ["key"], task: `${to}-task` });
     const steps = { only: { task: `${to}-task`, input: "${input}" } };
     await client.workflows.put({ name: `${to}-graph`, steps, output: "${only.output}" });
@@ -99,11 +122,11 @@ async function someRoutes(cleanup: ReturnType<typeof testCleanup>, codec: string
     (kind: string): Route =>
     async (to, value) =>
       (await client.runs.start(`${to}-${kind}`, value)).result();
-  const fromPython =
-    (route: string): Route =>
+  const sentBy =
+    (language: string, route: string): Route =>
     async (to, value) => {
       const seen = await (
-        await client.enqueue("py-send", { route, to, hex: hexOf(value) })
+        await client.enqueue(`${language}-send`, { route, to, hex: hexOf(value) })
       ).result();
       return { hex: member(seen, "0"), value: ofHex(member(seen, "1")) };
     };
@@ -159,17 +182,21 @@ async function someRoutes(cleanup: ReturnType<typeof testCleanup>, codec: string
       return client.job(String(member(answer, "jobId"))).result();
     },
   };
-  for (const route of ["job", "run", "signal", "outbox"])
-    routes[`Python's ${route}`] = fromPython(route);
+  for (const route of ["job", "run", "signal", "outbox"]) {
+    routes[`Python's ${route}`] = sentBy("py", route);
+    if (hasGo) routes[`Go's ${route}`] = sentBy("go", route);
+  }
   return routes;
 }
 
 for (const codec of [undefined, `k:${Buffer.alloc(32, 7).toString("base64")}`]) {
   it(`data with markers, ${codec ? "encrypted" : "plain"}`, { skip }, async (t) => {
+    const goSkip = goSkipOf(codec);
+    if (goSkip !== false) await t.test("arrives unchanged in and from go", { skip: goSkip });
     for (const [name, route] of Object.entries(await someRoutes(testCleanup(t), codec))) {
       // A webhook stores no value by reference.
       const values = name === "webhook" ? VALUES : [...VALUES, LARGE];
-      for (const to of ["ts", "py"]) {
+      for (const to of languagesOf(codec)) {
         await t.test(`arrives unchanged in ${to} by ${name}`, async () => {
           const reports = await Promise.all(values.map((value) => route(to, value)));
 
