@@ -124,7 +124,7 @@ func (t *Task[In, Out]) Enqueue(ctx context.Context, client *Client, input In, o
 }
 
 // EnqueueMany submits a job for each of up to 10,000 inputs, all or none. All get the same options, so for jobs with keys use
-// [Client.EnqueueMany]. If any job is refused, the error is a [BulkError].
+// [Client.EnqueueMany]. If any of several jobs is refused, the error is a [BulkError].
 func (t *Task[In, Out]) EnqueueMany(ctx context.Context, client *Client, inputs []In, options ...JobOption) ([]*JobHandle[Out], error) {
 	requests := make([]JobRequest, len(inputs))
 	for index, input := range inputs {
@@ -137,8 +137,10 @@ func (t *Task[In, Out]) EnqueueMany(ctx context.Context, client *Client, inputs 
 	return enqueueMany[Out](ctx, client, requests)
 }
 
-// EnqueueMany submits up to 10,000 jobs of any tasks, all or none. If any job is refused, the error is a [BulkError]. Like [Task.Enqueue],
-// it never creates the jobs twice. For a handle with the type of a result, pass its ID to [Task.Job].
+// EnqueueMany submits up to 10,000 jobs of any tasks, all or none. Like [Task.Enqueue], it never creates the jobs twice. For a handle
+// with the type of a result, pass its ID to [Task.Job].
+//
+// If any of several jobs is refused, the error is a [BulkError]. The server refuses a bulk of one job with that job's own error.
 func (c *Client) EnqueueMany(ctx context.Context, requests []JobRequest) ([]*JobHandle[json.RawMessage], error) {
 	return enqueueMany[json.RawMessage](ctx, c, requests)
 }
@@ -187,7 +189,7 @@ func (c *Client) submitBulk(ctx context.Context, bulk *gen.SubmitManyRequest) ([
 	}
 	response, err := submitOnce(ctx, send, c.recoverJobs)
 	if err != nil {
-		return nil, asBulkError(err)
+		return nil, err
 	}
 	if response.Refused == nil {
 		return response.Jobs, nil
@@ -197,18 +199,6 @@ func (c *Client) submitBulk(ctx context.Context, bulk *gen.SubmitManyRequest) ([
 		refusal.Items = append(refusal.Items, BulkItem{int(job.Index), Code(job.Code), job.Message})
 	}
 	return nil, refusal
-}
-
-// asBulkError reads the items from the details of an error. A server reports a bulk of one job in this way.
-func asBulkError(err error) error {
-	if !errors.Is(err, ErrBulkRejected) {
-		return err
-	}
-	refusal := &BulkError{cause: fault.Of(err)}
-	if items, _ := json.Marshal(refusal.cause.Details["items"]); json.Unmarshal(items, &refusal.Items) != nil {
-		return err
-	}
-	return refusal
 }
 
 // withDefinitions calls submit. If the server lacks tasks that this program defines, it sends their definitions and calls submit once more.

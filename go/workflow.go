@@ -95,11 +95,8 @@ func (c *Client) sendStart(ctx context.Context, request *gen.StartRunRequest) (*
 	if request.UniqueKey == nil {
 		return runs.Start(ctx, request)
 	}
-	// A server that would ignore the unique key does not have this method. It reports a refusal as that of a bulk.
+	// A server that would ignore the unique key does not have this method.
 	response, err := runs.StartUnique(ctx, &gen.StartRunsRequest{Runs: []*gen.StartRunRequest{request}})
-	if bulk, ok := asBulkError(err).(*BulkError); ok && len(bulk.Items) == 1 {
-		return nil, fault.New(bulk.Items[0].Code, "%s", bulk.Items[0].Message)
-	}
 	if err != nil {
 		return nil, err
 	}

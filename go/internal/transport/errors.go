@@ -31,7 +31,7 @@ type lastingError struct{ error }
 func (e lastingError) Unwrap() error { return e.error }
 
 var errNoHTTP2 = errors.New("the connection was closed without an answer in gRPC. If the server uses TLS, set Config.TLS or BATON_CA_FILE; " +
-	"if it asks for a client certificate, set BATON_CERT_FILE; if this is its HTTP port, write its URL, with http:// or https://")
+	"if this is its HTTP port, write its URL, with http:// or https://")
 
 // WasNeverSent reports whether the call has surely not left this process, so that even a submit can be repeated.
 func WasNeverSent(err error) bool {

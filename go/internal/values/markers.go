@@ -12,12 +12,11 @@ var opaquePattern = regexp.MustCompile(`(?P<start>\{\s*"\$baton"\s*:\s*")(?P<til
 	`(?:stored:(?P<id>[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}):(?P<bytes>\d{1,9}):(?P<hash>[\da-f]{64}):(?P<storedKey>[\w.-]{0,64})` +
 	`|encoded:(?P<encodedKey>[\w.-]{1,64})):[\da-f]{0,128}:[A-Za-z\d+/=]*"\s*\}`)
 
-// These patterns match the name of Python's type notes as the name of a member. They cannot match inside a string, where a quote has a
-// backslash before it.
+// These patterns are about Python's type notes. Each begins with a fixed character, because Go's regexp is otherwise slow on large text.
 var (
-	noteName        = regexp.MustCompile(`([{,]\s*)"` + anySpelling("$batonq") + `(` + anySpelling("~") + `*)"(\s*:)`)
-	escapedNoteName = regexp.MustCompile(`([{,]\s*)"\$batonq~(~*)"(\s*:)`)
-	noteStart       = regexp.MustCompile(`([{,]\s*)"\$batonq":`)
+	noteName        = regexp.MustCompile(`"` + anySpelling("$batonq") + `(` + anySpelling("~") + `*)"(\s*:)`)
+	escapedNoteName = regexp.MustCompile(`"\$batonq~(~*)"(\s*:)`)
+	noteStart       = regexp.MustCompile(`"\$batonq":`)
 	closedNote      = regexp.MustCompile(`,"\$batonq":\{(?:"unset":\[[\pL\pM\pN\p{Pc}",]*\],)?"like":""\}`)
 	escapedTilde    = regexp.MustCompile(`\\u007[eE]`)
 	// The letters of the name are between \u0020 and \u007f.
@@ -53,26 +52,35 @@ func escapeNoteNames(text []byte) []byte {
 	if !HasMarker(text) && !escapedLetter.Match(text) {
 		return text
 	}
-	return noteName.ReplaceAllFunc(text, func(match []byte) []byte {
-		parts := noteName.FindSubmatch(match)
-		return fmt.Appendf(nil, `%s"$batonq~%s"%s`, parts[1], escapedTilde.ReplaceAll(parts[2], []byte("~")), parts[3])
+	return replaceNames(text, noteName, func(parts [][]byte) []byte {
+		return fmt.Appendf(nil, `"$batonq~%s"%s`, escapedTilde.ReplaceAll(parts[1], []byte("~")), parts[2])
 	})
+}
+
+// replaceNames replaces the matches that are whole names of members. A match inside a longer name has a backslash before its quote.
+func replaceNames(text []byte, pattern *regexp.Regexp, replace func(parts [][]byte) []byte) []byte {
+	var replaced []byte
+	done := 0
+	for _, match := range pattern.FindAllIndex(text, -1) {
+		if !bytes.HasSuffix(text[:match[0]], []byte(`\`)) {
+			replaced = append(append(replaced, text[done:match[0]]...), replace(pattern.FindSubmatch(text[match[0]:match[1]]))...)
+			done = match[1]
+		}
+	}
+	if done == 0 {
+		return text
+	}
+	return append(replaced, text[done:]...)
 }
 
 // unescapeNoteNames writes the dollar as an escape, so that a second pass changes nothing.
 func unescapeNoteNames(payload []byte) []byte {
-	if !bytes.Contains(payload, []byte(`"$batonq~`)) {
-		return payload
-	}
-	return escapedNoteName.ReplaceAll(payload, []byte(`${1}"\u0024batonq${2}"${3}`))
+	return replaceNames(payload, escapedNoteName, func(parts [][]byte) []byte { return fmt.Appendf(nil, `"\u0024batonq%s"%s`, parts[1], parts[2]) })
 }
 
 // Respell returns the user's JSON as the content of a stored value or of an outbox entry, where a member must not look like a type note.
 func Respell(text []byte) []byte {
-	if !HasMarker(text) {
-		return text
-	}
-	return noteStart.ReplaceAll(text, []byte(`${1}"\u0024batonq":`))
+	return replaceNames(text, noteStart, func([][]byte) []byte { return []byte(`"\u0024batonq":`) })
 }
 
 // withoutClosedNotes removes the notes of Python models that forbid unknown members. The server does so for values that it can read.

@@ -21,7 +21,7 @@ const secretStart = "${secret."
 const secretNameCharacter = `[^{}"\\\s\v\p{Z}\x{feff}]`
 
 var (
-	secretReference = regexp.MustCompile(`(\$?)\$\{secret\.(` + secretNameCharacter + `+?)(?:#([\da-f]{32}))?\}`)
+	secretReference = regexp.MustCompile(`\$(\$?)\{secret\.(` + secretNameCharacter + `+?)(?:#([\da-f]{32}))?\}`)
 	secretName      = regexp.MustCompile(`^` + secretNameCharacter + `+$`)
 	tagKey          = sync.OnceValue(rand.Text)
 )
