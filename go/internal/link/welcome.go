@@ -2,12 +2,12 @@ package link
 
 import (
 	"cmp"
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
+	"baton.invalid/baton.git/go/internal/fault"
 	"baton.invalid/baton.git/go/internal/gen"
 )
 
@@ -63,8 +63,8 @@ func (l *Link) register(s *session, welcome *gen.Welcome) {
 	}
 	isAccepted := true
 	for _, refusal := range welcome.Registration.GetRefusals() {
-		err := fmt.Errorf("the server has refused the %s %q with %s: %s", refusal.Kind, refusal.Name, refusal.Code, refusal.Message)
-		l.log.add(slog.LevelError, err.Error())
+		err := fault.New(fault.Code(refusal.Code), "the server has refused the %s %q: %s", refusal.Kind, refusal.Name, refusal.Message)
+		l.log.add(slog.LevelError, err.Message, "code", refusal.Code)
 		switch {
 		case refusal.Code == "unavailable":
 			s.endsAt, s.endCause, isAccepted = l.now()+registrationRetry, err, false
@@ -84,7 +84,7 @@ func (l *Link) register(s *session, welcome *gen.Welcome) {
 func unenforced(hello *gen.Hello, welcome *gen.Welcome) error {
 	manifest := hello.Manifest
 	if welcome.Registration == nil && len(manifest.GetSchedules())+len(manifest.GetSubscriptions()) > 0 {
-		return fmt.Errorf("the worker declares schedules or subscriptions, but server %q is too old for manifests; upgrade it", welcome.Server)
+		return fault.New(fault.InvalidArgument, "the worker declares schedules or subscriptions, but server %q is too old for manifests; upgrade it", welcome.Server)
 	}
 	for _, task := range hello.Tasks {
 		for _, need := range []struct {
@@ -98,7 +98,7 @@ func unenforced(hello *gen.Hello, welcome *gen.Welcome) error {
 			{"shared-orders", slices.ContainsFunc(task.Limits, func(limit *gen.JobLimit) bool { return limit.GetSharedAs() != "" })},
 		} {
 			if need.isDeclared && !hasFeature(welcome, need.feature) {
-				return fmt.Errorf("task %q needs the feature %s, but server %q is too old for it; upgrade it", task.Name, need.feature, welcome.Server)
+				return fault.New(fault.InvalidArgument, "task %q needs the feature %s, but server %q is too old for it; upgrade it", task.Name, need.feature, welcome.Server)
 			}
 		}
 	}
