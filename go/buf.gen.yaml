@@ -1,4 +1,4 @@
-# `node scripts/go-check.ts generate` runs this template. It is not in proto/, because `npm run gen` must not need Go.
+# `scripts/go-check.ts generate` runs this template. It is not in proto/, because `npm run gen` must not need Go.
 version: v2
 managed:
   enabled: true
@@ -7,10 +7,10 @@ managed:
       path: baton/v1
       value: baton.invalid/baton.git/go/internal/gen
 plugins:
-  - local: protoc-gen-go
+  - local: [go, -C, tools, tool, protoc-gen-go]
     out: .
     opt: module=baton.invalid/baton.git/go
-  - local: protoc-gen-go-grpc
+  - local: [go, -C, tools, tool, protoc-gen-go-grpc]
     out: .
     opt: module=baton.invalid/baton.git/go
 inputs:

@@ -4,6 +4,7 @@ import { existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } 
 import { dirname, join, relative } from "node:path";
 import { after, before, describe, it } from "node:test";
 
+import { lacksGo } from "../test/go-environment.ts";
 import { lacksPython } from "../test/python-environment.ts";
 import { GATES, runGate, type Gate } from "./gates/gates.ts";
 import type { ToolResult } from "./gates/run-tool.ts";
@@ -555,6 +556,7 @@ proves(
       fenced("python", "1"),
       /zz-python\.md:4: .*must say/,
     ),
+    "Go without a word": document("go", fenced("go", "1"), /zz-go\.md:4: .*must say/),
     "JSON that is none": document("json", fenced("json", "{,}"), /zz-json\.md:4: .*is no JSON/),
     "a shell block that calls no script": document(
       "script",
@@ -631,6 +633,39 @@ proves(
     ),
   },
   { files: withoutExamples, skip: noPython },
+);
+
+proves(
+  theGate("go (gofmt, vet, staticcheck, generated code, guide)"),
+  {
+    "unformatted code": {
+      files: { "go/internal/zz/format.go": "package  zz\n" },
+      says: /gofmt.*\n.*format\.go/,
+    },
+    "a wrong format string": {
+      files: {
+        "go/internal/zz/vet.go": 'package zz\n\nimport "fmt"\n\nvar A = fmt.Sprintf("%d", "a")\n',
+      },
+      says: /vet\.go:5.*wrong type/,
+    },
+    "an unused function": {
+      files: { "go/internal/zz/unused.go": "package zz\n\nfunc unused() {}\n" },
+      says: /unused\.go:3.*U1000/,
+    },
+    "generated code that is stale": {
+      files: { "proto/baton/v1/value.proto": (text) => `${text}\nmessage Zz {}\n` },
+      says: /value\.pb\.go differs/,
+    },
+    "a code block that misuses the SDK": document(
+      "vet",
+      fenced(
+        "go check",
+        'package a\n\nimport baton "baton.invalid/baton.git/go"\n\nvar _ = baton.Config{URI: "a"}',
+      ),
+      /docs\/zz-vet\.md:9.*URI/,
+    ),
+  },
+  { skip: lacksGo() },
 );
 
 proves(theGate("house rules"), {

@@ -5,7 +5,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
-const TEXT = /\.(ts|tsx|mjs|js|json|md|sql|proto|ya?ml|sh|py|toml)$|^\.ci\/run$/;
+const TEXT = /\.(ts|tsx|mjs|js|json|md|sql|proto|ya?ml|sh|py|go|toml)$|^\.ci\/run$/;
 const CODE = /\.(ts|tsx|mjs|js)$/;
 const EXCLUDED = /^(node_modules|dist|gen|coverage|venv|\.git|\.baton)$/;
 /** Names that say nothing, so everything ends up in them. */

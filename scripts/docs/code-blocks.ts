@@ -4,7 +4,7 @@
  *
  * - `ts check`, `js check`: type-checked. `sh check`: read by bash, and each `npm run` of it must exist.
  * - `ts run`, `js run`, `sh run`: checked, then run in the clone; it must end with 0 within a minute.
- * - `python check`: type-checked by another gate, in python-blocks.ts.
+ * - `python check`, `go check`: checked by other gates, in python-blocks.ts and go-blocks.ts.
  * - `show`: a fragment that only shows something.
  *
  * `json` must be JSON, unless it is `json show`.
@@ -72,6 +72,10 @@ function formProblems(block: Block): readonly string[] {
   if (/^py(thon)?3?$/.test(language)) {
     const isMarked = /^python (check|show)$/.test([language, ...words].join(" "));
     return isMarked ? [] : [at(block, 'must say "python check" or "python show"')];
+  }
+  if (/^go(lang)?$/.test(language)) {
+    const isMarked = /^go (check|show)$/.test([language, ...words].join(" "));
+    return isMarked ? [] : [at(block, 'must say "go check" or "go show"')];
   }
   if (Object.hasOwn(EXTENSIONS, language)) {
     const isMarked = words.length === 1 && WORDS.includes(words[0] ?? "");

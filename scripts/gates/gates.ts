@@ -18,6 +18,10 @@ export const GATES = [
     name: "contracts",
     command: ["node", "--conditions=source", "scripts/contracts.ts", "--check"],
   },
+  {
+    name: "go (gofmt, vet, staticcheck, generated code, guide)",
+    command: ["node", "scripts/go-check.ts"],
+  },
   { name: "python types (mypy)", command: [...PYTHON, "mypy"] },
   { name: "unused code", command: ["knip", "--no-progress"] },
   { name: "lint", command: ["oxlint"] },

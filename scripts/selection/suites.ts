@@ -290,6 +290,11 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
+    name: "Go",
+    tests: ["test/go/*.slow.test.ts"],
+    inputs: ["go/**", "docs/go.md"],
+  },
+  {
     name: "Python wheels",
     tests: ["test/python/wheels/*.slow.test.ts"],
     inputs: [
@@ -314,6 +319,7 @@ export const SUITES: readonly Suite[] = [
     tests: ["test/conformance/*.slow.test.ts"],
     inputs: [
       "test/conformance/**",
+      "go/**",
       "python/src/**",
       `${SDK}/{functions,worker}/**`,
       "proto/**",
@@ -496,7 +502,7 @@ export const SUITES: readonly Suite[] = [
     tests: ["scripts/gates.slow.test.ts"],
     inputs: [
       "scripts/{gates,contracts,docs,schema}/**",
-      "scripts/{contracts,docs-check,gen,house-check,lock,python-check,release,schema-dump}.ts",
+      "scripts/{contracts,docs-check,gen,house-check,lock,go-check,python-check,release,schema-dump}.ts",
       "node_modules/{oxlint,oxlint-tsgolint,oxfmt,knip,typescript,publint,@bufbuild/buf}",
       "{.oxlintrc,.oxfmtrc,knip,tsconfig,packages/dashboard/tsconfig}.json",
       "proto/buf*.yaml",

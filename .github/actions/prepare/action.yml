@@ -7,6 +7,10 @@ runs:
       with:
         # The oldest that can start a clone. The launcher installs the Node that runs the tests.
         node-version: 20
+    - uses: actions/setup-go@v5
+      with:
+        go-version: "1.26"
+        cache-dependency-path: "**/go.sum"
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none
