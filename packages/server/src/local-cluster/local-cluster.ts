@@ -11,6 +11,7 @@ import { socketUrlOf } from "../db/embedded/answering.ts";
 import { defaultDataDirectory } from "../db/embedded/data-directory.ts";
 import { startEmbeddedPostgres } from "../db/embedded/embedded.ts";
 import { countText } from "../base/count-text.ts";
+import { CliError } from "../base/shell/cli-error.ts";
 import {
   logFileOf,
   pidInBackground,
@@ -48,6 +49,8 @@ export interface StartClusterOptions {
   readonly slots?: number | undefined;
   /** Variables of a server or worker, besides those of this process. */
   readonly environmentOf?: ((name: string) => Readonly<Record<string, string>>) | undefined;
+  /** A program that replaces `baton worker` for this worker. It gets the flags `--name`, `--address` and `--slots`. */
+  readonly programOf?: ((name: string) => string | undefined) | undefined;
   readonly onStep: (step: string) => void;
 }
 
@@ -177,7 +180,15 @@ async function startServer(
     // It may be starting still. One that was drained is not ready, and runs all the same.
     const running = { pid: before, logFile, ended: new Promise<never>(() => undefined) };
     // The front page: `/health` answers already while the server migrates.
-    await untilReady(running, name, () => isServing(`http://127.0.0.1:${httpPort}/`));
+    await untilReady(running, name, async () => {
+      // It is no child of this call, so its end is no event.
+      if ((await pidInBackground(directory, name)) === undefined)
+        throw new CliError("start_failed", `${name} has ended. Its log is ${logFile}.`, {
+          name,
+          logFile,
+        });
+      return isServing(`http://127.0.0.1:${httpPort}/`);
+    });
     return { name, pid: before, places, logFile, isOld: true };
   }
   await requirePortsOf({ name, httpPort, grpcPort });
@@ -206,16 +217,18 @@ async function startWorker(
   const logFile = logFileOf(directory, name);
   const before = await pidInBackground(directory, name);
   if (before !== undefined) return { name, pid: before, places, logFile, isOld: true };
+  const program = options.programOf?.(name);
+  const flags = [
+    `--name=${name}`,
+    `--address=${address}`,
+    ...(slots === undefined ? [] : [`--slots=${slots}`]),
+  ];
+  const tasks = taskFiles.map((file) => `--tasks=${file}`);
   const started = await startInBackground(directory, {
     name,
-    ...batonProgram([
-      "worker",
-      `--name=${name}`,
-      `--address=${address}`,
-      `--metrics-port=${metricsPort}`,
-      ...(slots === undefined ? [] : [`--slots=${slots}`]),
-      ...taskFiles.map((file) => `--tasks=${file}`),
-    ]),
+    ...(program === undefined
+      ? batonProgram(["worker", ...flags, `--metrics-port=${metricsPort}`, ...tasks])
+      : { program, arguments: flags }),
     environment,
   });
   const client = createClient({ address, namespace: environment["BATON_NAMESPACE"] || undefined });

@@ -23,6 +23,8 @@ export interface TortureSite {
   readonly address: string;
   /** What handlers write down. */
   readonly journals: string;
+  /** The processes of the worker program, if one takes part. */
+  readonly programPids: ReadonlySet<number>;
   /** Faults that cannot be made here, and why. */
   readonly impossible: readonly string[];
   /** Logs of all processes. */
@@ -86,10 +88,12 @@ async function open(
   address: string | undefined,
 ): Promise<Omit<TortureSite, "stop" | "journals">> {
   const isOwn = address === undefined;
+  // The worker of another SDK, which test/README.md describes. It is the last of the workers.
+  const program = process.env["BATON_TORTURE_WORKER_PROGRAM"] || undefined;
   const plan = await onFreePorts(
     usualPlan({
       serverCount: isOwn ? SERVER_COUNT : 0,
-      workerCount: WORKER_COUNT,
+      workerCount: program === undefined ? WORKER_COUNT : WORKER_COUNT + 1,
       databaseCount: 0,
     }),
   );
@@ -100,9 +104,11 @@ async function open(
   const proxied = serverProxies.map((proxy) => proxy.address).join(",");
   const clocks = await clocksOf(servers, directory);
   const workers = plan.workers.map(({ name }) => name);
+  const programName = workers[WORKER_COUNT];
+  const programPids = new Set<number>();
   const start = (names: readonly string[], waitMsMax: number = START_MS_MAX): Promise<void> =>
-    patiently(waitMsMax, () =>
-      startCluster({
+    patiently(waitMsMax, async () => {
+      const started = await startCluster({
         directory,
         plan: {
           ...plan,
@@ -123,9 +129,11 @@ async function open(
             ...clocks.get(name)?.environment,
           };
         },
+        programOf: (name) => (name === programName ? program : undefined),
         onStep: () => undefined,
-      }),
-    );
+      });
+      for (const { name, pid } of started) if (name === programName) programPids.add(pid);
+    });
   stage.after(async () => {
     for (const names of [[HAPROXY, ...workers], servers])
       await Promise.all(names.map((name) => stopInBackground(directory, name, CLEAN_UP_MS_MAX)));
@@ -155,6 +163,7 @@ async function open(
         clocks.size === 0 ? undefined : async (name, seconds) => clocks.get(name)?.set(seconds),
     },
     address: proxied,
+    programPids,
     impossible: [
       ...(PLATFORM.hasSignals ? [] : ["halting and draining workers, as Windows has no signals"]),
       ...(database === undefined ? [] : impossibleAt(database)),

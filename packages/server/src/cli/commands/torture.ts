@@ -89,6 +89,7 @@ async function runTorture(flags: Flags): Promise<void> {
     const verdict = await ("victims" in site
       ? tortureOne(site, run, flags.overlap)
       : tortureInstallations(site, run));
+    if ("victims" in site) noteProgram(site);
     isGood = verdict.violations.length === 0;
     const also =
       "victims" in site
@@ -117,6 +118,17 @@ function tortureOne(
   return torture({ ...run, client, victims, overlapMax, isIsolated: overlapMax === 1 }).finally(
     () => client.close(),
   );
+}
+
+/** A program that got no jobs would pass without having been tested. */
+function noteProgram({ programPids, journals }: TortureSite): void {
+  if (programPids.size === 0) return;
+  const reader = new JournalReader(journals);
+  const starts = reader
+    .read()
+    .filter(({ kind, pid }) => kind === "started" && programPids.has(pid));
+  reader.close();
+  note(`The worker program has started ${countText(starts.length, "attempt")}.`);
 }
 
 /** They would keep servers of an earlier release from starting. */

@@ -35,6 +35,7 @@ const DRIVES = SHAPES.flatMap((shape, index): Drive[] => {
 });
 /** Of one scenario. The others mostly follow from these. */
 const VIOLATIONS_MAX = 3;
+const EMPTY_QUEUE = "torture-empty";
 const quiet = (): void => undefined;
 const logger = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 
@@ -79,9 +80,15 @@ async function redeploy(scenario: Scenario, options: LawOptions, over: AbortSign
   const { client, random, checks } = scenario;
   for (let number = 0; !over.aborted; number += 1) {
     const isOld = number % 2 === 0;
+    // A fault can end all other workers. If only old code ran, its manifest would rightly end the orders and subscriptions that the laws
+    // are about. So a worker of the current code stays beside it, and takes no jobs.
+    const keeper = isOld
+      ? await deploy(scenario, options, { worker: "keeper", isOld: false, queues: [EMPTY_QUEUE] })
+      : undefined;
     const worker = await deploy(scenario, options, { worker: `deployment-${number}`, isOld });
     await sleep(pick(random, [500, 1_000, 2_500]), undefined, { signal: over }).catch(quiet);
     await worker.stop();
+    await keeper?.stop();
     if (!isOld) continue;
     const left = await scenario.insist(() => client.appEvents.subscriptions());
     for (const target of [FEED.name, AUDIT_TASK, BOOKING]) {
@@ -96,10 +103,13 @@ async function redeploy(scenario: Scenario, options: LawOptions, over: AbortSign
 function deploy(
   scenario: Scenario,
   { address, directory, signal }: LawOptions,
-  code: { readonly worker: string; readonly isOld: boolean },
+  {
+    queues,
+    ...code
+  }: { readonly worker: string; readonly isOld: boolean; readonly queues?: readonly string[] },
 ): Promise<Worker> {
   return scenario.until("a worker's start", async () => {
-    const settings = { address, logger, slots: DEPLOYED_SLOTS };
+    const settings = { address, logger, queues, slots: DEPLOYED_SLOTS };
     const worker = createWorker({ ...lawCode({ directory, ...code }), ...settings });
     const stop = (): void => void worker.stop();
     signal.addEventListener("abort", stop);

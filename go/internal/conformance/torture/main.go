@@ -1,0 +1,80 @@
+// A worker for the load of "baton torture". packages/server/src/torture/load-task.ts has the same tasks, and journal.ts the journal's format.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"path/filepath"
+	"time"
+
+	baton "baton.invalid/baton.git/go"
+)
+
+type loadInput struct {
+	Number                        int
+	DurationMs                    int
+	IsFailingOnce, IsFailingOften bool
+	Place                         string
+}
+
+// journal has a line for each start and end of a handler.
+type journal struct{ file *os.File }
+
+func main() {
+	name, address, slots := flag.String("name", "", ""), flag.String("address", "", ""), flag.Int("slots", 0, "")
+	flag.Parse()
+	path := filepath.Join(os.Getenv("BATON_TORTURE_JOURNALS"), fmt.Sprintf("%d.journal", os.Getpid()))
+	file, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+	if err != nil {
+		log.Fatal(err)
+	}
+	client, err := baton.NewClient(baton.Config{Address: *address})
+	if err != nil {
+		log.Fatal(err)
+	}
+	handle := func(name string, options ...baton.TaskOption) baton.Declaration {
+		retry := baton.WithRetry(baton.RetryPolicy{Strategy: baton.RetryFixed, Base: 200 * time.Millisecond, NoJitter: true})
+		return baton.Handle(baton.NewTask[loadInput, int](name, append(options, retry)...), journal{file}.work)
+	}
+	worker, err := baton.NewWorker(client, baton.WorkerOptions{Name: *name, Slots: *slots},
+		handle("torture"),
+		handle("torture-limited", baton.WithLimit(baton.Limit{Name: "torture-limited", Key: "${input.limitKey}", Count: 2})),
+		handle("torture-paused", baton.WithQueue("torture-paused")),
+	)
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := worker.RunUntilSignal(context.Background()); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func (j journal) work(ctx context.Context, job *baton.Job[loadInput]) (int, error) {
+	input := job.Input
+	j.write("started", job, input.Place)
+	if input.DurationMs > 0 {
+		select {
+		case <-time.After(time.Duration(input.DurationMs) * time.Millisecond):
+		case <-ctx.Done():
+			j.write("aborted", job, "")
+			return 0, ctx.Err()
+		}
+	}
+	if input.IsFailingOnce && job.FailureCount == 0 || input.IsFailingOften && job.Attempt%2 == 1 {
+		j.write("threw", job, "")
+		return 0, errors.New("it fails as the load wants it")
+	}
+	j.write("returned", job, "")
+	return input.Number, nil
+}
+
+// write makes one system call, so that kill -9 takes nothing that was written.
+func (j journal) write(kind string, job *baton.Job[loadInput], place string) {
+	if _, err := fmt.Fprintf(j.file, "%d %s %d %d %s %s\n", time.Now().UnixMilli(), kind, os.Getpid(), job.Attempt, job.ID, place); err != nil {
+		log.Fatal(err)
+	}
+}
