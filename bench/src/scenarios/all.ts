@@ -12,6 +12,7 @@ import { DEFAULTS } from "./defaults.ts";
 import { END_TO_END } from "./end-to-end.ts";
 import { FIRST_SCREEN } from "./first-screen.ts";
 import { FUNCTIONS } from "./functions.ts";
+import { GO } from "./go.ts";
 import { HISTORY } from "./history.ts";
 import { IDLE } from "./idle.ts";
 import { IDLE_WORKERS } from "./idle-workers.ts";
@@ -49,6 +50,7 @@ export const SCENARIOS: readonly Scenario[] = [
   DUTIES_SCENARIO,
   WORKFLOWS,
   PYTHON,
+  GO,
   END_TO_END,
   BURN_DOWN,
   BATCHES,
