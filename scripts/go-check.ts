@@ -7,7 +7,7 @@ import { cp, mkdtempDisposable, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 
-import { GO_MODULE, goCommand, lacksGo } from "../test/go-environment.ts";
+import { buildGoProgram, GO_MODULE, goCommand, lacksGo } from "../test/go-environment.ts";
 import { checkGoBlocks } from "./docs/go-blocks.ts";
 import { mustRun, runTool, type ToolResult } from "./gates/run-tool.ts";
 
@@ -29,7 +29,7 @@ else if (process.argv[2] === "generate") {
   const results = [
     await checkFormat(go),
     await runTool(root, [go, "vet", "./..."], IN_MODULE),
-    await runTool(root, [await toolPath("staticcheck"), "./..."], IN_MODULE),
+    await runTool(root, [await buildStaticcheck(), "./..."], IN_MODULE),
     await runTool(root, [go, "mod", "tidy", "-diff"], IN_MODULE),
     await checkGenerated(),
     ...(await checkGoBlocks(root, go)),
@@ -53,12 +53,8 @@ async function checkFormat(go: string): Promise<ToolResult> {
 }
 
 /** The tools have a module of their own, so that users of the SDK do not inherit their dependencies. Go builds each once, and caches it. */
-async function toolPath(name: string): Promise<string> {
-  const output = await mustRun(root, [goCommand(), "tool", "-n", name], {
-    directory: join(GO_MODULE, "tools"),
-  });
-  // The lines before it report downloads.
-  return output.slice(output.lastIndexOf("\n") + 1);
+function buildStaticcheck(): Promise<string> {
+  return buildGoProgram("honnef.co/go/tools/cmd/staticcheck", { module: join(GO_MODULE, "tools") });
 }
 
 async function generate(): Promise<AsyncDisposable & { readonly path: string }> {

@@ -11,7 +11,7 @@ import { runTool, type ToolResult } from "../gates/run-tool.ts";
 import { readMarkdown } from "./markdown.ts";
 
 export const EXAMPLE_MODULE = "example.com/shop";
-export const SDK_MODULE = "baton.invalid/baton.git/go";
+const SDK_MODULE = "baton.invalid/baton.git/go";
 
 /** Writes the blocks of a document as the files of a module. @returns how many there are */
 export async function writeGoBlocks(

@@ -132,7 +132,8 @@ async function open(
         programOf: (name) => (name === programName ? program : undefined),
         onStep: () => undefined,
       });
-      for (const { name, pid } of started) if (name === programName) programPids.add(pid);
+      for (const { name, pid } of started)
+        if (name === programName && pid !== undefined) programPids.add(pid);
     });
   stage.after(async () => {
     for (const names of [[HAPROXY, ...workers], servers])
