@@ -21,12 +21,13 @@ func IsJSON(contentType string) bool { return contentType == "" || contentType =
 
 var errNotUTF8 = errors.New("a string is not valid UTF-8, so JSON would change it; use []byte for binary data")
 
-// Marshal is json.Marshal, except that it refuses a string that is not UTF-8 instead of replacing its bytes. Its errors have no code.
+// Marshal is json.Marshal with two differences. It refuses a string that is not UTF-8 instead of replacing its bytes. It also calls a
+// MarshalJSON that has a pointer receiver, without which a big.Int would become {}. Its errors have no code.
 func Marshal(value any) ([]byte, error) {
 	var buffer bytes.Buffer
 	encoder := json.NewEncoder(&buffer)
 	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(value); err != nil {
+	if err := encoder.Encode(addressable(value)); err != nil {
 		return nil, err
 	}
 	text := bytes.TrimSuffix(buffer.Bytes(), []byte("\n"))
@@ -35,6 +36,17 @@ func Marshal(value any) ([]byte, error) {
 		return nil, errNotUTF8
 	}
 	return text, nil
+}
+
+// addressable returns a pointer to a copy of the value, because encoding/json finds the methods of a pointer only if it has an address.
+func addressable(value any) any {
+	original := reflect.ValueOf(value)
+	if !original.IsValid() || original.Kind() == reflect.Pointer {
+		return value
+	}
+	pointer := reflect.New(original.Type())
+	pointer.Elem().Set(original)
+	return pointer.Interface()
 }
 
 // The server accepts JSON that is nested 200 deep, and each level can take a pointer and an interface.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/big"
 	"math/rand/v2"
 	"reflect"
 	"strings"
@@ -45,6 +46,16 @@ func TestNumbersInAnyKeepTheirDigits(t *testing.T) {
 	}
 	if text, _ := Marshal(value); string(text) != `{"id":9007199254740993}` {
 		t.Fatalf("got %s", text)
+	}
+}
+
+func TestMarshalFindsMethodsWithAPointerReceiver(t *testing.T) {
+	type payment struct{ Cents big.Int }
+	cents := *big.NewInt(800)
+	for want, value := range map[string]any{`800`: cents, `{"Cents":800}`: payment{cents}, `[800]`: [1]big.Int{cents}, `null`: nil} {
+		if text, err := Marshal(value); string(text) != want {
+			t.Errorf("got %s and %v, want %s", text, err, want)
+		}
 	}
 }
 
