@@ -117,10 +117,7 @@ func HandleFailure[In, Out any](task *Task[In, Out], run func(ctx context.Contex
 			job := &Job[Failure[In]]{info, Failure[In]{
 				JobID: dead.JobId, Attempt: int(dead.Attempt), RunID: dead.GetRunId(), Code: dead.Code, Message: dead.Message, RawInput: input,
 			}}
-			var decoded In
-			if job.Input.InputErr = decodeInput(input, info.ContentType, &decoded); job.Input.InputErr == nil {
-				job.Input.Input = decoded
-			}
+			job.Input.Input, job.Input.InputErr = decodeDeadInput[In](input, info.ContentType)
 			return handlerCall{&job.JobInfo, func(ctx context.Context) (any, error) { return nil, run(ctx, job) }}, nil
 		})
 	}}

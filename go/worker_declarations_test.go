@@ -75,6 +75,26 @@ func TestFailureHookGetsTheDeadJobEvenWithAnInvalidInput(t *testing.T) {
 	wantJSON(t, []any{failure.Code, failure.InputErr != nil, failure.RawInput}, `["invalid_input", true, "many"]`)
 }
 
+func TestFailureHookRunsIfCheckingTheInputPanics(t *testing.T) {
+	s := newWorkerSite(t)
+	task := baton.NewTask[*checkedOrder, *checkedOrder]("charge")
+	failures := make(chan baton.Failure[*checkedOrder], 1)
+	s.start(baton.WorkerOptions{}, baton.Handle(task, echoInput),
+		baton.HandleFailure(task, func(_ context.Context, job *baton.Job[baton.Failure[*checkedOrder]]) error {
+			failures <- job.Input
+			return nil
+		}))
+
+	submit(s, task, nil)
+
+	select {
+	case failure := <-failures:
+		wantJSON(t, []any{failure.Code, strings.HasPrefix(fmt.Sprint(failure.InputErr), "panic: "), failure.Input}, `["invalid_input", true, null]`)
+	case <-s.ctx.Done():
+		t.Fatal("the hook has not run")
+	}
+}
+
 func TestOverdueHandlerStillCountsForItsLimit(t *testing.T) {
 	s := newWorkerSite(t)
 	task := baton.NewTask[bool, bool]("exclusive", baton.WithLimit(baton.Limit{Count: 1}))

@@ -74,6 +74,20 @@ func decodeInput[In any](text []byte, contentType string, input *In) error {
 	return nil
 }
 
+// decodeDeadInput survives a panic in UnmarshalJSON or Validate. That panic may be why the job has died, and must not end its hook too.
+func decodeDeadInput[In any](text []byte, contentType string) (input In, err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = errors.New("panic: " + describePanic(value))
+		}
+	}()
+	var decoded In
+	if err := decodeInput(text, contentType, &decoded); err != nil {
+		return input, err
+	}
+	return decoded, nil
+}
+
 // sealResult turns the user's JSON in an outcome into a payload, and uploads what is too large for a message.
 func (e *execution) sealResult(outcome *gen.Outcome) *gen.Outcome {
 	job, welcome, text := e.attempt.Job, e.attempt.Welcome(), outcome.Result
