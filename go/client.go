@@ -54,6 +54,8 @@ type Client struct {
 	// repeating is the channel for calls that change nothing, which are repeated through an outage.
 	repeating grpc.ClientConnInterface
 	submits   submitQueue
+	// watchOpenings has an element for each watch that is being opened.
+	watchOpenings chan struct{}
 	// valueLimits are those that the server has named last, or its defaults.
 	valueLimits atomic.Pointer[values.Limits]
 }
@@ -66,6 +68,7 @@ func NewClient(config Config) (*Client, error) {
 	}
 	channel := endpoint.NewChannel()
 	client := &Client{endpoint: endpoint, channel: channel, repeating: channel.Repeating(transport.Safe), submits: submitQueue{channel: channel}}
+	client.watchOpenings = make(chan struct{}, watchOpeningsMax)
 	client.valueLimits.Store(&values.Limits{PayloadBytesMax: values.PayloadBytesMaxDefault})
 	return client, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -20,6 +21,11 @@ const (
 	watchHealthyAfter = 25 * time.Second
 	// The server gets this long to end a stream after its last message.
 	watchEndMax = time.Second
+	// A client opens this many watches at a time. Each costs the server reads of its database. Thousands at once would time out there and
+	// be repeated without end, while no worker gets a connection to the database.
+	watchOpeningsMax = 64
+	// A watch that stays silent counts as open after this time, so that it cannot hold up the others.
+	watchOpeningTimeMax = 2 * time.Second
 )
 
 type openWatch[Message any] func(context.Context, *transport.Conn) (grpc.ServerStreamingClient[Message], error)
@@ -28,10 +34,16 @@ type openWatch[Message any] func(context.Context, *transport.Conn) (grpc.ServerS
 func watchToEnd[Message any](ctx context.Context, client *Client, open openWatch[Message], isLast func(*Message) bool) (*Message, error) {
 	var latest *Message
 	var outage error
+	// A watch that fails to open keeps its turn through the pause, which bounds the rate of tries at a server that refuses watches.
+	endTurn := func() {}
+	defer func() { endTurn() }()
 	for failures, lostAt := 0, time.Now(); ; {
+		endTurn()
+		endTurn = client.awaitWatchTurn(ctx)
 		openedAt := time.Now()
 		err := client.channel.Use(ctx, func(conn *transport.Conn) error {
 			return readWatch(ctx, conn, open, func(message *Message) bool {
+				endTurn()
 				latest, outage, failures, lostAt = message, nil, 0, time.Now()
 				return isLast(message)
 			})
@@ -55,6 +67,21 @@ func watchToEnd[Message any](ctx context.Context, client *Client, open openWatch
 		}
 		failures++
 		transport.Pause(ctx, failures)
+	}
+}
+
+// awaitWatchTurn returns when the caller may open a watch, or ctx has ended. The result ends the turn, and can be called more than once.
+func (c *Client) awaitWatchTurn(ctx context.Context) (endTurn func()) {
+	select {
+	case <-ctx.Done():
+		return func() {}
+	case c.watchOpenings <- struct{}{}:
+	}
+	release := sync.OnceFunc(func() { <-c.watchOpenings })
+	timer := time.AfterFunc(watchOpeningTimeMax, release)
+	return func() {
+		timer.Stop()
+		release()
 	}
 }
 
