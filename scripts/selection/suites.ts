@@ -291,7 +291,7 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "Go",
-    tests: ["test/go/*.slow.test.ts"],
+    tests: ["test/go/*.slow.test.ts", "test/torture/go-worker.slow.test.ts"],
     inputs: ["go/**", "docs/go.md"],
   },
   {
