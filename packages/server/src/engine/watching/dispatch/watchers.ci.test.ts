@@ -139,6 +139,25 @@ describe("Watchers", () => {
       await watch.return(undefined);
     });
 
+    it("leaves the database to other work while thousands of watches open", async () => {
+      const watchers = theWatchers(NEVER_MS);
+      const id = await aQueuedJob(db, laneId);
+      const watches = Array.from({ length: 2_000 }, () =>
+        watchers.watchJob(DEFAULT_SCOPE, id, new AbortController().signal),
+      );
+      let waitingMax = 0;
+
+      await Promise.all(
+        watches.map(async (watch) => {
+          await watch.next();
+          waitingMax = Math.max(waitingMax, db.pool().waiting);
+        }),
+      );
+
+      await Promise.all(watches.map((watch) => watch.return(undefined)));
+      assert.ok(waitingMax <= 16, `${waitingMax} statements waited for a connection`);
+    });
+
     it("shows a job that is over once", async () => {
       const id = await aQueuedJob(db, laneId);
       await lease();

@@ -31,6 +31,7 @@ import {
   type WaitReasonReader,
 } from "../../diagnosis/dispatch/wait-reason-reader.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
+import { pollIntervalMs, WatchReads } from "./watch-load.ts";
 
 /** The least time between two views of {@link Watchers.watch}. */
 const WATCH_PAUSE_MS = 100;
@@ -44,7 +45,7 @@ export interface WatchersOptions {
   readonly db: Database;
   readonly lanes: Lanes;
   readonly holds: Pick<WaitReasonReader, "explainOne">;
-  /** A watched job is read again after this time, even without a hint. */
+  /** A watched job is read again after this time, even without a hint. With thousands of watches, {@link pollIntervalMs} stretches it. */
   readonly pollMs: number;
   /** Whether other servers write events, too. */
   readonly hasOthers: () => boolean;
@@ -61,6 +62,7 @@ interface Hints extends Disposable {
 export class Watchers {
   readonly #options: WatchersOptions;
   readonly #listeners = new HintListeners();
+  readonly #reads = new WatchReads();
   /** Wakes each watch of events. */
   readonly #events = new Set<() => void>();
   #tail: Promise<void> | undefined;
@@ -99,6 +101,8 @@ export class Watchers {
     // Listening starts before the first read, so that a change between the two is not missed.
     const { wait, end } = this.#listen(jobId);
     this.#jobWatchedAtMs = performance.now();
+    const readJob = (): Promise<JobView | undefined> =>
+      this.#reads.run(() => jobGet(db, namespaceId, jobId));
     try {
       let shown = "";
       let waiting: JobView | undefined;
@@ -107,11 +111,11 @@ export class Watchers {
       while (!signal.aborted && !this.#isStopped) {
         // The first read fails fast. Once the client has a view, reads are retried for longer, so that the watch outlasts a failover.
         const retry = shown === "" ? withRetry : withPatientRetry;
-        const glance = await retry(db, () => jobGlance(db, jobId));
+        const glance = await retry(db, () => this.#reads.run(() => jobGlance(db, jobId)));
         // The glance is cheap and has no payloads. The job is read only if it has changed, and always the first time, which checks that it
         // belongs to this namespace.
         if (glance === undefined || glanceText(glance) !== shown) {
-          const job = await retry(db, () => jobGet(db, namespaceId, jobId));
+          const job = await retry(db, readJob);
           if (job === undefined) throw jobNotFound(jobId);
           shown = glanceText(job);
           shownReasons = "";
@@ -125,7 +129,7 @@ export class Watchers {
           const text = waitReasonsText(explained.holds);
           if (text !== shownReasons) {
             shownReasons = text;
-            const job = await retry(db, () => jobGet(db, namespaceId, jobId));
+            const job = await retry(db, readJob);
             // If the job has changed meanwhile, the reasons are out of date. The next round sends the change.
             if (job !== undefined && glanceText(job) === shown) {
               yield { ...job, holds: explained.holds };
@@ -156,10 +160,10 @@ export class Watchers {
       let shown: string | undefined;
       while (!signal.aborted && !this.#isStopped) {
         const retry = shown === undefined ? withRetry : withPatientRetry;
-        const mark = await retry(this.#options.db, glance);
+        const mark = await retry(this.#options.db, () => this.#reads.run(glance));
         if (mark === undefined || mark !== shown) {
           shown = mark;
-          const { view, isLast } = await look();
+          const { view, isLast } = await this.#reads.run(look);
           yield view;
           if (isLast) return;
           // Many steps of a run may end at once, and a watcher needs no view of each.
@@ -195,7 +199,7 @@ export class Watchers {
         // Without new events, the position moves up to the horizon. If it stayed at the last event, it would expire, and the client could
         // not resume. The horizon is read before the page, so that the page has all events below it.
         const horizon = isDue ? await withPatientRetry(db, () => eventHorizon(db)) : 0;
-        const { events, lastSequence } = await this.#read(position);
+        const { events, lastSequence } = await this.#read(position, this.#reads);
         position = events.length === 0 ? Math.max(position, horizon) : lastSequence;
         // The next page is read only when the client has taken this one, so nothing piles up for a slow client.
         yield* await this.#matching(events, namespaceId, filter);
@@ -203,7 +207,7 @@ export class Watchers {
           yield { sequence: position };
           sentAtMs = performance.now();
         }
-        if (events.length === 0) await hint.wait(this.#options.pollMs, signal);
+        if (events.length === 0) await hint.wait(this.#pollMs, signal);
       }
       if (this.#isStopped) throw shuttingDown();
     } finally {
@@ -231,7 +235,7 @@ export class Watchers {
       },
       wait: async (waitMsMax, signal) => {
         if (this.#isStopped) throw shuttingDown();
-        await hint.wait(Math.min(waitMsMax, this.#options.pollMs), signal);
+        await hint.wait(Math.min(waitMsMax, this.#pollMs), signal);
       },
       [Symbol.dispose]: () => {
         for (const id of own) this.#listeners.remove(id, hint);
@@ -267,10 +271,14 @@ export class Watchers {
     const wait = async (signal: AbortSignal): Promise<boolean> => {
       const ageMs = performance.now() - startMs;
       const isEarly = ageMs < pollMs && this.#count <= EARLY.watchersMax && hasOthers();
-      await hint.wait(isEarly ? Math.max(EARLY.pollMsMin, ageMs / 2) : pollMs, signal);
+      await hint.wait(isEarly ? Math.max(EARLY.pollMsMin, ageMs / 2) : this.#pollMs, signal);
       return isEarly;
     };
     return { wait, end };
+  }
+
+  get #pollMs(): number {
+    return pollIntervalMs(this.#options.pollMs, this.#count);
   }
 
   #enter(): void {
@@ -356,13 +364,16 @@ export class Watchers {
     return horizon;
   }
 
+  /** @param reads absent for the tail, which must not wait behind the watches that it wakes */
   async #read(
     position: number,
+    reads?: WatchReads,
   ): Promise<{ readonly events: readonly EventRow[]; readonly lastSequence: number }> {
     const { db } = this.#options;
+    const readPage = (): Promise<readonly EventRow[]> => eventList(db, position, PAGE_EVENTS);
     const rows = await withRetry(
       db,
-      () => eventList(db, position, PAGE_EVENTS),
+      () => reads?.run(readPage) ?? readPage(),
       Number.POSITIVE_INFINITY,
     );
     const last = rows.at(-1)?.sequence ?? position;

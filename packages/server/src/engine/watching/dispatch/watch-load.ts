@@ -1,0 +1,36 @@
+/**
+ * Bounds the load that watches put on the database.
+ *
+ * A client that awaits every job of a bulk opens thousands of watches. They use the same pool as leases and outcomes. If all their reads
+ * waited in that pool's queue, no worker could connect, so the watched jobs would never end.
+ */
+import { Semaphore } from "@baton/sdk/internal";
+
+import { AppError } from "../../../base/errors.ts";
+import { DATABASE_WAIT_MS_MAX } from "../../../base/limits.ts";
+
+/** Enough to keep a pool of the default size busy. Other work waits for a connection behind at most this many reads. */
+const READS_MAX = 16;
+/** Up to this many watches poll at the usual interval. More of them share the same number of polls. */
+const POLLS_PER_INTERVAL_MAX = 1_000;
+
+/** The time between two polls of one watch. Hints wake a watch at once, whatever this time is. */
+export function pollIntervalMs(usualMs: number, watchCount: number): number {
+  return usualMs * Math.max(1, watchCount / POLLS_PER_INTERVAL_MAX);
+}
+
+/** Runs the reads of watches in their order of arrival, a few at a time. */
+export class WatchReads {
+  readonly #semaphore = new Semaphore(READS_MAX);
+
+  /** @throws AppError unavailable if the read has waited for as long as a caller waits for the database */
+  run<Result>(read: () => Promise<Result>): Promise<Result> {
+    const queuedAtMs = performance.now();
+    return this.#semaphore.during(1, () => {
+      // While the database hangs, clients give up and watch again. If their old reads still ran, this queue would grow without end.
+      if (performance.now() - queuedAtMs > DATABASE_WAIT_MS_MAX)
+        throw new AppError("unavailable", "The database timed out. Try again.");
+      return read();
+    });
+  }
+}
