@@ -151,6 +151,7 @@ func TestMistakesInOptionsAreRefused(t *testing.T) {
 	for words, option := range map[string]baton.JobOption{
 		"WithIdempotencyKey must not be empty": baton.WithIdempotencyKey(""),
 		"WithUniqueKey must not be empty":      baton.WithUniqueKey(""),
+		"need WithUniqueKey":                   baton.WithRejectOnConflict(),
 		"zero time":                            baton.WithRunAt(time.Time{}),
 		"priority":                             baton.WithPriority(math.MaxInt),
 		"delayMs":                              baton.WithDelay(-time.Nanosecond),

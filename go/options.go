@@ -49,6 +49,9 @@ func newJobSpec(options []JobOption) (*gen.JobSpec, error) {
 	for _, option := range options {
 		option.applyToJob(&collected)
 	}
+	if collected.spec.UniqueKey == "" && (collected.spec.OnConflict != "" || collected.spec.UniqueScope != nil) {
+		collected.refuse("WithRejectOnConflict and WithNamespaceScope need WithUniqueKey")
+	}
 	return collected.spec, collected.err
 }
 

@@ -19,21 +19,29 @@ import (
 // IsJSON reports whether an input of this content type is JSON.
 func IsJSON(contentType string) bool { return contentType == "" || contentType == "application/json" }
 
-var errNotUTF8 = errors.New("a string is not valid UTF-8, so JSON would change it; use []byte for binary data")
+var (
+	errNotUTF8 = errors.New("a string is not valid UTF-8, so JSON would change it; use []byte for binary data")
+	errEmptied = errors.New("a value in a map or an any, such as a big.Int, would become {}, because only its pointer has MarshalJSON or MarshalText; use a pointer")
+)
 
 // Marshal is json.Marshal with two differences. It refuses a string that is not UTF-8 instead of replacing its bytes. It also calls a
-// MarshalJSON that has a pointer receiver, without which a big.Int would become {}. Its errors have no code.
+// MarshalJSON that has a pointer receiver, without which a big.Int would become {}, and refuses such a value where it cannot.
+// Its errors have no code.
 func Marshal(value any) ([]byte, error) {
+	value = addressable(value)
 	var buffer bytes.Buffer
 	encoder := json.NewEncoder(&buffer)
 	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(addressable(value)); err != nil {
+	if err := encoder.Encode(value); err != nil {
 		return nil, err
 	}
 	text := bytes.TrimSuffix(buffer.Bytes(), []byte("\n"))
 	mayBeReplaced := bytes.Contains(text, []byte(`\ufffd`)) || bytes.ContainsRune(text, utf8.RuneError)
-	if mayBeReplaced && (!utf8.Valid(text) || hasInvalidString(reflect.ValueOf(value), 0)) {
+	if mayBeReplaced && (!utf8.Valid(text) || anyWritten(reflect.ValueOf(value), 0, isInvalidString)) {
 		return nil, errNotUTF8
+	}
+	if bytes.Contains(text, []byte("{}")) && anyWritten(reflect.ValueOf(value), 0, isEmptied) {
+		return nil, errEmptied
 	}
 	return text, nil
 }
@@ -52,22 +60,37 @@ func addressable(value any) any {
 // The server accepts JSON that is nested 200 deep, and each level can take a pointer and an interface.
 const walkDepthMax = 1_000
 
-// hasInvalidString looks at the strings that encoding/json writes.
-func hasInvalidString(value reflect.Value, depth int) bool {
-	if !value.IsValid() || depth > walkDepthMax {
+func isInvalidString(value reflect.Value) bool {
+	return value.Kind() == reflect.String && !utf8.ValidString(value.String())
+}
+
+// isEmptied is true for a struct whose only encoding is a method of its pointer.
+func isEmptied(value reflect.Value) bool {
+	if value.Kind() != reflect.Struct || !encodesItself(reflect.PointerTo(value.Type())) {
 		return false
 	}
-	if value.Type().Implements(reflect.TypeFor[json.Marshaler]()) || value.Type().Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
+	text, err := json.Marshal(value.Interface())
+	return err == nil && string(text) == "{}"
+}
+
+func encodesItself(kind reflect.Type) bool {
+	return kind.Implements(reflect.TypeFor[json.Marshaler]()) || kind.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+}
+
+// anyWritten tests the values that encoding/json writes without calling a method of theirs.
+func anyWritten(value reflect.Value, depth int, test func(reflect.Value) bool) bool {
+	if !value.IsValid() || depth > walkDepthMax || encodesItself(value.Type()) || value.CanAddr() && encodesItself(value.Addr().Type()) {
 		return false
+	}
+	if value.CanInterface() && test(value) {
+		return true
 	}
 	switch value.Kind() {
-	case reflect.String:
-		return !utf8.ValidString(value.String())
 	case reflect.Pointer, reflect.Interface:
-		return hasInvalidString(value.Elem(), depth+1)
+		return anyWritten(value.Elem(), depth+1, test)
 	case reflect.Struct:
 		for field, member := range value.Fields() {
-			if (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" && hasInvalidString(member, depth+1) {
+			if (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" && anyWritten(member, depth+1, test) {
 				return true
 			}
 		}
@@ -76,7 +99,7 @@ func hasInvalidString(value reflect.Value, depth int) bool {
 			return false
 		}
 		for key, member := range value.Seq2() {
-			if hasInvalidString(key, depth+1) || hasInvalidString(member, depth+1) {
+			if anyWritten(key, depth+1, test) || anyWritten(member, depth+1, test) {
 				return true
 			}
 		}

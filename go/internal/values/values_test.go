@@ -59,6 +59,18 @@ func TestMarshalFindsMethodsWithAPointerReceiver(t *testing.T) {
 	}
 }
 
+func TestAValueThatWouldBecomeAnEmptyObjectIsRefused(t *testing.T) {
+	cents := *big.NewInt(800)
+	for _, value := range []any{map[string]big.Int{"cents": cents}, map[string]any{"cents": cents}, []any{struct{ Cents big.Int }{cents}}} {
+		if text, err := Marshal(value); !errors.Is(err, errEmptied) {
+			t.Errorf("got %s and %v for %T", text, err, value)
+		}
+	}
+	if text, err := Marshal(map[string]any{"cents": &cents, "all": []big.Int{cents}, "none": struct{}{}}); string(text) != `{"all":[800],"cents":800,"none":{}}` {
+		t.Errorf("got %s and %v", text, err)
+	}
+}
+
 func TestValuesThatJSONWouldChangeAreRefused(t *testing.T) {
 	type named struct{ Name *string }
 	broken := "caf\xe9"
