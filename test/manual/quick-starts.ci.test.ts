@@ -16,9 +16,11 @@ import { documentedBlock, ROOT } from "../deploy/documented.ts";
 
 const block = (text: string): string => documentedBlock("compatibility.md", text);
 
-/** By a text in the block that submits: what it prints, and what shows that its work is done. */
+/**
+ * By a text in the block that submits: what it prints, and what shows that its work is done. The Raft scheduler's quick start builds the
+ * clone and downloads an image, so test/quick-starts runs it.
+ */
 const QUICK_STARTS = [
-  { text: "buf curl", prints: /"status":\s*"success"/, done: "v1/jobs?state=succeeded" },
   { text: "8080/api/jobs", prints: /"name":"echo"/, done: "v1/jobs?state=succeeded" },
   { text: "8080/job", prints: /queued|in_progress|completed/, done: "v1/jobs?state=succeeded" },
   { text: "cronExpression", prints: /"status":"RUN"/, done: "v1/runs?state=succeeded" },
@@ -36,10 +38,10 @@ for (const { text, prints, done } of QUICK_STARTS) {
 
 it("runs the first command of each system in the README", async (t) => {
   const readme = readFileSync(join(ROOT, "README.md"), "utf8");
-  const rows = [...readme.matchAll(/^\| \[.*?\| `((?:curl|npx) [^`]+)`/gm)];
+  const rows = [...readme.matchAll(/^\| \[.*?\| `((?:curl|make) [^`]+)`/gm)];
   const shell = await aShell(t);
 
-  assert.equal(rows.length, QUICK_STARTS.length);
+  assert.equal(rows.length, 4);
   for (const [, command = ""] of rows) await shell(command);
 });
 
@@ -54,8 +56,9 @@ async function aShell(t: TestContext): Promise<(commands: string) => Promise<str
     const script = `curl() { command curl --fail --noproxy '*' "$@"; }\n${commands}`
       .replaceAll("localhost:8080", `127.0.0.1:${httpPort}`)
       .replaceAll("localhost:9000", address)
+      // The build only links bin/client to this script.
+      .replaceAll("make build && ./bin/client", `scripts/client -addr ${address}`)
       // npx would install a package of that name if the clone lacked the command.
-      .replaceAll("npx buf", "node_modules/.bin/buf")
       .replaceAll("npx baton", '"$NODE" --conditions=source packages/server/src/cli/baton.ts');
     const env = { ...process.env, NODE: process.execPath, BATON_ADDRESS: address };
     const options = { cwd: ROOT, env, timeout: 120_000 };

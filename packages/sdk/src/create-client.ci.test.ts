@@ -218,7 +218,8 @@ describe("client.enqueue", () => {
       tags: ["a", "b"],
       idempotencyKey: "i",
       uniqueKey: "u",
-      onConflict: "reject",
+      // The suffix makes a server of 0.4 refuse the job, where it would ignore the retention.
+      onConflict: "reject_with_retention",
       traceParent: "",
       wants: undefined,
       waitedMs: undefined,
