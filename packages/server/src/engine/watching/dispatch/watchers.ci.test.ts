@@ -27,6 +27,7 @@ describe("Watchers", () => {
   let laneId: number;
   let workerId: number;
   let tests = 0;
+  let explainedCount = 0;
   /** What is said of every waiting job. */
   let explanation: Pick<JobView, "holds">;
   before(async () => {
@@ -45,7 +46,12 @@ describe("Watchers", () => {
     const watchers = new Watchers({
       db,
       lanes,
-      holds: { explainOne: async (_namespaceId, job) => ({ ...job, ...explanation }) },
+      holds: {
+        explainOne: async (_namespaceId, job) => {
+          explainedCount += 1;
+          return { ...job, ...explanation };
+        },
+      },
       pollMs,
       hasOthers: () => false,
       onError: (error) => assert.fail(String(error)),
@@ -156,6 +162,31 @@ describe("Watchers", () => {
 
       await Promise.all(watches.map((watch) => watch.return(undefined)));
       assert.ok(waitingMax <= 16, `${waitingMax} statements waited for a connection`);
+    });
+
+    it("shows a change to hundreds of watches, but explains its wait only to some", async () => {
+      const watchers = theWatchers(NEVER_MS);
+      const id = await aQueuedJob(db, laneId);
+      const watches = Array.from({ length: 500 }, () =>
+        watchers.watchJob(DEFAULT_SCOPE, id, new AbortController().signal),
+      );
+      await Promise.all(watches.map((watch) => watch.next()));
+      explainedCount = 0;
+      const startMs = performance.now();
+      const views = watches.map(async (watch) => (await watch.next()).value);
+      watchers.hint([id]);
+      // Reads run in their order of arrival, so this one follows those of the hint.
+      const last = watchers.watchJob(DEFAULT_SCOPE, id, new AbortController().signal);
+      await last.next();
+
+      await lease();
+      await succeed(id);
+      watchers.hint([id]);
+
+      for (const view of await Promise.all(views)) assert.notEqual(view?.state, "queued");
+      const allowed = 100 + (50 * (performance.now() - startMs)) / 1_000;
+      assert.ok(explainedCount <= allowed, `${explainedCount} watches were explained`);
+      await Promise.all([last, ...watches].map((watch) => watch.return(undefined)));
     });
 
     it("shows a job that is over once", async () => {

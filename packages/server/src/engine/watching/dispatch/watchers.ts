@@ -122,7 +122,7 @@ export class Watchers {
           yield job;
           if (isFinal(job.state)) return;
           waiting = isWaiting(job) ? { ...job, input: undefined } : undefined;
-        } else if (waiting !== undefined && !isEarly) {
+        } else if (waiting !== undefined && !isEarly && this.#reads.mayExplain()) {
           // The job still waits, unchanged. The client gets the wait reasons, and gets them again when they change. The frequent early
           // polls skip this.
           const explained = await waitReasons.explainOne(scope, waiting);
