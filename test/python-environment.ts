@@ -39,7 +39,8 @@ if not (shared / "installed").exists():
 if not (own / "installed").exists():
     venv.create(own, clear=True, symlinks=True)
     # Without bytecode each start takes seconds. It stays out of the working tree, which other tests copy meanwhile.
-    caching = f"import sys; sys.dont_write_bytecode = False; sys.pycache_prefix = {str(shared / 'bytecode')!r}"
+    # A test that rewrites a module passes -B, because Python takes a file of the same size and second for unchanged.
+    caching = f"import sys; sys.dont_write_bytecode = '-B' in sys.orig_argv; sys.pycache_prefix = {str(shared / 'bytecode')!r}"
     (own / site / "baton.pth").write_text(f"{source}\\n{shared / site}\\n{caching}\\n")
     (own / "installed").touch()
 `;

@@ -126,7 +126,7 @@ def test_check_shows_the_changes_of_tasks_and_fails_for_a_rename(baton, tmp_path
         status, text = check(code("send", 2), "--source-version", "1")
         assert status == 0 and "maxAttempts: 1 -> 2" in text and "is older" in text
         status, text = check(code("ship", 1), "--source", "shop")
-        assert status == 1 and "If that is a rename" in text
+        assert status == 1 and "If that is a rename" in text, text
         status, text = check(code("ship", 1), "--source", "shop", "--full-prune")
         assert status == 0 and 'removed: task "send"' in text
 
