@@ -115,13 +115,18 @@ export async function lateFailure(failure: unknown): Promise<unknown> {
   return work === undefined ? failure : work.then(() => failure, lateFailure);
 }
 
+/** The error for a caller that has waited too long for the database. */
+export function databaseTimedOut(): AppError {
+  return new AppError("unavailable", "The database timed out. Try again.");
+}
+
 /** Waits for work, but not for longer than this. @throws AppError unavailable: the work was done, or it was not */
 export async function withinMs<Result>(work: Promise<Result>, waitMsMax: number): Promise<Result> {
   if (waitMsMax === Number.POSITIVE_INFINITY) return work;
   const late = Promise.withResolvers<never>();
   const timer = setTimeout(
     () => {
-      const error = new AppError("unavailable", "The database timed out. Try again.");
+      const error = databaseTimedOut();
       unfinished.set(error, work);
       late.reject(error);
     },

@@ -6,9 +6,9 @@
  */
 import { Semaphore } from "@baton/sdk/internal";
 
-import { AppError } from "../../../base/errors.ts";
 import { DATABASE_WAIT_MS_MAX } from "../../../base/limits.ts";
 import { TokenBuckets } from "../../../base/token-bucket.ts";
+import { databaseTimedOut } from "../../../db/retry.ts";
 
 /** Enough to keep a pool of the default size busy. Other work waits for a connection behind at most this many reads. */
 const READS_MAX = 16;
@@ -38,7 +38,7 @@ export class WatchReads {
     return this.#semaphore.during(1, () => {
       // While the database hangs, clients give up and watch again. If their old reads still ran, this queue would grow without end.
       if (performance.now() - queuedAtMs > DATABASE_WAIT_MS_MAX)
-        throw new AppError("unavailable", "The database timed out. Try again.");
+        throw databaseTimedOut();
       return read();
     });
   }
