@@ -202,7 +202,7 @@ func (c *Client) submitBulk(ctx context.Context, bulk *gen.SubmitManyRequest) ([
 }
 
 // withDefinitions calls submit. If the server lacks tasks that this program defines, it sends their definitions and calls submit once more.
-// It leaves the other tasks as they are, because their workers may have newer definitions.
+// A task that the server already knows is never sent, because this client's definition could replace a newer one from a worker.
 func withDefinitions[Response any](ctx context.Context, c *Client, requests []JobRequest, submit func() (Response, error)) (Response, error) {
 	response, err := submit()
 	if !hasCode(err, ErrTaskNotFound) && !errors.Is(err, ErrNamespaceNotFound) {

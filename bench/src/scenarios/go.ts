@@ -18,7 +18,7 @@ export const GO: Scenario = {
   async run(turn) {
     const { house, system } = turn;
     if (system !== BATON_SYSTEM) return turn.say("Skipped: it takes no baseline.");
-    // Not every revision that is measured has it.
+    // A run with --baseline loads this scenario in an older checkout, which lacks go-environment.ts. A static import would fail there.
     const { buildGoProgram, lacksGo } = await import("../../../test/go-environment.ts");
     if (lacksGo()) return turn.say(`Skipped: it ${lacksGo()}.`);
     const module = join(import.meta.dirname, "../../go");
@@ -30,7 +30,8 @@ export const GO: Scenario = {
         const variables = { BATON_ADDRESS: site.target, BENCH_URL: site.baton?.databaseUrl };
         await measure(turn, { program: baton, slots, row: `Baton, ${slots} slots` }, variables);
       }
-      // By default, River fetches at most every 100 ms. That bounds its throughput, so it is also measured with the least pause it allows.
+      // By default, River waits 100 ms between two fetches of jobs, and that pause limits its throughput. So a second row measures River
+      // with the shortest pause that it allows.
       for (const cooldown of ["", "1ms"]) {
         const row = `River, ${slots} slots${cooldown && `, FetchCooldown ${cooldown}`}`;
         const variables = {

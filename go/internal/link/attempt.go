@@ -79,7 +79,7 @@ func (a *Attempt) Lifetime() context.Context {
 func (a *Attempt) NextCheckpoint() int32 { return a.checkpointCount.Add(1) }
 
 // Returned says that the handler has ended. It reports whether the handler's result still counts.
-// It can be called more than once.
+// A second call of Returned changes nothing, so the code that recovers from a panic can call it too.
 func (a *Attempt) Returned() bool {
 	l := a.link
 	l.mutex.Lock()

@@ -22,7 +22,8 @@ const (
 	patientReconnectMax = 10 * time.Second
 	// A shorter stream does not reset the backoff.
 	healthySession = time.Second
-	// Of the failures in one outage, a warning is logged for each new cause and for every tenth.
+	// During an outage the worker reconnects every few seconds, and a warning for each failure would flood its log. So only every
+	// tenth failure is a warning, and each of the first ten whose cause differs from that of the failure before.
 	outageWarningEvery = 10
 )
 

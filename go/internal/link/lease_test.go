@@ -118,7 +118,7 @@ func TestRenewalsDoNotFloodTheOnlyServerDuringAnOutage(t *testing.T) {
 
 		s.pass(time.Minute)
 
-		// One call in 3 to 4 seconds, which is half a lease with jitter.
+		// The worker should call RenewLease every 3 to 4 seconds, which is half a lease with jitter.
 		if count := callCount.Load(); count < 14 || count > 21 {
 			s.Fatalf("%d calls in a minute", count)
 		}

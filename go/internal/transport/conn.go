@@ -11,7 +11,8 @@ import (
 
 // Conn is one connection to one server. It never reconnects. Pass it to a generated client, such as gen.NewWorkerServiceClient.
 //
-// It adds the headers of its Endpoint to each call. Errors of a server keep their gRPC status for status.Code.
+// A Conn adds the headers of its Endpoint, such as the API key, to each call. When a server refuses a call, the returned error still has
+// the gRPC status, so status.Code works on that error.
 type Conn struct {
 	Peer Peer
 

@@ -25,8 +25,10 @@ var (
 )
 
 // Marshal is json.Marshal with two differences. It refuses a string that is not UTF-8 instead of replacing its bytes. It also calls a
-// MarshalJSON that has a pointer receiver, without which a big.Int would become {}, and refuses such a value where it cannot.
-// Its errors have no code.
+// MarshalJSON that has a pointer receiver, without which a big.Int would become {}. Inside a map or an any, encoding/json cannot call
+// such a method, so Marshal refuses the value.
+//
+// Marshal returns plain errors. The caller wraps them in a fault.Error, because the right code differs for inputs and results.
 func Marshal(value any) ([]byte, error) {
 	value = addressable(value)
 	var buffer bytes.Buffer
@@ -109,7 +111,8 @@ func anyWritten(value reflect.Value, depth int, test func(reflect.Value) bool) b
 
 // Unmarshal is json.Unmarshal with three differences. A number in an `any` becomes a json.Number, because a float64 would round a 64-bit
 // integer. Empty text is null. Half of a surrogate pair, which a Go string cannot hold, is refused unless the target is a *json.RawMessage.
-// Its errors have no code.
+//
+// Like [Marshal], Unmarshal returns plain errors, which the caller wraps in a fault.Error.
 func Unmarshal(text []byte, target any) error {
 	if len(text) == 0 {
 		text = []byte("null")

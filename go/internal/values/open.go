@@ -14,7 +14,8 @@ const openedBytesMax = 400 << 20
 
 // Open returns the user's JSON of a payload: it removes escapes, and downloads stored values. A payload without markers is returned as it is.
 //
-// It fails with value_unreadable for an encrypted or damaged value, with payload_too_large, and with the errors of the store.
+// Open fails with value_unreadable if a value is encrypted or damaged, and with payload_too_large if the stored values together exceed
+// openedBytesMax. The error of a failed download is returned unchanged.
 func Open(ctx context.Context, payload []byte, store Store) ([]byte, error) {
 	if !HasMarker(payload) {
 		return payload, nil

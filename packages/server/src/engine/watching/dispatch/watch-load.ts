@@ -37,8 +37,7 @@ export class WatchReads {
     const queuedAtMs = performance.now();
     return this.#semaphore.during(1, () => {
       // While the database hangs, clients give up and watch again. If their old reads still ran, this queue would grow without end.
-      if (performance.now() - queuedAtMs > DATABASE_WAIT_MS_MAX)
-        throw databaseTimedOut();
+      if (performance.now() - queuedAtMs > DATABASE_WAIT_MS_MAX) throw databaseTimedOut();
       return read();
     });
   }
