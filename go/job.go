@@ -111,12 +111,9 @@ func (j *JobInfo) WriteChunk(ctx context.Context, stream string, value any) erro
 
 // encodeBounded returns the user's JSON of a value that is never stored by reference.
 func encodeBounded(field string, value any, bytesMax int) ([]byte, error) {
-	text, err := values.Marshal(value)
-	if err != nil {
-		return nil, fault.New(ErrInvalidArgument, "the %s cannot be encoded: %w", field, err)
-	}
+	text, err := encodePayload(field, value)
 	if len(text) > bytesMax {
 		return nil, fault.New(ErrPayloadTooLarge, "the %s must be at most %d bytes of JSON, got %d", field, bytesMax, len(text))
 	}
-	return text, values.RefuseSecrets(field, text)
+	return text, err
 }

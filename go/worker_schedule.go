@@ -60,7 +60,7 @@ func Schedule[In, Out any](task *Task[In, Out], rule ScheduleRule, input In, opt
 			return fault.New(ErrInvalidArgument, "the input of the schedule %q must be JSON, so it cannot have WithContentType", name)
 		}
 		job.Task = task.Name()
-		if job.Input, err = encodeTemplate("schedule "+name, &input); err != nil {
+		if job.Input, err = encodeTemplate("schedule "+name, input); err != nil {
 			return err
 		}
 		declared.schedules = append(declared.schedules, rule.toWire(name, job))
