@@ -239,7 +239,7 @@ export const SUITES: readonly Suite[] = [
   {
     name: "older releases",
     tests: [
-      "test/upgrade/{rolling,deployment-rollback,kept-steps,checked-repairs,managed-jobs,from-*,function-histories,untidy-programs,behaviour/*}.slow.test.ts",
+      "test/upgrade/{rolling,deployment-rollback,kept-steps,decided-children,checked-repairs,managed-jobs,from-*,function-histories,untidy-programs,behaviour/*}.slow.test.ts",
     ],
     inputs: [
       `{${SDK}/functions,${SERVER}/workflows}/**`,

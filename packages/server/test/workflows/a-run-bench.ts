@@ -23,6 +23,8 @@ export class RunBench {
   ran: unknown[] = [];
   /** Each input fails as often as it is listed. All others succeed with their input. */
   failing: unknown[] = [];
+  /** The jobs with these inputs succeed with the function's result instead. */
+  readonly results = new Map<unknown, () => unknown>();
   /** Like `failing`, but the error is not fatal, so the job ends in doubt. */
   doubted: unknown[] = [];
   /** The next job with one of these inputs runs until its function is called. */
@@ -84,7 +86,7 @@ export class RunBench {
         continue;
       }
       if (at < 0) {
-        await worker.succeed(delivered, input);
+        await worker.succeed(delivered, this.results.get(input)?.() ?? input);
         continue;
       }
       listed.splice(at, 1);

@@ -10,6 +10,7 @@ import fc from "fast-check";
 import { sql } from "../../src/db/sql.ts";
 import type { GivenDecision } from "../../src/workflows/repair-rules/domain/decisions.ts";
 import { SEED, sized } from "../seed.ts";
+import { until } from "../until.ts";
 import { job, RunBench } from "./a-run-bench.ts";
 
 const stories = fc.record({
@@ -21,6 +22,8 @@ const stories = fc.record({
     maxLength: 3,
   }),
   place: fc.constantFrom("alone", "in a child", "in an item", "ship in a child"),
+  /** Of a child or an item: a step before it in the parent is undone and runs again, with the same output or with another. */
+  reservation: fc.constantFrom("none", "same", "changed"),
   repairs: fc.array(fc.constantFrom("retry", "rerun"), { minLength: 1, maxLength: 2 }),
 });
 type Story = typeof stories extends fc.Arbitrary<infer Value> ? Value : never;
@@ -87,7 +90,14 @@ describe("the repairs of graphs", () => {
       story.place === "in an item" ? { each: [1], workflow: "order" } : { workflow: "order" };
     const isOuter = story.place.startsWith("in ");
     const failing = story.repairs.map(() => "ship");
-    const id = await bench.start(isOuter ? { steps: { inner } } : graph, null, failing);
+    const reserve = job("reserve", { compensate: job("free") });
+    bench.results.set("reserve", () => bench.calls.length);
+    const input = story.reservation === "same" ? "seat" : "${reserve.output}";
+    const outer =
+      story.reservation === "none"
+        ? { inner }
+        : { reserve, inner: { ...inner, needs: "reserve", input } };
+    const id = await bench.start(isOuter ? { steps: outer } : graph, null, failing);
     for (const wish of story.repairs) {
       await bench.over(id);
       const kind = isOuter ? "retry" : wish;
@@ -109,7 +119,7 @@ describe("the repairs of graphs", () => {
     return { run, report, ...judge(story, bench.calls) };
   }
 
-  const sample = fc.sample(stories, { seed: SEED, numRuns: sized({ usual: 20, full: 500 }) });
+  const sample = fc.sample(stories, { seed: SEED, numRuns: sized({ usual: 30, full: 500 }) });
 
   it("neither lose nor repeat an effect when the operator answers truthfully", async () => {
     for (const story of sample) {
@@ -165,6 +175,33 @@ describe("the repairs of graphs", () => {
       message: /could never reverse/,
     });
     assert.deepEqual(bench.ran, ["charge", "ship", "refund"]);
+  });
+
+  it("do not apply a parent's decisions to a later failure of its child", async () => {
+    const { operations } = bench;
+    await operations.workflowPut({ name: "paid", ...paid });
+    const reserve = job("reserve", { compensate: job("free") });
+    const steps = { reserve, order: { workflow: "paid", needs: "reserve" } };
+    const id = await bench.start({ steps }, null, ["ship", "ship"]);
+    await bench.over(id);
+    const [{ id: childId } = { id: "" }] = await bench.children(id);
+    const answers = (suffix: string) => ({
+      items: [
+        { step: `charge${suffix}`, answer: "not_happened" },
+        { step: `refund${suffix}`, answer: "again" },
+      ],
+    });
+    bench.held.set("reserve", undefined);
+    await operations.runRetry(id, answers(`@${childId}`));
+    await operations.runRetry(childId, answers(""));
+    await bench.over(childId);
+
+    await until(() => bench.held.get("reserve") !== undefined);
+    await bench.held.get("reserve")?.("succeeded");
+
+    assert.equal((await bench.over(id)).state, "failed");
+    assert.equal(bench.ran.filter((one) => one === "charge").length, 2);
+    assert.match((await operations.runGet(childId)).warnings.join(), /has refused the retry/);
   });
 
   const after = (needs: string, name: string, more: object = {}) => job(name, { needs, ...more });

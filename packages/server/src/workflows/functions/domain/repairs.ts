@@ -16,6 +16,7 @@ import {
   UndecidedRepair,
 } from "../../repair-rules/domain/decisions.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
+import { warnOfRefusal } from "../../repair-rules/domain/decided-child.ts";
 import { interrupting } from "../../repair-rules/domain/interruptions.ts";
 import type { Retry } from "../../runs/domain/retry-plan.ts";
 import { setUnresolved, warn } from "../../runs/domain/unresolved.ts";
@@ -150,7 +151,7 @@ export function retryForParent(run: FunctionDraft, isAll: boolean): void {
   } catch (error) {
     if (!(error instanceof RefusedChange)) throw error;
     [run.records.length, run.state.signals, run.held] = [0, signals, []];
-    warn(run.state, `This run has refused the retry of its parent. ${error.message}`);
+    warnOfRefusal(run.state, error);
     abort(
       run,
       ending ?? { state: "failed", error: { code: "change_refused", message: error.message } },

@@ -251,6 +251,8 @@ export interface RepairScope {
 
 /** The steps from which a repair starts, apart from the step that a rerun or skip names. */
 export function scopeOf(run: GraphRun, command: Repair): RepairScope {
+  if (command.kind === "retried" && command.isAll === true)
+    return { isFinally: false, reset: run.childrenOf(TOP), continued: [] };
   const step = stepOf(command);
   const isFinally = step === undefined ? !hasMainWork(run) : run.isFinally(step);
   const guards = guardsIn(run, isFinally);

@@ -11,7 +11,7 @@ import { advanceRun, close } from "./advance-run.ts";
 import { advanceStep } from "./advance-step.ts";
 import { attemptTimedOut, nextAttempt } from "./attempts.ts";
 import { begin } from "./begin.ts";
-import { cancel, repeat, restart } from "./commands.ts";
+import { cancel, restart } from "./commands.ts";
 import { undoAll, withdrawEntry } from "./compensate.ts";
 import { countRunning } from "./count-running.ts";
 import { repairGraph, retryForParent } from "./decided-repair.ts";
@@ -156,12 +156,11 @@ function take(run: RunDraft, event: RunEvent): void {
       return void handed(run, event.signal);
     case "cancelled":
       return cancel(run, event);
-    case "repeated":
-      return repeat(run);
     case "restarted":
       return restart(run);
     case "continued":
-      return retryForParent(run);
+    case "repeated":
+      return retryForParent(run, event.kind === "repeated");
     case "undone":
       return undoAll(run);
     case "retried":

@@ -16,6 +16,10 @@ import {
   warnOfRepair,
 } from "../../repair-rules/domain/dangers.ts";
 import {
+  warnOfRefusal,
+  withdrawNewerServerWarning,
+} from "../../repair-rules/domain/decided-child.ts";
+import {
   canAnswer,
   decisionsOf,
   namesOwnStep,
@@ -30,7 +34,7 @@ import { NO_INTERRUPTION } from "../../repair-rules/domain/interruptions.ts";
 import { interruptionOf } from "./interrupted-steps.ts";
 import { keyOf, stepAddressOf, renew } from "./keys.ts";
 import { planRetry } from "./plan-retry.ts";
-import { refusalOf } from "./refusals.ts";
+import { refusalOf, willSucceed } from "./refusals.ts";
 import { resetSteps } from "./reset-steps.ts";
 import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
@@ -82,7 +86,7 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
   const interruption = isExempt ? NO_INTERRUPTION : interruptionOf(run, command);
   if (childId === undefined)
     requireAsked(command, [...questions.map(({ name }) => name), ...interruption.askedNames]);
-  requireConsistent(run, questions);
+  requireConsistent(run, questions, command.kind === "retried" && command.isAll === true);
   return {
     reaction: reaction && nameOf(reaction),
     questions,
@@ -110,6 +114,7 @@ export function repairGraph(
 ): readonly PlannedStep[] {
   const { state } = run;
   const { questions, undecided, warnings } = plan;
+  withdrawNewerServerWarning(state);
   const renewed = questions.filter(isRenewed).map(({ step }) => step);
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
   const repeated = new Set([...questions.filter(runsAgain).map(({ step }) => step), ...rerun]);
@@ -142,20 +147,43 @@ export function repairGraph(
 /**
  * Retries a child run because its parent was repaired. No operator can be asked at this point, so it uses the decisions that the parent's
  * repair has stored in the child. If a question has no stored decision, the child is not retried and ends with its old failure.
+ *
+ * @param isRepeated the parent has reset the child's step, so the child begins again
  */
-export function retryForParent(run: RunDraft): void {
-  const { fromParent: decisions } = run.state;
-  delete run.state.fromParent;
-  if (run.state.repeat !== undefined) return repeat(run);
-  const command = { kind: "retried", decisions, isPlain: decisions === undefined } as const;
+export function retryForParent(run: RunDraft, isRepeated: boolean): void {
+  const { state } = run;
+  const isAll = isRepeated || state.repeat !== undefined || state.fromParent?.isAll === true;
+  const decisions = takeParentDecisions(run);
+  // `repeat` runs every step again under its old key. With decisions, that would send a refunded charge under its old key, and ship unpaid.
+  // A child that is live or has succeeded was retried directly, and its decisions are out of date.
+  const isDecided = decisions !== undefined && state.isClosed === true && !willSucceed(run);
+  if (isAll && !isDecided) return repeat(run);
+  const command = { kind: "retried", decisions, isPlain: decisions === undefined, isAll } as const;
   try {
     const plan = planGraphRepair(run, command, run.facts.id);
+    if (plan.undecided.length > 0) throw new UndecidedRepair(plan.undecided);
     const asked = new Set(plan.questions.map(({ step }) => step));
-    if (plan.undecided.length === 0 && refusalOf(run, command, asked) === undefined)
-      repairGraph(run, command, plan);
+    if (refusalOf(run, command, asked) === undefined) {
+      delete state.repeat;
+      return void repairGraph(run, command, plan);
+    }
   } catch (error) {
-    if (!(error instanceof RefusedChange || error instanceof UnchangedRun)) throw error;
+    if (error instanceof RefusedChange) warnOfRefusal(state, error);
+    else if (!(error instanceof UnchangedRun)) throw error;
   }
+  // The child's results are still from its earlier input, so the parent's next repair must begin it again.
+  if (isAll) state.repeat = "cancelled";
+}
+
+/** @returns undefined if the parent's repair has stored no decisions */
+function takeParentDecisions({ state }: RunDraft): readonly RetryDecision[] | undefined {
+  const { fromParent, executions } = state;
+  if (fromParent === undefined) return undefined;
+  delete state.fromParent;
+  withdrawNewerServerWarning(state);
+  // An operator may have retried the child directly since the parent's repair, and the child may have failed in another way. With the old
+  // answers, a charge that stands would run again under a new key. Without answers, the child refuses the retry if it has questions.
+  return fromParent.executions === executions ? fromParent.decisions : [];
 }
 
 function answerOf({ decision }: Question): Answer | undefined {
@@ -219,7 +247,7 @@ function requireAsked({ decisions = [], isBulk }: Repair, askedNames: readonly s
 }
 
 /** Refuses answers that a graph cannot carry out, or that contradict each other. @throws RefusedChange */
-function requireConsistent(run: GraphRun, questions: readonly Question[]): void {
+function requireConsistent(run: GraphRun, questions: readonly Question[], isAll: boolean): void {
   // While an answer is missing, the repair is refused for that reason, and the other answers cannot be judged yet.
   if (questions.some(({ decision }) => decision === undefined)) return;
   const spared = sparedSteps(run, questions);
@@ -231,7 +259,7 @@ function requireConsistent(run: GraphRun, questions: readonly Question[]): void 
     // The reset of an earlier step also resets an unfinished `each`, loop or child run, or a whole block. Work that the operator wants to
     // keep would then run a second time.
     const losesProgress =
-      isPartial && !runsAgain(question) && (behind.has(step) || question.isReaction);
+      isPartial && !runsAgain(question) && (isAll || behind.has(step) || question.isReaction);
     if (losesProgress || (spared.includes(step) && run.blocksAround(step).length > 0))
       throw new RefusedChange(
         `Step ${name} cannot be kept: it is unfinished or inside a block, and a step before it runs again. Run it again too, or start a run for the work that is left.`,

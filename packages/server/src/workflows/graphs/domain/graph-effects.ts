@@ -6,7 +6,8 @@
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import type { Effect } from "../../repair-rules/domain/dangers.ts";
-import { canAnswer } from "../../repair-rules/domain/decisions.ts";
+import { canAnswer, decisionFinder } from "../../repair-rules/domain/decisions.ts";
+import type { Retry } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
 import { keyOf, stepAddressOf } from "./keys.ts";
@@ -63,11 +64,25 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
         hasSucceeded: progress === "succeeded",
         isPartial: progress === "partial",
         isDiscarded: isCleanUp || discarded.has(step),
-        isDeduplicated: progress === "partial" || action.kind === "run",
+        // A child run that has succeeded is no exception: if its step is reset, all steps of a child graph run again.
+        isDeduplicated: progress === "partial",
         isIdempotent: isOnce ? false : job.kind === "job" ? job.job.idempotent : undefined,
       },
     ];
   });
+}
+
+/**
+ * The steps that a retry starts from their beginning, given its decisions. A failed child graph of such a step begins again, instead of
+ * going on where it stopped.
+ */
+export function stepsResetBy(run: GraphRun, retry: Retry): ReadonlySet<number> {
+  const find = decisionFinder(retry.decisions ?? []);
+  const repeated = effectsOf(run, retry)
+    .filter(({ hasSucceeded, isPartial }) => hasSucceeded || isPartial)
+    .map(({ step }) => step)
+    .filter((step) => (find(run.stepAt(step).name)?.answer ?? "happened") !== "happened");
+  return stepsFrom(run.program, [...scopeOf(run, retry).reset, ...repeated]);
 }
 
 /** Whether a step has begun although, or because, a step before it has failed. */

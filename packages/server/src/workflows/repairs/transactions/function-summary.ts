@@ -1,6 +1,6 @@
 /** Plans the repair of one function from its stored history, and keeps only what the plans of its relatives need. */
 import type { Transaction } from "../../../db/transaction.ts";
-import { resetsOf, stepsOf } from "../../functions/domain/history.ts";
+import { isValue, resetsOf, stepsOf } from "../../functions/domain/history.ts";
 import { RepairPlan } from "../../functions/domain/repair-plan.ts";
 import { requestOf } from "../../functions/domain/repairs.ts";
 import { questionsOf } from "../../functions/domain/reset-steps.ts";
@@ -21,6 +21,8 @@ export interface Summary {
   readonly requiresDecisions: boolean | undefined;
   readonly questions: readonly PlannedStep[];
   readonly decisions: readonly RetryDecision[];
+  /** Whether one of the decisions is about a `ctx.uuid` or `ctx.random`. */
+  readonly decidesValues: boolean;
   /** By the child runs of its discarded calls, whether they go on. */
   readonly calls: ReadonlyMap<string | undefined, boolean>;
 }
@@ -59,6 +61,7 @@ export async function summaryOf(
     requiresDecisions: repair.requiresDecisions,
     questions: asked.map((one) => ({ ...one, step: nameInChild(one.step, id) })),
     decisions: [...new Set(plan.decisions.values())],
+    decidesValues: plan.decisions.keys().some(isValue),
     calls,
   };
 }

@@ -3,6 +3,7 @@ import type { Transaction } from "../../../db/transaction.ts";
 import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
 import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
+import { warnOfNewerServer } from "../../repair-rules/domain/decided-child.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { runIsSuperseded } from "../../runs/store/run-command.ts";
@@ -114,7 +115,7 @@ function forChildren(repair: Repair): Repair {
 async function handDown(
   tx: Transaction,
   { id, state }: Row,
-  { decisions, isPlain, requiresDecisions }: Summary,
+  { decisions, decidesValues, isPlain, requiresDecisions }: Summary,
   hasOuterReaction: boolean,
 ): Promise<void> {
   if (decisions.length === 0 && !isPlain) return;
@@ -123,6 +124,11 @@ async function handDown(
     decisions.map(({ result: input }) => ({ id, input })),
   );
   const fromParent = { decisions, hasOuterReaction, isPlain, requiresDecisions };
-  const own = { ...state.function, fromParent };
-  await runFinishedStateSet(tx, id, JSON.stringify({ ...state, function: own }));
+  const own = {
+    ...state.function,
+    fromParent: { ...fromParent, ...(decidesValues && { needsNewerServer: true }) },
+  };
+  const stored = { ...state, function: own };
+  if (decidesValues) warnOfNewerServer(stored);
+  await runFinishedStateSet(tx, id, JSON.stringify(stored));
 }

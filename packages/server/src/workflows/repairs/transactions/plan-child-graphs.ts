@@ -4,13 +4,15 @@
  * above a repaired child.
  */
 import type { Transaction } from "../../../db/transaction.ts";
+import { unpackStep } from "../../definitions/domain/program.ts";
 import { planGraphRepair, type GraphPlan } from "../../graphs/domain/decided-repair.ts";
 import { GraphRun } from "../../graphs/domain/graph-run.ts";
-import { hasReactions } from "../../graphs/domain/graph-effects.ts";
+import { hasReactions, stepsResetBy } from "../../graphs/domain/graph-effects.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
+import { warnOfNewerServer } from "../../repair-rules/domain/decided-child.ts";
 import { nameInChild } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, Retry, RetryDecision } from "../../runs/domain/retry-plan.ts";
-import { readState, type Repair } from "../../runs/domain/run-state.ts";
+import { readState, type Repair, type RunState } from "../../runs/domain/run-state.ts";
 import { runIsSuperseded } from "../../runs/store/run-command.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import {
@@ -44,9 +46,17 @@ export async function planChildGraphs(
   }: { readonly retry: Retry; readonly isContinued: (child: FailedBelow) => Promise<boolean> },
 ): Promise<ChildGraphs> {
   const candidates: FailedBelow[] = [];
-  // Only graphs whose programs have steps that can react to a failure are planned here, so the retry lists no questions of other graphs.
+  const topGraph = await graphOf(tx, dependencies, top);
+  // Under Conductor's rules, a retry starts new children.
+  const reset =
+    topGraph?.facts.dialect.isRepairPlain === false ? stepsResetBy(topGraph, retry) : undefined;
+  const isReset = (child: FailedBelow): boolean =>
+    reset?.has(unpackStep(child.top_step).step) === true;
+  // Only graphs that begin again, or whose programs have steps that can react to a failure, are planned here. The retry lists no questions
+  // of other graphs.
   for (const child of await runsFailedBelow(tx, top.id))
-    if (hasReactions(await dependencies.programs.get(tx, child.program_id))) candidates.push(child);
+    if (isReset(child) || hasReactions(await dependencies.programs.get(tx, child.program_id)))
+      candidates.push(child);
   if (candidates.length > CHILDREN_MAX)
     warnOfRepair(
       top.state,
@@ -65,7 +75,8 @@ export async function planChildGraphs(
     // would only get a needless warning.
     if (!(await isContinued(child)) || (await runIsSuperseded(tx, id))) continue;
     const row = await runFull(tx, top.namespace_id, id);
-    const plan = row && (await planOfGraph(tx, dependencies, row, retry, id));
+    const isAll = isReset(child) || row?.state.repeat !== undefined;
+    const plan = row && (await planOfGraph(tx, dependencies, row, { ...retry, isAll }, id));
     if (row === undefined || plan === undefined) continue;
     const decisions = [...new Set(plan.questions.flatMap(({ decision }) => decision ?? []))];
     found.hasReaction ||= plan.reaction !== undefined;
@@ -73,8 +84,7 @@ export async function planChildGraphs(
     found.questions.push(
       ...plan.undecided.map((one) => ({ ...one, step: nameInChild(one.step, id) })),
     );
-    if (decisions.length > 0)
-      await runFinishedStateSet(tx, id, JSON.stringify({ ...row.state, fromParent: decisions }));
+    if (decisions.length > 0) await handDown(tx, row, { decisions, isAll });
     // Each child gets its own warnings when it goes on. One example is enough for their parent.
     const [warning] = plan.warnings;
     if (warning !== undefined && !hasWarned)
@@ -84,20 +94,43 @@ export async function planChildGraphs(
   return found;
 }
 
+/** Stores a child's decisions in its state, where its retry finds them when the parent continues it. */
+async function handDown(
+  tx: Transaction,
+  { id, state }: GraphRow,
+  retry: { readonly decisions: readonly RetryDecision[]; readonly isAll: boolean },
+): Promise<void> {
+  const { executions = 0 } = state;
+  const stored: Partial<RunState> = {
+    ...state,
+    fromParent: { ...retry, executions, needsNewerServer: true },
+  };
+  warnOfNewerServer(stored);
+  await runFinishedStateSet(tx, id, JSON.stringify(stored));
+}
+
 /** Plans a repair without a lock, and changes nothing. @returns undefined if the run is no graph @throws RefusedChange */
 export async function planOfGraph(
   tx: Transaction,
   dependencies: RunDependencies,
-  { id, program_id: programId, state }: GraphRow,
+  row: GraphRow,
   repair: Repair,
   childId?: string,
 ): Promise<GraphPlan | undefined> {
+  const run = await graphOf(tx, dependencies, row);
+  return run && planGraphRepair(run, repair, childId);
+}
+
+async function graphOf(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  { id, program_id: programId, state }: GraphRow,
+): Promise<GraphRun | undefined> {
   const program = await dependencies.programs.get(tx, programId);
   if (!isGraph(state, program)) return undefined;
-  const run = new GraphRun(
+  return new GraphRun(
     program,
     { id, dialect: dependencies.dialectOf(program) },
     readState(state, program),
   );
-  return planGraphRepair(run, repair, childId);
 }

@@ -68,4 +68,6 @@ export interface RepairOptions {
 
 export interface Retry extends RepairOptions {
   readonly kind: "retried";
+  /** Of a child graph whose parent has reset its step: all steps run again, except those that a decision keeps. */
+  readonly isAll?: boolean | undefined;
 }

@@ -305,7 +305,15 @@ export interface RunState extends Inherited, RunNotices {
   /** Those of `kept` that later steps must not pass yet. See {@link disguiseKept} for how they are stored. */
   keptWaiting?: number[];
   /** Of a child graph: the decisions from the retry of a run above it, until that retry continues it. */
-  fromParent?: readonly RetryDecision[];
+  fromParent?: {
+    readonly decisions: readonly RetryDecision[];
+    /** See `Retry.isAll`. */
+    readonly isAll: boolean;
+    /** The run's `executions` at that retry. If the run has executed a step since, the decisions are about an earlier failure. */
+    readonly executions: number;
+    /** See repair-rules/domain/decided-child.ts. */
+    readonly needsNewerServer: true;
+  };
   /** The execution of the `set` step, see `packStep`, that wrote each variable. */
   setBy?: Record<string, number>;
   /** What `set` steps have replaced, when it is small. */

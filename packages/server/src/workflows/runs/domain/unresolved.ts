@@ -75,7 +75,7 @@ export function stepsText(
 export interface WarningTopic {
   readonly name: string;
   /** Servers of earlier releases have stored no topics, and their warnings began with this text. Never change it. */
-  readonly releasedPrefix: string;
+  readonly releasedPrefix?: string;
 }
 
 /** Keeps the latest warnings, each once. */
@@ -96,7 +96,7 @@ export function withdrawWarnings(state: RunNotices, topic: WarningTopic): boolea
   // although it is no longer true, such as a warning about unread messages that a retry has read.
   const isAbout = (text: string): boolean =>
     warningTopics.some(([name, one]) => name === topic.name && one === text) ||
-    text.startsWith(topic.releasedPrefix);
+    (topic.releasedPrefix !== undefined && text.startsWith(topic.releasedPrefix));
   state.warnings &&= warnings.filter((text) => !isAbout(text));
   state.warningTopics &&= warningTopics.filter(([name]) => name !== topic.name);
   return warnings.some(isAbout);

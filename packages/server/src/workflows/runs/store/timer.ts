@@ -135,6 +135,8 @@ export function timerTake(tx: Db, runIds: readonly string[]): Promise<readonly T
     with due as (
       select id, rank, sum(bytes) over (order by rank, id) - bytes as bytes_before
         from unnest(${uuidArray(runIds)}::uuid[]) as run(run_id)
+       -- Without this setting, a trigger keeps the timers of some child runs. See repair-rules/domain/decided-child.ts.
+       cross join set_config('baton.follows_decisions', 'on', true)
        cross join lateral (
                select id, rank, coalesce((select octet_length(output) from baton.run_finished
                                            where child_id is not null and run_finished.id = child_id limit 1), 0) as bytes
