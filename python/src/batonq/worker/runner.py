@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import math
 import os
 import sys
 from collections.abc import Callable
@@ -41,6 +42,8 @@ if TYPE_CHECKING:
 
 _CLEAN_UP_S = 0.5
 _TOKEN_INTERVAL_S = 5
+_OUTAGE_INTERVALS_S = {"gateway": 0.25, "credential": 1}
+"""The function for gateway headers returns at once. The one for `token` may call a service."""
 _logger = logging.getLogger("batonq.worker")
 
 
@@ -353,12 +356,23 @@ class Runner(ConnectedHost):
             self._abandoned.forget_ended()
 
     async def _renew(self, token: Callable[[], object], kind: str = "credential") -> None:
+        """Gives the link the current token, because its process cannot call the user's function.
+
+        A worker without a connection asks more often. Its old token may be the reason, and its
+        lease would expire before the next regular call, so that its jobs ran a second time.
+        """
+        asked_at, warned_at = now(), -math.inf
         while True:
-            await asyncio.sleep(_TOKEN_INTERVAL_S)
+            await asyncio.sleep(_OUTAGE_INTERVALS_S[kind])
+            if self.is_connected and now() < asked_at + _TOKEN_INTERVAL_S:
+                continue
+            asked_at = now()
             try:
                 self.pipe.send(kind, await self.threads.run(token))
             except Exception as error:
-                _logger.warning("cannot renew the token: %s", error)
+                if asked_at >= warned_at + _TOKEN_INTERVAL_S:
+                    warned_at = asked_at
+                    _logger.warning("cannot renew the token: %s", error)
 
 
 def _unenforced(hello: wire.Hello, features: list[str]) -> str | None:
