@@ -18,7 +18,10 @@ const DUE_INDEXES = {
   job_expiring: sql`select least(start_by, finish_by) as time from baton.job where start_by is not null or finish_by is not null`,
   job_expiry_due: sql`select delete_at as time from baton.job_expiry`,
   limit_key_opens: sql`select opens_at as time from baton.limit_key where opens_at is not null`,
+  notification_due: sql`select due_at as time from baton.notification`,
+  notification_group_due: sql`select due_at as time from baton.notification_group`,
   run_outgoing_due: sql`select due_at as time from baton.run_outgoing`,
+  schedule_due_next: sql`select due_at as time from baton.schedule_due where due_at is not null`,
   timer_due: sql`select due_at as time from baton.timer`,
 } as const;
 

@@ -12,6 +12,8 @@ import { expiry, keyOpening, promotion } from "../../src/engine/due-work.ts";
 import { jobPromote } from "../../src/engine/jobs/store/job-change.ts";
 import { NO_OWNERS } from "../../src/engine/jobs/transactions/job-owner.ts";
 import { jobInsert } from "../../src/engine/submit/store/job-insert.ts";
+import { NotificationService } from "../../src/notifications/dispatch/notification-service.ts";
+import { ticking } from "../../src/schedules/dispatch/ticker.ts";
 import { messageRelay, timerFiring } from "../../src/workflows/due-work.ts";
 import type { RunDependencies } from "../../src/workflows/runs/transactions/run-dependencies.ts";
 import { timerInsert } from "../../src/workflows/runs/store/timer.ts";
@@ -83,6 +85,19 @@ const LOOPS: Readonly<Record<string, Loop & { readonly name: string }>> = {
       db.query(sql`
         insert into baton.timer (due_at, run_id, step, what, namespace_id) select ${time}, gen_random_uuid(), 0, 'wait', n % 3 from ${numbered(count)}`),
   },
+  schedules: {
+    name: "schedule_due",
+    table: sql`baton.schedule`,
+    work: (db) => ticking(db, {} as Parameters<typeof ticking>[1]),
+    add: (db, count, time) =>
+      db.query(sql`
+        with given as materialized (select gen_random_uuid() as id, n from ${numbered(count)}),
+        made as (
+          insert into baton.schedule (id, namespace_id, spread_ms, name, rule, policy, target)
+          select id, (select min(id) from baton.namespace), 0, id, '{}', '{}', '{}' from given
+        )
+        insert into baton.schedule_due (schedule_id, handled_at, due_at) select id, baton.clock(), ${time} from given`),
+  },
   "messages between runs": {
     name: "run_outgoing",
     table: sql`baton.run_outgoing`,
@@ -138,6 +153,36 @@ describe("behind a snapshot", () => {
       assert.equal(await findsItem("10 minutes", REST_MS_MAX), true);
     });
   }
+
+  it("the loop for notifications comes to read few pages", async (t) => {
+    const db = await aDatabase(t, { connectionsMax: 1 });
+    await using _ = await holdSnapshot(db);
+    const own = sql`(select min(id) from baton.namespace)`;
+    await db.query(sql`
+      insert into baton.notification (id, namespace_id, channel, message, due_at)
+      select gen_random_uuid(), ${own}, 'ops', '{}', ${SCATTERED} from ${numbered(DEAD_COUNT)}`);
+    await db.query(sql`
+      insert into baton.notification_group
+        (namespace_id, rule, channel, event, subject, count, total, first_at, last_at, job_ids, repeat_ms, due_at)
+      select ${own}, 'all', 'ops', 'job_dead', n, 1, 1, now(), now(), '{}', 0, ${SCATTERED} from ${numbered(DEAD_COUNT)}`);
+    await db.query(sql`delete from baton.notification`);
+    await db.query(sql`delete from baton.notification_group`);
+    const options = { db, secretKeys: () => Promise.resolve([]), onError: assert.ifError };
+    const service = new NotificationService(options as never);
+    const pagesNow = async () =>
+      (await pagesRead(db, "notification")) + (await pagesRead(db, "notification_group"));
+    const pagesOfPass = async () => {
+      const before = await pagesNow();
+      await service.passOnce();
+      return (await pagesNow()) - before;
+    };
+
+    const unprotected = await pagesOfPass();
+    for (let left = 20; left > 0; left -= 1) await service.passOnce();
+
+    assert.ok(unprotected > 10 * PAGES_MAX, `${unprotected} pages without the protection`);
+    assert.ok((await pagesOfPass()) < PAGES_MAX);
+  });
 
   it("a timer for a time in the past is due now, where its loop reads", async (t) => {
     const db = await aDatabase(t);

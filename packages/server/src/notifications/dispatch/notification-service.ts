@@ -9,6 +9,7 @@ import type { Db } from "../../db/db.ts";
 import { isolate } from "../../db/isolate.ts";
 import { withPatientRetry } from "../../db/retry.ts";
 import { FailureCount } from "../../db/strikes.ts";
+import { DueStart } from "../../engine/background/dispatch/due-start.ts";
 import { resendOnce } from "../../engine/background/dispatch/resend.ts";
 import { quarantineNote } from "../../engine/background/store/quarantine.ts";
 import { undeliveredKeep } from "../../engine/background/store/undelivered.ts";
@@ -57,12 +58,16 @@ export class NotificationService {
   readonly #sending = new Map<Promise<void>, string>();
   readonly #stopping = new AbortController();
   readonly #strikes = new FailureCount();
+  readonly #groupStart: DueStart;
+  readonly #messageStart: DueStart;
   #nextBeatMs = Number.NEGATIVE_INFINITY;
   #nextResealMs = Number.NEGATIVE_INFINITY;
   #onFree: () => void = () => undefined;
 
   constructor(options: NotificationServiceOptions) {
     this.#options = options;
+    this.#groupStart = new DueStart(options.db, "notification_group_due");
+    this.#messageStart = new DueStart(options.db, "notification_due");
   }
 
   /** Calls `listener` when there is room to send more. */
@@ -83,7 +88,11 @@ export class NotificationService {
     await this.#reseal().catch(failed);
     const uncollectedAt = await collectEvents(db, this.#strikes).catch(failed);
     await judgeExpectations(db, this.#strikes).catch(failed);
-    const [next] = await notificationLook(db);
+    const starts = {
+      groups: await this.#groupStart.next(),
+      messages: await this.#messageStart.next(),
+    };
+    const [next] = await notificationLook(db, starts);
     if (next?.has_resends === true)
       await resendOnce<Unsent>({ db, loop: NOTIFICATION_LOOP }, (item) =>
         resendNotification(db, item),
@@ -98,9 +107,10 @@ export class NotificationService {
     const hasWritten =
       groupInMs <= 0 &&
       mayWrite?.() !== false &&
-      (await writeNotifications(db, baseUrl?.()).catch(failed));
+      (await writeNotifications(db, baseUrl?.(), starts.groups).catch(failed));
     const hasStarted =
-      (sendInMs <= 0 || hasWritten === true) && (await this.#sendDue().catch(failed));
+      (sendInMs <= 0 || hasWritten === true) &&
+      (await this.#sendDue(starts.messages).catch(failed));
     if (failures.length > 0) throw failures[0];
     this.#beat();
     if (uncollectedAt !== undefined || hasWritten === true || hasStarted === true) return 0;
@@ -129,14 +139,14 @@ export class NotificationService {
   }
 
   /** @returns whether it has started to send anything */
-  async #sendDue(): Promise<boolean> {
+  async #sendDue(from: Date | undefined): Promise<boolean> {
     const { db, secretKeys } = this.#options;
     const keyIds = (await secretKeys()).map(({ id }) => id);
     const limit = Math.min(CHANNEL_BUSY_COUNT, SENDING_MAX - this.#sending.size);
     if (limit === 0) return false;
     const leased = await notificationLease(
       db,
-      { limit, leaseMs: LEASE_MS },
+      { limit, leaseMs: LEASE_MS, from },
       keyIds,
       this.#busyChannels(),
     );

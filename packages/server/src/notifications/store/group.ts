@@ -2,6 +2,7 @@
 import { NOTIFICATION_JOBS_MAX } from "../../base/limits.ts";
 import { uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
+import { isDue } from "../../db/due-index.ts";
 import { readableJson, sql } from "../../db/sql.ts";
 import {
   LATE_EVENTS,
@@ -82,8 +83,8 @@ export interface GroupRow {
   readonly now: Date;
 }
 
-/** Locks groups that are due, the earliest first. */
-export function groupLockDue(tx: Db, limit: number): Promise<readonly GroupRow[]> {
+/** Locks groups that are due, the earliest first. @param from no group is due before this time */
+export function groupLockDue(tx: Db, limit: number, from?: Date): Promise<readonly GroupRow[]> {
   return tx.query<GroupRow>(
     sql`
     select found.namespace_id, namespace.name as namespace, found.rule, found.channel, found.event, found.subject,
@@ -92,7 +93,7 @@ export function groupLockDue(tx: Db, limit: number): Promise<readonly GroupRow[]
            channel.definition, baton.clock() as now
       from (select *
               from baton.notification_group
-             where due_at <= baton.clock()
+             where ${isDue(sql`due_at`, { from })}
              order by due_at
              limit ${limit}
                for no key update skip locked) as found

@@ -1,6 +1,7 @@
 /** Statements about messages: what waits to be sent, and what became of it. */
 import { storableText } from "../../base/cut-text.ts";
 import type { Db } from "../../db/db.ts";
+import { isDue, isDueSoon } from "../../db/due-index.ts";
 import { queryViews, sql, type Statement } from "../../db/sql.ts";
 import {
   NOTIFICATION_LOOP,
@@ -63,7 +64,11 @@ export async function notificationRestore(tx: Db, kept: KeptNotification): Promi
  */
 export function notificationLease(
   db: Db,
-  { limit, leaseMs }: { readonly limit: number; readonly leaseMs: number },
+  {
+    limit,
+    leaseMs,
+    from,
+  }: { readonly limit: number; readonly leaseMs: number; readonly from?: Date | undefined },
   keyIds: readonly string[],
   busyChannels: readonly string[],
 ): Promise<readonly LeasedNotification[]> {
@@ -72,7 +77,7 @@ export function notificationLease(
     with due as materialized (
       select id
         from baton.notification
-       where due_at <= baton.clock()
+       where ${isDue(sql`due_at`, { from })}
          and namespace_id || '/' || channel <> all(${busyChannels}::text[])
          and (due_at <= baton.clock() - ${leaseMs}::integer * interval '1 ms'
               or not exists (select from baton.channel
@@ -202,19 +207,27 @@ export function deliveryList(
 
 /** What there is to do. */
 export interface NotificationLook {
-  /** Null when there is none. */
+  /** Null when none is due before the next poll. */
   readonly group_due_in_ms: number | null;
   readonly send_due_in_ms: number | null;
   readonly has_resends: boolean;
 }
 
+/** The times before which no group and no message is due. See db/due-index.ts. */
+export interface DueStarts {
+  readonly groups: Date | undefined;
+  readonly messages: Date | undefined;
+}
+
 /** Looks for what there is to do. @returns one row */
-export function notificationLook(db: Db): Promise<readonly NotificationLook[]> {
+export function notificationLook(db: Db, starts: DueStarts): Promise<readonly NotificationLook[]> {
   return db.query<NotificationLook>(
     sql`
-    select date_part('epoch', (select due_at from baton.notification_group order by due_at limit 1) - baton.clock()) * 1000
+    select date_part('epoch', (select due_at from baton.notification_group
+                                where ${isDueSoon(sql`due_at`, { from: starts.groups })} order by due_at limit 1) - baton.clock()) * 1000
              as group_due_in_ms,
-           date_part('epoch', (select due_at from baton.notification order by due_at limit 1) - baton.clock()) * 1000
+           date_part('epoch', (select due_at from baton.notification
+                                where ${isDueSoon(sql`due_at`, { from: starts.messages })} order by due_at limit 1) - baton.clock()) * 1000
              as send_due_in_ms,
            exists (select from baton.undelivered where loop = ${NOTIFICATION_LOOP} and resend_at is not null) as has_resends`,
     "notification_look",

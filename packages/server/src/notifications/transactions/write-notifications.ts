@@ -36,10 +36,14 @@ const RECOVERY_MS_MAX = 7 * 86_400_000;
 
 type DueGroup = GroupRow & GroupKey & NotificationGroup;
 
-/** One transaction. @param baseUrl for links @returns whether any group was due */
-export function writeNotifications(db: Database, baseUrl: string | undefined): Promise<boolean> {
+/** One transaction. @param baseUrl for links @param from no group is due before this time @returns whether any group was due */
+export function writeNotifications(
+  db: Database,
+  baseUrl: string | undefined,
+  from?: Date,
+): Promise<boolean> {
   return db.transaction(async (tx) => {
-    const groups = (await groupLockDue(tx, GROUPS_MAX)).map((row): DueGroup => ({
+    const groups = (await groupLockDue(tx, GROUPS_MAX, from)).map((row): DueGroup => ({
       ...row,
       namespaceId: row.namespace_id,
       firstAt: row.first_at,

@@ -3,7 +3,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { ELSEWHERE_MS, type DuePass } from "../../base/due-service.ts";
 import { SLOW_POLL_MS, TICK_BATCH_MAX } from "../../base/limits.ts";
-import { DueBatches, type LoopDependencies } from "../../engine/background/dispatch/due-batches.ts";
+import type { Database } from "../../db/db.ts";
+import {
+  DueBatches,
+  type DueWork,
+  type LoopDependencies,
+} from "../../engine/background/dispatch/due-batches.ts";
 import { NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
 import { backfillNext } from "../store/backfill.ts";
 import { scheduleNextDue } from "../store/schedule.ts";
@@ -25,17 +30,22 @@ const BATCHES_MAX = 100;
 /** Backfills that take turns. Later ones wait until one of these is done. */
 const BACKFILLS_MAX = 100;
 
-/** The pass that fires all schedules that are due. */
-export function tickPass(loop: LoopDependencies, parts: ScheduleParts): DuePass {
-  const { db } = loop;
-  const batches = new DueBatches(loop, {
+/** Fires the schedules that are due. */
+export function ticking(db: Database, parts: ScheduleParts): DueWork {
+  return {
     loop: "ticks",
     noun: "schedule",
     batchMax: TICK_BATCH_MAX,
+    index: "schedule_due_next",
     next: (most, among) => scheduleNextDue(db, most, among),
     take: (most, among) => fireDueSchedules(db, parts, most, among),
     fail: (id, error) => skipDueTicks(db, parts, id, error),
-  });
+  };
+}
+
+/** The pass that fires all schedules that are due. */
+export function tickPass(loop: LoopDependencies, parts: ScheduleParts): DuePass {
+  const batches = new DueBatches(loop, ticking(loop.db, parts));
   const fireWhileFull = async (): Promise<void> => {
     for (let batch = 0; batch < BATCHES_MAX; batch += 1) {
       if ((await batches.takeBatch()).count < TICK_BATCH_MAX) return;

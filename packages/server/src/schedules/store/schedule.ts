@@ -6,6 +6,7 @@ import { BATCH_BYTES_MAX } from "../../base/limits.ts";
 import { dueIn, isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { bigintArray, integerArray, textArray, uuidArray } from "../../db/array-parameter.ts";
 import type { Db } from "../../db/db.ts";
+import { isDue, isDueSoon } from "../../db/due-index.ts";
 import { sql, type Statement } from "../../db/sql.ts";
 import { isActiveSchedule } from "../../engine/pauses/store/pause.ts";
 import type { ScheduleState } from "../domain/advance-schedule.ts";
@@ -102,7 +103,7 @@ export function scheduleLockDue(
     with due as materialized (
       select ${stateColumns}
         from baton.schedule_due as due
-       where due.due_at <= baton.clock() and ${isAmong(sql`due.schedule_id`, among)}
+       where ${isDue(sql`due.due_at`, among)} and ${isAmong(sql`due.schedule_id`, among)}
        order by due.due_at
        limit ${limit}
          for no key update skip locked
@@ -297,7 +298,9 @@ export async function scheduleAdvance(
     sql`
     update baton.schedule_due as due
        set revision = new.revision, failure_count = new.failure_count, activity = new.activity::json,
-           handled_at = ${instant(sql`new.handled_ms`)}, due_at = ${instant(sql`new.due_ms`)},
+           handled_at = ${instant(sql`new.handled_ms`)},
+           -- A schedule that has missed ticks is due now, and not in the past, where the loop may not read. See db/due-index.ts.
+           due_at = case when new.due_ms is not null then greatest(${instant(sql`new.due_ms`)}, least(due.due_at, baton.clock())) end,
            fired_at = ${instant(sql`new.fired_ms`)}, succeeded_at = ${instant(sql`new.succeeded_ms`)}
       from (select unnest(${ids}::uuid[]) as id,
                    unnest(${integerArray(schedules.map((schedule) => schedule.revision))}::integer[]) as revision,
@@ -328,13 +331,13 @@ export async function scheduleDelete(tx: Db, ids: readonly string[]): Promise<vo
   await tx.query(sql`delete from baton.schedule where id = any(${uuidArray(ids)}::uuid[])`);
 }
 
-/** Schedules, in the order in which they are due. */
+/** The schedules that are due soon, the earliest first. */
 export function scheduleNextDue(db: Db, limit: number, among: Among): Promise<readonly DueItem[]> {
   return db.query(
     sql`
     select schedule_id as id, ${ofSchedule}, ${dueIn(sql`due_at`)}
       from baton.schedule_due
-     where due_at is not null and ${isAmong(sql`schedule_id`, among)}
+     where ${isDueSoon(sql`due_at`, among)} and ${isAmong(sql`schedule_id`, among)}
      order by due_at
      limit ${limit}`,
     "schedule_next_due",

@@ -23,7 +23,7 @@ export class DueStart {
   #movesAtMs = 0;
   #fullSurveyAtMs = 0;
 
-  constructor(db: Db, index: DueIndex, now: () => number) {
+  constructor(db: Db, index: DueIndex, now = (): number => performance.now()) {
     this.#db = db;
     this.#index = index;
     this.#now = now;
