@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { before, describe, it } from "node:test";
 
-import { createWorker, Fatal, task, workflow, type Worker } from "@baton/sdk";
+import { createWorker, Fatal, task, workflow, type Worker, type WorkflowContext } from "@baton/sdk";
 import type { Page } from "playwright-core";
 
 import { suiteCleanup } from "../../server/test/suite.ts";
@@ -117,6 +117,34 @@ describe("on call", { skip: whyNoBrowser() }, () => {
         one.scrollWidth <= one.clientWidth && one.scrollHeight <= one.clientHeight + 1;
       assert.ok(await name.evaluate(isWhole), view);
     }
+  });
+
+  it("offers no resume for a run whose code does not fit its history", async (test) => {
+    const start = async (step: string) => {
+      const run = async (_input: unknown, ctx: WorkflowContext) => {
+        await ctx.step(step, () => null);
+        await ctx.waitFor("go");
+      };
+      const workflows = [workflow({ name: "renamed", run })];
+      const started = createWorker({ address: site.address, apiKey: site.apiKey, workflows });
+      test.after(() => started.stop());
+      await started.start();
+      return started;
+    };
+    const first = await start("before");
+    const run = await site.client.runs.start("renamed");
+    await until(async () => (await run.get()).activity === "waiting");
+    await first.drain();
+    await start("after");
+    await site.client.runs.signal(run.id, { name: "go" });
+
+    const page = await site.visit(test, `runs/${run.id}`);
+
+    await page.getByText("Paused by baton").waitFor();
+    assert.equal(await page.getByRole("button", { name: /^Resume/ }).count(), 0);
+    const paused = await site.visit(test, "paused");
+    await paused.getByText("when code that fits is deployed").waitFor();
+    assert.equal(await paused.getByRole("button", { name: /^Resume/ }).count(), 0);
   });
 
   it("goes from a search to a large result, only with payloads:read", async (test) => {

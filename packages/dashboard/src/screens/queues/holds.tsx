@@ -8,6 +8,7 @@ import { visibleText } from "../../json/format-json.ts";
 import { Copy } from "../../parts/copy.tsx";
 import { Note } from "../../parts/note.tsx";
 import { ExactTime, Time } from "../../parts/time.tsx";
+import { isMismatchPause } from "./mismatch-pause.ts";
 import { ResumeButton } from "./pause-button.tsx";
 import styles from "./holds.module.css";
 
@@ -173,7 +174,7 @@ function reasonOf({ message, command, until }: Hold): string {
 
 /** What ends a hold: a button where the dashboard can do it, else the command. */
 function Ending({ hold, held }: HoldTextProps) {
-  const target = targetOf(hold.kind, held);
+  const target = targetOf(hold, held);
   if (target !== undefined) return <ResumeButton {...target} />;
   if (hold.command === null) return null;
   return (
@@ -184,7 +185,8 @@ function Ending({ hold, held }: HoldTextProps) {
   );
 }
 
-function targetOf(kind: string, held: Held): PauseTarget | undefined {
+function targetOf(hold: Hold, held: Held): PauseTarget | undefined {
+  const { kind } = hold;
   const { queue, task, workflow, run } = held;
   if (kind === "namespace_paused") return { kind: "namespace", name: NAMESPACE ?? "default" };
   if (kind === "queue_paused" && queue !== undefined) return { kind: "queue", name: queue };
@@ -192,7 +194,8 @@ function targetOf(kind: string, held: Held): PauseTarget | undefined {
   if (kind === "workflow_paused" && workflow !== undefined) {
     return { kind: "workflow", name: workflow };
   }
-  if (kind === "run_paused" && run !== undefined) return { kind: "run", name: run };
+  if (kind === "run_paused" && run !== undefined && !isMismatchPause(hold))
+    return { kind: "run", name: run };
   return undefined;
 }
 

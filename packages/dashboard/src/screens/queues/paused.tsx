@@ -9,6 +9,7 @@ import { Empty } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime, Time } from "../../parts/time.tsx";
+import { isMismatchPause } from "./mismatch-pause.ts";
 import { PauseButton, ResumeButton } from "./pause-button.tsx";
 import styles from "./paused.module.css";
 
@@ -58,6 +59,8 @@ export function Paused() {
 
 function PauseRow({ pause }: { readonly pause: Pause }) {
   const { kind, name, at, by, reason, until, thenStops } = pause;
+  const isMismatch = kind === "run" && isMismatchPause(pause);
+  const usualEnd = thenStops ? "when its jobs are finished" : "when someone resumes it";
   return (
     <tr className={table.row}>
       <td className={table.wide}>
@@ -70,12 +73,10 @@ function PauseRow({ pause }: { readonly pause: Pause }) {
       </td>
       <td className={table.soft} data-label="ends">
         {until !== null && <ExactTime at={until} />}
-        {until === null && (thenStops ? "when its jobs are finished" : "when someone resumes it")}
+        {until === null && (isMismatch ? "when code that fits is deployed" : usualEnd)}
       </td>
       <td className={table.buttons}>
-        <div className={table.above}>
-          <ResumeButton kind={kind} name={name} />
-        </div>
+        <div className={table.above}>{!isMismatch && <ResumeButton kind={kind} name={name} />}</div>
       </td>
     </tr>
   );

@@ -8,6 +8,7 @@ import { Choices, ReasonDialog } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { useChangeRun } from "../../run/use-change-run.ts";
 import { ChangeDialog } from "../errors/change-dialog.tsx";
+import { isMismatchPause } from "../queues/mismatch-pause.ts";
 import { changeButtons } from "./change-button.tsx";
 import { RetryDialog } from "./retry-dialog.tsx";
 
@@ -24,7 +25,9 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
       {isOver &&
         run.state !== "succeeded" &&
         button(RotateCw, "Retry failed steps", () => setAsked("retry"), "main")}
-      {run.pause !== null && button(Play, "Resume", () => mutate({ kind: "resume" }), "main")}
+      {run.pause !== null &&
+        !isMismatchPause(run.pause) &&
+        button(Play, "Resume", () => mutate({ kind: "resume" }), "main")}
       {!isOver && run.pause === null && button(Pause, "Pause", () => setAsked("pause"))}
       {button(RotateCcw, "Restart", () => setAsked("restart"))}
       {run.workflowVersion !== null && (
