@@ -113,6 +113,31 @@ describe("jobs with a retention of their own", () => {
     assert.deepEqual([await kept({ redriven, dead }), await hookIds()], [["redriven"], []]);
   });
 
+  it("are kept while their failure hook is pending, so that it gets their large input", async () => {
+    const lengths: number[] = [];
+    const { name } = await aServedTask({
+      run: () => run("die"),
+      retention: "1h",
+      onFailure: ({ input }: { input: string }) => void lengths.push(input.length),
+    });
+    // Until this trigger is dropped, the hook stays pending, as it does during a rollback to release 0.4.
+    await baton.pool.query(`
+      create function public.keep() returns trigger language plpgsql as 'begin return null; end';
+      create trigger keep before delete on baton.failure_hook for each row execute function public.keep()`);
+    const photo = "x".repeat(2 << 20);
+    const dead = await ended(name, photo, "dead");
+
+    await pass("2 hours");
+
+    const abandoned = await baton.pool.query("select from baton.stored_value where is_abandoned");
+    await baton.pool.query("drop function public.keep cascade");
+    assert.equal(abandoned.rowCount, 0);
+    await until(() => lengths.length > 0);
+    assert.deepEqual(lengths, [photo.length]);
+    await pass("10 minutes");
+    assert.deepEqual(await kept({ dead }), []);
+  });
+
   it("show every attempt the same time of creation", async () => {
     const seen: number[] = [];
     const task = await aServedTask({

@@ -1,4 +1,4 @@
-/** Deletes finished jobs whose own retention is over, by the same rules as a deletion on request, except that hooks do not hold it up. */
+/** Deletes finished jobs whose own retention is over, by the same rules as a deletion on request, except that the jobs of hooks do not hold it up. */
 import { BULK_DELETE_STEP_JOBS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import type { DueWork } from "../../background/dispatch/due-batches.ts";
@@ -6,7 +6,7 @@ import { mergeEffects, type Effects } from "../../jobs/transactions/effects.ts";
 import { expiryDelete, expiryLockDue, expiryNext, expiryPostpone } from "../store/job-expiry.ts";
 import { deleteJobs } from "../transactions/delete-jobs.ts";
 
-/** How long until the next look at a job that had to be kept, because it is in doubt or blocks an ordered key. */
+/** How long until the next look at a job that had to be kept, because it is in doubt, blocks an ordered key, or has a pending hook. */
 const KEPT_RECHECK_MS = 10 * 60_000;
 
 export function expiredDeletions(db: Database): DueWork {

@@ -9,7 +9,7 @@ export interface Deletion {
   readonly namespaceId: number;
   /** Also deletes jobs in doubt. Such a job is the only record that an effect needs checking, so a person must have named it. */
   readonly deletesInDoubt: boolean;
-  /** Ignores failure hooks. It is for the end of a retention, because the job of a hook has that retention too, from its own end. */
+  /** Ignores the jobs of failure hooks. It is for the end of a retention, because the job of a hook has that retention too, from its own end. */
   readonly leavesHooks?: true;
 }
 
@@ -84,6 +84,7 @@ function refusalOf(job: store.FinishedUse, deletesInDoubt: boolean): Refusal | u
       "in_doubt",
       "it may have had its effect. Check that, and delete it by its id.",
     );
+  if (job.has_pending_hook) return refused(job.id, "hook_unfinished", HOOK_UNFINISHED);
   return undefined;
 }
 
