@@ -110,6 +110,30 @@ it(
   },
 );
 
+it(
+  `a job that ${commit} creates without its task's retention can be deleted`,
+  { skip },
+  async (t) => {
+    const stage = aStage(t);
+    const release = await Release.build(stage, commit);
+    const DATABASE_URL = databaseUrl(await anEmptyDatabaseConnection(stage));
+    const server = await release.server({ DATABASE_URL, BATON_METRICS_PORT: "off" }, TODAY);
+    const client = createClient({ address: server.address });
+    stage.after(() => client.close());
+    await client.tasks.put({ name: "reset", retentionMs: 60_000 });
+    await server.replace(release.directory);
+    const job = await client.enqueue("reset", "ada@example.com");
+    await server.replace(TODAY);
+
+    await job.cancel();
+
+    const pool = aPool(stage, { connectionString: DATABASE_URL });
+    assert.equal((await pool.query("select from baton.job_expiry")).rowCount, 0);
+    const { id } = await client.bulkChanges.delete({ task: "reset" });
+    assert.deepEqual((await client.bulkChanges.wait(id)).changedIds, [job.id]);
+  },
+);
+
 it(`a server of ${commit} accepts no job whose retention it would ignore`, { skip }, async (t) => {
   const stage = aStage(t);
   const release = await Release.build(stage, commit);
