@@ -89,6 +89,39 @@ CREATE OR REPLACE FUNCTION baton.event_sequence(kind baton.event_kind)
  LANGUAGE sql
 AS $function$select (pg_current_xact_id()::text::bigint + baton.event_offset()) * 64 + array_position(enum_range(null::baton.event_kind), kind)$function$;
 
+CREATE OR REPLACE FUNCTION baton.failure_hook_drop_ticket()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  -- An ordered limit that names the hook's task does apply, and so does its shared order. A job that dies may have moved already.
+  if exists (select from baton.lane
+               join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
+               join baton.job_limit as given on given.id = split_part(new.key, ':', 1)::integer
+              where lane.id = coalesce((select lane_id from baton.job where id = new.job_id),
+                                       (select lane_id from baton.job_dead where id = new.job_id limit 1))
+                and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)')) then
+    return null;
+  end if;
+  update baton.job set permits = (permits::jsonb - new.key)::json where id = new.job_id;
+  delete from baton.job_turn where job_id = new.job_id and key = new.key;
+  return null;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.failure_hook_keep_value()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  -- Older servers keep sweeping during an upgrade, also before migration 0197 has created the table.
+  if to_regclass('baton.failure_hook') is null then
+    return new;
+  end if;
+  return case when not exists (select from baton.value_owner
+                                where value_id = new.id and exists (select from baton.failure_hook where job_id = owner_id offset 0))
+              then new end;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.failure_hook_note()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -2545,6 +2578,8 @@ CREATE TRIGGER job_expiry_note AFTER INSERT ON baton.job_finished FOR EACH ROW W
 
 CREATE TRIGGER note_failure_hooks AFTER INSERT ON baton.job_finished REFERENCING NEW TABLE AS ended FOR EACH STATEMENT EXECUTE FUNCTION baton.failure_hook_note();
 
+CREATE TRIGGER drop_failure_hooks AFTER UPDATE OF is_dead ON baton.job_turn FOR EACH ROW WHEN ((new."position" < (- ((1)::bigint << 61)))) EXECUTE FUNCTION baton.failure_hook_drop_ticket();
+
 CREATE TRIGGER skip_failure_hooks BEFORE INSERT ON baton.job_turn FOR EACH ROW EXECUTE FUNCTION baton.failure_hook_skip_ticket();
 
 CREATE TRIGGER lane_id_set BEFORE INSERT ON baton.lane FOR EACH ROW WHEN ((new.namespace_id >= 2000)) EXECUTE FUNCTION baton.lane_id_set();
@@ -2566,3 +2601,5 @@ CREATE TRIGGER require_admission BEFORE INSERT ON baton.server FOR EACH ROW WHEN
 CREATE TRIGGER require_homes BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.has_at_most_once)) EXECUTE FUNCTION baton.server_require_homes();
 
 CREATE TRIGGER require_order BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.keeps_order)) EXECUTE FUNCTION baton.server_require_order();
+
+CREATE TRIGGER keep_for_failure_hooks BEFORE UPDATE OF is_abandoned ON baton.stored_value FOR EACH ROW WHEN ((new.is_abandoned AND (NOT old.is_abandoned))) EXECUTE FUNCTION baton.failure_hook_keep_value();

@@ -25,6 +25,7 @@ import { Release, TODAY } from "./release.ts";
 
 const commit = "60945079";
 const skip = await missingHistory(TODAY, commit);
+const HIGHEST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
 
 it(`hooks and checkpoints outlast a rollback to ${commit}`, { skip }, async (t) => {
   const stage = aStage(t);
@@ -135,6 +136,64 @@ it(`the prune of ${commit} keeps the transactions of jobs`, { skip }, async (t) 
   for (const id of [job.id, ...pythonIds]) await client.job(id).delete();
   assert.equal(await createOutbox(pool).prune({ address, olderThan: "1h" }), 0);
   assert.equal(await createOutbox(pool).prune(everything), rows.length);
+});
+
+it(`the retention of ${commit} keeps the large input of a pending hook`, { skip }, async (t) => {
+  const stage = aStage(t);
+  const release = await Release.build(stage, commit);
+  const DATABASE_URL = databaseUrl(await anEmptyDatabaseConnection(stage));
+  const server = await release.server({ DATABASE_URL, BATON_METRICS_PORT: "off" }, TODAY);
+  const client = createClient({ address: server.address });
+  stage.after(() => client.close());
+  const pool = aPool(stage, { connectionString: DATABASE_URL });
+  const lengths: number[] = [];
+  const scan = task({
+    name: "scan",
+    run: (_photo: string) => null,
+    onFailure: ({ input }) => void lengths.push(input.length),
+  });
+  const start = async () => {
+    const worker = createWorker({ address: server.address, tasks: [scan] });
+    stage.after(() => worker.stop());
+    await worker.start();
+    return worker;
+  };
+  /** Ages all values beyond their grace period, and waits until a new server has swept them up to the highest id. */
+  const sweepWith = async (tree: string) => {
+    await pool.query(`
+      insert into baton.stored_value (id, namespace_id, object_count) values ('${HIGHEST_ID}', 1, 0);
+      update baton.stored_value set written_at = written_at - interval '2 hours';
+      update baton.value_owner set since = since - interval '2 hours'`);
+    await server.replace(tree);
+    const last = `select from baton.stored_value where id = '${HIGHEST_ID}'`;
+    await until(async () => (await pool.query(last)).rowCount === 0);
+  };
+  await (await start()).drain();
+  await server.replace(release.directory);
+  const photo = "x".repeat(2 << 20);
+  const dead = await client.enqueue(scan, photo, { queueTimeoutMs: 1 });
+  await assert.rejects(dead.result(), /queue/);
+  // The sweep reads 200 values at a time. It must get past whole pages of values that it may not delete.
+  await pool.query(
+    `with added as (insert into baton.stored_value (id, namespace_id, object_count)
+                    select gen_random_uuid(), 1, 0 from generate_series(1, 450) returning id)
+     insert into baton.value_owner (value_id, owner_id) select id, $1 from added`,
+    [dead.id],
+  );
+  // The rollback outlasts the retention of dead jobs.
+  await pool.query("delete from baton.job_dead");
+
+  await sweepWith(release.directory);
+
+  assert.equal((await pool.query("select from baton.stored_value")).rowCount, 451);
+  await server.replace(TODAY);
+  await start();
+  await until(async () => (await client.listJobs({})).jobs[0]?.state === "succeeded");
+  assert.deepEqual(lengths, [photo.length]);
+  // Once the hook's job is gone too, nothing keeps the values.
+  await pool.query("delete from baton.job_finished");
+  await sweepWith(TODAY);
+  await until(async () => (await pool.query("select from baton.stored_value")).rowCount === 0);
 });
 
 /** A hook's job waits in a paused queue with this limit, and then the server is rolled back. */
@@ -263,6 +322,75 @@ it(
     assert.equal(await next.result({ timeoutMs: 20_000 }), 5);
   },
 );
+
+for (const [end, ender] of [
+  ["dies", "current"],
+  ["waits for its retry", "current"],
+  ["dies", "old"],
+  ["waits for its retry", "old"],
+] as const) {
+  it(
+    `a hook that ${end} on the ${ender} server blocks no key after ${commit} has changed a limit`,
+    { skip },
+    async (t) => {
+      const stage = aStage(t);
+      const release = await Release.build(stage, commit);
+      const DATABASE_URL = databaseUrl(await anEmptyDatabaseConnection(stage));
+      const settings = { DATABASE_URL, BATON_METRICS_PORT: "off" };
+      const { address } = await release.server(settings, TODAY);
+      const oldAddress = (await release.server(settings)).address;
+      const old = release.client({ address: oldAddress });
+      const [started, changed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+      const amounts: number[] = [];
+      const run = ({ amount }: { account: string; amount: number }) => {
+        if (amount < 0) throw new Fatal("declined");
+        return amounts.push(amount);
+      };
+      const hook = {
+        maxAttempts: end === "dies" ? 1 : 2,
+        retry: { baseMs: 3_600_000, jitter: "none" },
+        run: async () => {
+          started.resolve();
+          await changed.promise;
+          throw new Error("interrupted");
+        },
+      } as const;
+      const start = async (at: string, one: Task) => {
+        const worker = createWorker({ address: at, tasks: [one] });
+        stage.after(() => (changed.resolve(), worker.stop()));
+        await worker.start();
+        return worker;
+      };
+      const first = await start(address, task({ name: "pay", run, onFailure: hook }));
+      await old.limits.set({
+        name: "accounts",
+        queue: "default",
+        key: "${input.account}",
+        ordered: true,
+      });
+      await start(address, task({ name: "deposit", run }));
+      if (ender === "old") await old.holds.pause("task", "on-failure:pay");
+      const dead = await old.enqueue("pay", { account: "A1", amount: -1 });
+      if (ender === "old") {
+        // The old server refuses a worker with a hook, but it takes one that has the hook's task as an ordinary task.
+        await until(async () => (await old.listJobs({ task: "on-failure:pay" })).jobs.length > 0);
+        await first.drain();
+        await start(oldAddress, { ...task({ name: "hook", ...hook }), name: "on-failure:pay" });
+        await old.holds.resume("task", "on-failure:pay");
+      }
+      await started.promise;
+      await old.limits.set({ name: "other", queue: "other", count: 1 });
+      await old.limits.skip(dead.id);
+      await old.enqueue("deposit", { account: "A1", amount: 1 });
+      const last = await old.enqueue("deposit", { account: "A1", amount: 2 });
+
+      changed.resolve();
+
+      await last.result({ timeoutMs: 15_000 });
+      assert.deepEqual(amounts, [1, 2]);
+    },
+  );
+}
 
 async function runPython(origin: string, ...phase: string[]): Promise<string> {
   const program = path.join(import.meta.dirname, "handlers_program.py");

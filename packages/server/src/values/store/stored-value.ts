@@ -180,7 +180,10 @@ export async function valueLock(
   return rows.map(({ id }) => id);
 }
 
-/** Of locked values, marks those whose owners are all gone. One snapshot sees each owner, also while it moves between its tables. */
+/**
+ * Of locked values, marks those whose owners are all gone. One snapshot sees each owner, also while it moves between its tables. The trigger
+ * `keep_for_failure_hooks` leaves out the values of a job whose failure hook is pending.
+ */
 export function valueAbandon(
   tx: Db,
   ids: readonly string[],
@@ -195,7 +198,6 @@ export function valueAbandon(
                      or exists (select from baton.job where id = owner_id offset 0)
                      or exists (select from baton.job_finished where id = owner_id offset 0)
                      or exists (select from baton.run_finished where id = owner_id offset 0)
-                     or exists (select from baton.failure_hook where job_id = owner_id offset 0)
                      or exists (select from baton.app_event where uuid = owner_id offset 0)
                      or exists (select from baton.run where id = owner_id and (${RUN_STILL_REFERS}) offset 0))
              offset 0)
