@@ -725,6 +725,20 @@ exception when others then
   return null;
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.timer_await_newer_server()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  if current_setting('baton.follows_decisions', true) = 'on'
+     or not exists (select from baton.run where id = old.run_id and strpos(state::text, '"needsNewerServer":true') > 0) then
+    return old;
+  end if;
+  update baton.timer set due_at = baton.clock() + interval '2 seconds' where id = old.id;
+  return null;
+end
+$function$;
+
 CREATE OR REPLACE FUNCTION baton.turn_passer(blocked_key text, passing_run_id uuid)
  RETURNS uuid
  LANGUAGE plpgsql
@@ -2603,3 +2617,5 @@ CREATE TRIGGER require_homes BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((N
 CREATE TRIGGER require_order BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.keeps_order)) EXECUTE FUNCTION baton.server_require_order();
 
 CREATE TRIGGER keep_for_failure_hooks BEFORE UPDATE OF is_abandoned ON baton.stored_value FOR EACH ROW WHEN ((new.is_abandoned AND (NOT old.is_abandoned))) EXECUTE FUNCTION baton.failure_hook_keep_value();
+
+CREATE TRIGGER timer_await_newer_server BEFORE DELETE ON baton.timer FOR EACH ROW WHEN (((old.what = 'resume'::text) AND (old.step = ANY (ARRAY[2, 4])))) EXECUTE FUNCTION baton.timer_await_newer_server();
