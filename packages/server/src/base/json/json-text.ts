@@ -109,6 +109,8 @@ function malformed(message: string): JsonTextResult {
 
 /** The index of the bracket that opens one level too many, strings left out. */
 export function depthExceededAt(text: string, depthMax: number): number | undefined {
+  // Only an optimisation: most texts have fewer brackets than levels are allowed, and counting them is much faster than the walk below.
+  if (countOf(text, "{", depthMax) + countOf(text, "[", depthMax) <= depthMax) return undefined;
   let depth = 0;
   for (let index = 0; index < text.length; index += 1) {
     switch (text.charCodeAt(index)) {
@@ -129,6 +131,14 @@ export function depthExceededAt(text: string, depthMax: number): number | undefi
   return undefined;
 }
 
+/** How often a character occurs. It stops counting above `most`. */
+function countOf(text: string, character: string, most: number): number {
+  let count = 0;
+  for (let at = text.indexOf(character); at >= 0 && count <= most; at = text.indexOf(character, at + 1))
+    count += 1;
+  return count;
+}
+
 /** The index of the quote that ends the string at `start`, or the length of the text. */
 function closingQuote(text: string, start: number): number {
   for (let index = text.indexOf('"', start + 1); index >= 0; index = text.indexOf('"', index + 1)) {
@@ -141,7 +151,9 @@ function closingQuote(text: string, start: number): number {
 
 // An escape can hide a letter of a key only as \u00.., since all of them are ASCII.
 function mayHoldForbiddenKey(text: string): boolean {
-  return text.includes('"__proto__"') || text.includes('"prototype"') || text.includes("\\u00");
+  // The first search is only an optimisation: one that begins with a quote stops at every string of the text.
+  const hasName = text.includes("proto") && (text.includes('"__proto__"') || text.includes('"prototype"'));
+  return hasName || text.includes("\\u00");
 }
 
 /** `__proto__`, or `constructor` whose object has `prototype`: the two ways to an object's prototype. */

@@ -81,12 +81,15 @@ export interface TakenEntry extends ClaimedEntry {
   readonly jobId?: string | null;
 }
 
+/** Without the upper bound, PostgreSQL would open the empty partitions of the coming weeks, which takes longer than the whole claim. */
+const IS_RECENT = "finished_at between now() - interval '24 hours' and baton.clock() + interval '1 hour'";
+
 /** `baton.outbox_id_if_free` within the claim, which then opens the tables once and not for each entry. */
 const IS_ID_FREE = `baton.outbox_id_time(id) between now() - interval '23 hours' and now() + interval '1 minute'
   and not exists (select from baton.job where id = entry.id offset 0)
   and not exists (select from baton.run where id = entry.id offset 0)
-  and not exists (select from baton.job_finished where id = entry.id and finished_at >= now() - interval '24 hours' offset 0)
-  and not exists (select from baton.run_finished where id = entry.id and finished_at >= now() - interval '24 hours' offset 0)`;
+  and not exists (select from baton.job_finished where id = entry.id and ${IS_RECENT} offset 0)
+  and not exists (select from baton.run_finished where id = entry.id and ${IS_RECENT} offset 0)`;
 
 /** Does not wait for the disk: a claim only saves work. */
 export function outboxClaim(
