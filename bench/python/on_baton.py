@@ -2,12 +2,13 @@ import json
 import os
 from urllib.request import urlopen
 
-from tally import CONCURRENCY, mark
+from tally import mark
 
 from batonq import WorkflowContext, durable, task
 
 IMPORT = "from batonq import Client, task"
-WORKER = f"batonq worker on_baton --slots {CONCURRENCY}"
+# The default is ten slots. With `--slots`, a function would keep its slot while it waits for a commit.
+WORKER = "batonq worker on_baton"
 
 
 @task
