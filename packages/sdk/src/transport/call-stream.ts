@@ -14,6 +14,7 @@ import {
   type CallResults,
   type MultiplexedCall,
 } from "../gen/baton/v1/call.ts";
+import { TableRenewal } from "../base/table-renewal.ts";
 
 export interface StreamedCall {
   readonly message: MultiplexedCall;
@@ -43,7 +44,8 @@ export class CallStream {
   isReady = false;
   peer = "";
   readonly #stream: ClientDuplexStream<CallBatch, CallResults>;
-  readonly #open = new Map<number, StreamedCall>();
+  #open = new Map<number, StreamedCall>();
+  readonly #renewal = new TableRenewal();
   #lastCalls: readonly StreamedCall[] | undefined;
   /** When it last sent or received a message. */
   #movedAtMs = 0;
@@ -93,6 +95,7 @@ export class CallStream {
   }
 
   send(calls: readonly StreamedCall[]): void {
+    if (this.#renewal.isDueAfter(calls.length, this.#open.size)) this.#open = new Map(this.#open);
     this.#lastCalls = calls;
     this.#movedAtMs = performance.now();
     for (const call of calls) {

@@ -30,6 +30,7 @@ import { noteMarker } from "../values/message-payloads.ts";
 import { CallStream, rpcError, type StreamedCall } from "./call-stream.ts";
 import { isServerUnavailable } from "./rpc-error.ts";
 import { REQUEST_ID, type UnaryMethod } from "./unary.ts";
+import { TableRenewal } from "../base/table-renewal.ts";
 
 /** An unused stream is closed after this time. It keeps the process alive. */
 const IDLE_MS = 300;
@@ -54,7 +55,8 @@ interface Call extends StreamedCall {
 
 export class Multiplexer {
   readonly #client: Client;
-  readonly #waiting = new Set<Call>();
+  #waiting = new Set<Call>();
+  readonly #renewal = new TableRenewal();
   #stream: CallStream | undefined;
   /** The header of that stream. */
   #authorization: unknown;
@@ -177,6 +179,7 @@ export class Multiplexer {
     const isFirst = nowMs - this.#calledAtMs > IDLE_MS && this.#waiting.size === 0;
     this.#calledAtMs = nowMs;
     if (isFirst || nowMs < this.#restsUntilMs || call.bytes > MESSAGE_BYTES) return false;
+    if (this.#renewal.isDueAfter(1, this.#waiting.size)) this.#waiting = new Set(this.#waiting);
     this.#waiting.add(call);
     this.#planFlush();
     return true;

@@ -1,14 +1,17 @@
 import { BatonError } from "../base/errors.ts";
+import { TableRenewal } from "../base/table-renewal.ts";
 
 /** What closing a client must end: grpc-js would let open calls go on, and the process with them. */
 export class OpenCalls {
-  readonly #calls = new Set<{ cancel(): void }>();
+  #calls = new Set<{ cancel(): void }>();
+  readonly #renewal = new TableRenewal();
   #isClosed = false;
 
   /** Counts a call as open, and lets the signal cancel it, until the returned function is called. */
   track(call: { cancel(): void }, signal?: AbortSignal): () => void {
     const onAbort = (): void => call.cancel();
     signal?.addEventListener("abort", onAbort, { once: true });
+    if (this.#renewal.isDueAfter(1, this.#calls.size)) this.#calls = new Set(this.#calls);
     this.#calls.add(call);
     return () => {
       signal?.removeEventListener("abort", onAbort);

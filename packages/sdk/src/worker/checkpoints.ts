@@ -15,6 +15,7 @@ import type { FatalErrors } from "../jobs/fatal-errors.ts";
 import type { StepMiddleware } from "../middleware/middleware.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ChunkSource } from "../streams/chunk-source.ts";
+import { TableRenewal } from "../base/table-renewal.ts";
 
 /** What the job of a function needs from its worker. */
 export interface Activation {
@@ -78,9 +79,10 @@ interface Pending extends Deferred<CheckpointAck> {
 
 export class CheckpointOutbox {
   /** By job. */
-  readonly #pending = new Map<string, Pending>();
+  #pending = new Map<string, Pending>();
   /** Not yet sent on this stream. */
-  readonly #waiting = new Set<Pending>();
+  #waiting = new Set<Pending>();
+  readonly #renewal = new TableRenewal();
   readonly #wakeUps: WakeUp[] = [];
 
   wake(wakeUp: WakeUp): void {
@@ -96,6 +98,8 @@ export class CheckpointOutbox {
       checkpoint: { jobId, attempt: number, ...content },
       ...deferred<CheckpointAck>(),
     };
+    if (this.#renewal.isDueAfter(1, this.#pending.size))
+      [this.#pending, this.#waiting] = [new Map(this.#pending), new Set(this.#waiting)];
     this.#pending.set(jobId, pending);
     this.#waiting.add(pending);
     return pending.promise;

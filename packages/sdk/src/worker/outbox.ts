@@ -6,6 +6,7 @@ import {
 } from "../base/limits.ts";
 import type { AttemptRef, Outcome, Outcomes } from "../gen/baton/v1/worker.ts";
 import { wireError } from "./job-error.ts";
+import { TableRenewal } from "../base/table-renewal.ts";
 
 /** The smallest send window, which passes every proxy. */
 const WINDOW_BYTES_MIN = 64 * 1024;
@@ -24,7 +25,8 @@ export class Outbox {
   /** Not yet sent on this stream. */
   #waiting: Outcome[] = [];
   /** Sent on this stream, by the sequence of their message, oldest first. */
-  readonly #sent = new Map<number, readonly Outcome[]>();
+  #sent = new Map<number, readonly Outcome[]>();
+  readonly #renewal = new TableRenewal();
   #sequence = 0;
   #count = 0;
   #bytes = 0;
@@ -73,6 +75,7 @@ export class Outbox {
     const outcomes = this.#waiting;
     this.#waiting = size === outcomes.length ? [] : outcomes.splice(size);
     this.#sequence += 1;
+    if (this.#renewal.isDueAfter(size, this.#sent.size)) this.#sent = new Map(this.#sent);
     this.#sent.set(this.#sequence, outcomes);
     for (const outcome of outcomes) this.#sentBytes += bytesOf(outcome);
     return { sequence: this.#sequence, outcomes };

@@ -18,9 +18,9 @@ export interface SlotsOptions {
 export class Slots {
   readonly #options: SlotsOptions;
   /** In the order in which they came, which is the order in which the server counts them as started. */
-  readonly #ready = new Set<Attempt>();
+  #ready = new Set<Attempt>();
   /** Those of them that have started: functions that wait to get their slots back. */
-  readonly #resuming = new Map<Attempt, (hasSlot: boolean) => void>();
+  #resuming = new Map<Attempt, (hasSlot: boolean) => void>();
   readonly #lending = new SlotLending();
   /** A handler must not inherit the asynchronous context, such as the span, of the function whose slot it gets. */
   readonly #fillApart = AsyncResource.bind(() => this.fill());
@@ -66,6 +66,12 @@ export class Slots {
     else if (this.#ready.delete(attempt)) this.#readySlots -= slotsOf(attempt);
     this.#resume(attempt, false);
     attempt.hasSlots = false;
+  }
+
+  /** Replaces the collections of waiting attempts with copies. base/table-renewal.ts says why. */
+  renewTables(): void {
+    this.#resuming = new Map(this.#resuming);
+    this.#ready = new Set(this.#ready);
   }
 
   /** Removes the attempts that have not started. */

@@ -25,6 +25,7 @@ import { messageOf } from "../job-error.ts";
 import type { Outbox } from "../outbox.ts";
 import { Slots } from "../slots.ts";
 import type { WorkerFigures } from "../worker-figures.ts";
+import { TableRenewal } from "../../base/table-renewal.ts";
 
 export interface AttemptsOptions extends AttemptStopsOptions, BlockedLoopOptions {
   readonly outbox: Outbox;
@@ -39,7 +40,8 @@ export interface AttemptsOptions extends AttemptStopsOptions, BlockedLoopOptions
 export class Attempts {
   readonly slots: Slots;
   readonly #options: AttemptsOptions;
-  readonly #byJob = new Map<string, Attempt>();
+  #byJob = new Map<string, Attempt>();
+  readonly #renewal = new TableRenewal();
   readonly #abandoned: AbandonedHandlers;
   readonly #batches: HeldBatches;
   readonly #runner: HandlerRunner;
@@ -130,6 +132,10 @@ export class Attempts {
 
   /** Takes jobs in. One that is held already, or older than what is held, is ignored. */
   accept(jobs: readonly LeasedJob[]): void {
+    if (this.#renewal.isDueAfter(jobs.length, this.#byJob.size)) {
+      this.#byJob = new Map(this.#byJob);
+      this.slots.renewTables();
+    }
     const { connection } = this.#options.settings;
     const items: Attempt[] = [];
     /** A later item could overtake the postponed one in an ordered key, so the rest of its batch goes back too. */

@@ -134,7 +134,11 @@ export function depthExceededAt(text: string, depthMax: number): number | undefi
 /** How often a character occurs. It stops counting above `most`. */
 function countOf(text: string, character: string, most: number): number {
   let count = 0;
-  for (let at = text.indexOf(character); at >= 0 && count <= most; at = text.indexOf(character, at + 1))
+  for (
+    let at = text.indexOf(character);
+    at >= 0 && count <= most;
+    at = text.indexOf(character, at + 1)
+  )
     count += 1;
   return count;
 }
@@ -152,7 +156,8 @@ function closingQuote(text: string, start: number): number {
 // An escape can hide a letter of a key only as \u00.., since all of them are ASCII.
 function mayHoldForbiddenKey(text: string): boolean {
   // The first search is only an optimisation: one that begins with a quote stops at every string of the text.
-  const hasName = text.includes("proto") && (text.includes('"__proto__"') || text.includes('"prototype"'));
+  const hasName =
+    text.includes("proto") && (text.includes('"__proto__"') || text.includes('"prototype"'));
   return hasName || text.includes("\\u00");
 }
 

@@ -82,7 +82,8 @@ export interface TakenEntry extends ClaimedEntry {
 }
 
 /** Without the upper bound, PostgreSQL would open the empty partitions of the coming weeks, which takes longer than the whole claim. */
-const IS_RECENT = "finished_at between now() - interval '24 hours' and baton.clock() + interval '1 hour'";
+const IS_RECENT =
+  "finished_at between now() - interval '24 hours' and baton.clock() + interval '1 hour'";
 
 /** `baton.outbox_id_if_free` within the claim, which then opens the tables once and not for each entry. */
 const IS_ID_FREE = `baton.outbox_id_time(id) between now() - interval '23 hours' and now() + interval '1 minute'
