@@ -7,7 +7,7 @@ import { openStage } from "../parties.ts";
 import type { Scenario } from "../scenario.ts";
 import { complete, SLOTS } from "../single-calls.ts";
 import { BATON_SYSTEM } from "../systems/baton.ts";
-import { BULLMQ_REDIS_ALWAYS } from "../systems/bullmq-redis.ts";
+import { BULLMQ_REDIS, BULLMQ_REDIS_ALWAYS } from "../systems/bullmq-redis.ts";
 import { GRAPHILE_WORKER } from "../systems/graphile-worker.ts";
 import type { House, Site } from "../systems/system.ts";
 import { DATABASE_VARIABLE, FEATURES } from "./feature.ts";
@@ -15,7 +15,7 @@ import { DATABASE_VARIABLE, FEATURES } from "./feature.ts";
 export const FEATURES_SCENARIO: Scenario = {
   name: "features",
   summary: "one call a job with a key, a limit, an order, a large input, a transaction or an event",
-  systems: [BATON_SYSTEM, GRAPHILE_WORKER, BULLMQ_REDIS_ALWAYS],
+  systems: [BATON_SYSTEM, GRAPHILE_WORKER, BULLMQ_REDIS_ALWAYS, BULLMQ_REDIS],
   roundsDefault: 3,
   async run(turn) {
     const { system } = turn;

@@ -7,7 +7,7 @@ import { openStage } from "../parties.ts";
 import type { Scenario } from "../scenario.ts";
 import { complete, measureCallers, SLOTS } from "../single-calls.ts";
 import { BATON_SYSTEM, OPTIONS_VARIABLE } from "../systems/baton.ts";
-import { BULLMQ_REDIS_ALWAYS } from "../systems/bullmq-redis.ts";
+import { BULLMQ_REDIS, BULLMQ_REDIS_ALWAYS } from "../systems/bullmq-redis.ts";
 import { FLOOR } from "../systems/floor.ts";
 import type { House, Site } from "../systems/system.ts";
 import { DEFAULTS } from "./defaults.ts";
@@ -80,7 +80,7 @@ export const HOSTED: Scenario = {
       const createDatabase = async (name: string): Promise<string> =>
         withLatency(await house.createDatabase(name));
       const site = await system.start({ ...house, createDatabase });
-      return system === BULLMQ_REDIS_ALWAYS
+      return system === BULLMQ_REDIS_ALWAYS || system === BULLMQ_REDIS
         ? { ...site, target: await withLatency(site.target) }
         : site;
     };

@@ -7,7 +7,7 @@ import { CALLERS, complete, measureCallers } from "../single-calls.ts";
 import { largest, percentile } from "../statistics.ts";
 import { BATON_SYSTEM } from "../systems/baton.ts";
 import { BULLMQ_POSTGRES } from "../systems/bullmq-postgres.ts";
-import { BULLMQ_REDIS_ALWAYS } from "../systems/bullmq-redis.ts";
+import { BULLMQ_REDIS, BULLMQ_REDIS_ALWAYS } from "../systems/bullmq-redis.ts";
 import { FLOOR } from "../systems/floor.ts";
 import { GRAPHILE_WORKER } from "../systems/graphile-worker.ts";
 
@@ -19,7 +19,14 @@ const MIX = { jobs: 1_000, concurrency: CALLERS, sleepMs: 1, slowEvery: 200, slo
 export const DEFAULTS: Scenario = {
   name: "defaults",
   summary: "one call a job, and a worker that runs 10 at a time and has no other setting",
-  systems: [BATON_SYSTEM, FLOOR, GRAPHILE_WORKER, BULLMQ_POSTGRES, BULLMQ_REDIS_ALWAYS],
+  systems: [
+    BATON_SYSTEM,
+    FLOOR,
+    GRAPHILE_WORKER,
+    BULLMQ_POSTGRES,
+    BULLMQ_REDIS_ALWAYS,
+    BULLMQ_REDIS,
+  ],
   quickSystems: [BATON_SYSTEM],
   roundsDefault: 3,
   async run(turn) {
