@@ -30,7 +30,8 @@ describe("boundHeap", () => {
   it("ends the growth of the young generation at 16 MiB", async () => {
     const bytes = await youngest(["bounded"]);
 
-    assert.ok(bytes > 13 * MIB && bytes <= 16 * MIB, `${bytes} bytes`);
+    // After some collections, V8 reports up to 2 MiB more for a moment. The next step of growth would be 32 MiB.
+    assert.ok(bytes > 13 * MIB && bytes <= 20 * MIB, `${bytes} bytes`);
   });
 
   it("keeps the young generation small while `baton server` loads its modules", async () => {
