@@ -171,12 +171,10 @@ export const MOVES: Readonly<Record<string, Readonly<Record<string, string>>>> =
   },
   "performance.md": {
     "with-options-and-access-control": "performance.md#other-workloads",
-    "with-a-hosted-database": "performance.md#other-workloads",
     "what-each-duty-costs": "performance.md#other-workloads",
     "streams-and-replies": "performance.md#other-workloads",
     "streams-replies-and-large-values": "performance.md#other-workloads",
     chats: "performance.md#other-workloads",
-    python: "performance.md#other-workloads",
     embedded: "performance.md#other-workloads",
     "concurrency-limits": "performance.md#jobs-with-default-settings",
     "batches-ordered-keys-and-app-events": "performance.md#jobs-with-default-settings",
