@@ -7,7 +7,7 @@ from tally import mark
 from batonq import WorkflowContext, durable, task
 
 IMPORT = "from batonq import Client, task"
-# The default is ten slots. With `--slots`, a function would keep its slot while it waits for a commit.
+# The default is ten slots. With `--slots`, a function would keep its slot during each commit.
 WORKER = "batonq worker on_baton"
 
 

@@ -204,6 +204,69 @@ describe("the repairs of graphs", () => {
     assert.match((await operations.runGet(childId)).warnings.join(), /has refused the retry/);
   });
 
+  describe("with a failed child that has sent a mail", () => {
+    const mailing = { steps: { mail: job("mail"), ship: job("ship", { needs: "mail" }) } };
+    const reserved = (workflow: string) => ({
+      reserve: job("reserve", { compensate: job("free") }),
+      order: { workflow, needs: "reserve" },
+    });
+    const aFailedRun = async (graph: object, failing = ["ship"]) => {
+      await bench.operations.workflowPut({ name: "mailing", ...mailing });
+      const id = await bench.start(graph, null, failing);
+      await bench.over(id);
+      return id;
+    };
+    const retry = async (id: string, answers: Record<string, string>) => {
+      const items = Object.entries(answers).map(([step, answer]) => ({ step, answer }));
+      await bench.operations.runRetry(id, { items });
+      return (await bench.over(id)).state;
+    };
+    const countOf = (input: string) => bench.ran.filter((one) => one === input).length;
+
+    it("do not restart the child for a pattern, because its step is no question", async () => {
+      const id = await aFailedRun({ steps: { order: { workflow: "mailing" } } });
+
+      assert.equal(await retry(id, { "*": "again" }), "succeeded");
+
+      assert.equal(countOf("mail"), 1);
+    });
+
+    it("ask about the mail if a graph in between resets the child", async () => {
+      await bench.operations.workflowPut({ name: "mailing", ...mailing });
+      await bench.operations.workflowPut({ name: "middle", steps: reserved("mailing") });
+      const id = await aFailedRun({ steps: { inner: { workflow: "middle" } } });
+
+      await assert.rejects(retry(id, {}), /mail@/);
+      assert.equal(await retry(id, { "mail*": "happened" }), "succeeded");
+
+      assert.deepEqual([countOf("reserve"), countOf("mail")], [2, 1]);
+    });
+
+    it("refuse to keep the mail of a child that a new one replaces", async () => {
+      const steps = { lock: job("lock"), order: { workflow: "mailing", needs: "lock" } };
+      const id = await aFailedRun({ steps, finally: { unlock: job("unlock") } });
+      const [child] = await bench.children(id);
+      const answers = { lock: "again", unlock: "again", order: "not_happened" };
+
+      await assert.rejects(
+        retry(id, { ...answers, [`mail@${child?.id}`]: "happened" }),
+        /continues no step/,
+      );
+      assert.equal(await retry(id, answers), "succeeded");
+    });
+
+    it("refuse to begin a child again that has refunded, and has unfinished compensations", async () => {
+      const hold = job("hold", { compensate: job("unhold") });
+      const charge = job("charge", { needs: "hold" });
+      await bench.operations.workflowPut({ name: "held", steps: { hold, ...paid.steps, charge } });
+      const id = await aFailedRun({ steps: reserved("held") }, ["ship", "unhold"]);
+
+      await assert.rejects(retry(id, {}), /unfinished compensations/);
+
+      assert.equal(countOf("charge"), 1);
+    });
+  });
+
   const after = (needs: string, name: string, more: object = {}) => job(name, { needs, ...more });
   const examples = [
     {

@@ -152,7 +152,7 @@ export function repairGraph(
  */
 export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   const { state } = run;
-  const isAll = isRepeated || state.repeat !== undefined || state.fromParent?.isAll === true;
+  const isAll = isRepeated || state.repeat !== undefined;
   const decisions = takeParentDecisions(run);
   // `repeat` runs every step again under its old key. With decisions, that would send a refunded charge under its old key, and ship unpaid.
   // A child that is live or has succeeded was retried directly, and its decisions are out of date.

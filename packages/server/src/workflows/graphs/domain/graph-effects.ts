@@ -5,8 +5,8 @@
  */
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Program } from "../../definitions/domain/program.ts";
-import type { Effect } from "../../repair-rules/domain/dangers.ts";
-import { canAnswer, decisionFinder } from "../../repair-rules/domain/decisions.ts";
+import { dangerOf, needsNewKey, type Effect } from "../../repair-rules/domain/dangers.ts";
+import { canAnswer, decisionsOf } from "../../repair-rules/domain/decisions.ts";
 import type { Retry } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
@@ -72,17 +72,32 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
   });
 }
 
-/**
- * The steps that a retry starts from their beginning, given its decisions. A failed child graph of such a step begins again, instead of
- * going on where it stopped.
- */
-export function stepsResetBy(run: GraphRun, retry: Retry): ReadonlySet<number> {
-  const find = decisionFinder(retry.decisions ?? []);
-  const repeated = effectsOf(run, retry)
-    .filter(({ hasSucceeded, isPartial }) => hasSucceeded || isPartial)
-    .map(({ step }) => step)
-    .filter((step) => (find(run.stepAt(step).name)?.answer ?? "happened") !== "happened");
-  return stepsFrom(run.program, [...scopeOf(run, retry).reset, ...repeated]);
+/** What a retry and its decisions do with the steps of failed child runs. */
+export interface Restarts {
+  /** The steps that start from their beginning. */
+  readonly reset: ReadonlySet<number>;
+  /** The unfinished steps that get a new key, and the steps inside them. */
+  readonly renewed: ReadonlySet<number>;
+}
+
+/** @param childId set if this run is below the retried one */
+export function restartsOf(run: GraphRun, retry: Retry, childId: string | undefined): Restarts {
+  const decisionFor = decisionsOf(retry, childId);
+  const effects = effectsOf(run, retry);
+  const hasReaction = effects.some(({ isReaction }) => isReaction);
+  const [repeated, renewed] = [new Array<number>(), new Set<number>()];
+  for (const effect of effects) {
+    const { step, hasSucceeded, isPartial } = effect;
+    // A pattern such as `*` answers only questions. A succeeded step can become one by a reaction in another run, which is not known yet.
+    const danger = dangerOf(effect, hasReaction || hasSucceeded);
+    const name = run.stepAt(step).name;
+    const answer = danger && decisionFor({ name, isAsked: true, hasSucceeded })?.answer;
+    if (answer === undefined || answer === "happened" || !(hasSucceeded || isPartial)) continue;
+    repeated.push(step);
+    if (isPartial && needsNewKey({ hasSucceeded, danger }, answer))
+      for (let inner = step; inner < run.endOf(step); inner += 1) renewed.add(inner);
+  }
+  return { reset: stepsFrom(run.program, [...scopeOf(run, retry).reset, ...repeated]), renewed };
 }
 
 /** Whether a step has begun although, or because, a step before it has failed. */

@@ -60,6 +60,7 @@ export async function functionsBelow(
   tx: Transaction,
   top: RunRow,
   repair: Repair,
+  isReplaced: (id: string) => boolean,
 ): Promise<ReadonlyMap<string, Relative>> {
   const found = new Map<string, Relative>();
   const below = await runFunctionsBelow(tx, top.id, CHILDREN_MAX + 1);
@@ -91,7 +92,8 @@ export async function functionsBelow(
     // A child does not go on if its call, or a call above it, is settled or gets a new key. It then gets no questions and no decisions. It
     // is still summarised, because its reaction may have reversed the effects of its callers.
     const isContinued =
-      caller === undefined || (caller.isContinued && caller.calls.get(callId) === true);
+      !isReplaced(id) &&
+      (caller === undefined || (caller.isContinued && caller.calls.get(callId) === true));
     const summary = await (isContinued
       ? summaryOf(tx, row, forChildren(repair), id)
       : summaryOf(tx, row, { kind: "retried" }));

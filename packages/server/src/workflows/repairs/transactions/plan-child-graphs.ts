@@ -4,30 +4,27 @@
  * above a repaired child.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import { unpackStep } from "../../definitions/domain/program.ts";
+import { hasLeftovers } from "../../graphs/domain/compensate.ts";
 import { planGraphRepair, type GraphPlan } from "../../graphs/domain/decided-repair.ts";
-import { GraphRun } from "../../graphs/domain/graph-run.ts";
-import { hasReactions, stepsResetBy } from "../../graphs/domain/graph-effects.ts";
+import { effectsOf, hasReactions } from "../../graphs/domain/graph-effects.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { warnOfNewerServer } from "../../repair-rules/domain/decided-child.ts";
-import { nameInChild } from "../../repair-rules/domain/decisions.ts";
+import { canAnswer, nameInChild } from "../../repair-rules/domain/decisions.ts";
+import { RefusedChange } from "../../runs/domain/decision.ts";
 import type { PlannedStep, Retry, RetryDecision } from "../../runs/domain/retry-plan.ts";
-import { readState, type Repair, type RunState } from "../../runs/domain/run-state.ts";
+import type { Repair, RunState } from "../../runs/domain/run-state.ts";
 import { runIsSuperseded } from "../../runs/store/run-command.ts";
 import { runFull } from "../../runs/store/run-read.ts";
-import {
-  runFinishedStateSet,
-  runsFailedBelow,
-  type FailedBelow,
-} from "../../runs/store/run-tree.ts";
+import { runFinishedStateSet } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
-import { isGraph } from "../../decisions/transactions/deciders/choose-decider.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
+import type { FailedChild } from "./child-fates.ts";
+import { graphOf, type GraphRow } from "./stored-graph.ts";
 
 /** The most child graphs that one retry plans. Each needs a read of its state. */
 const CHILDREN_MAX = 1_000;
 
-type GraphRow = Pick<RunRow, "id" | "program_id" | "state">;
+const PLAIN: Retry = { kind: "retried", isPlain: true };
 
 export interface ChildGraphs {
   readonly hasReaction: boolean;
@@ -35,27 +32,27 @@ export interface ChildGraphs {
   readonly decisions: readonly RetryDecision[];
 }
 
+interface Below {
+  readonly retry: Retry;
+  readonly children: Iterable<FailedChild>;
+  readonly isContinued: (child: FailedChild) => Promise<boolean>;
+}
+
 /** Gives each graph its decisions, and the retried run their warnings. @throws RefusedChange */
 export async function planChildGraphs(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  {
-    retry,
-    isContinued,
-  }: { readonly retry: Retry; readonly isContinued: (child: FailedBelow) => Promise<boolean> },
+  { retry, children, isContinued }: Below,
 ): Promise<ChildGraphs> {
-  const candidates: FailedBelow[] = [];
-  const topGraph = await graphOf(tx, dependencies, top);
-  // Under Conductor's rules, a retry starts new children.
-  const reset =
-    topGraph?.facts.dialect.isRepairPlain === false ? stepsResetBy(topGraph, retry) : undefined;
-  const isReset = (child: FailedBelow): boolean =>
-    reset?.has(unpackStep(child.top_step).step) === true;
+  const candidates: FailedChild[] = [];
   // Only graphs that begin again, or whose programs have steps that can react to a failure, are planned here. The retry lists no questions
   // of other graphs.
-  for (const child of await runsFailedBelow(tx, top.id))
-    if (isReset(child) || hasReactions(await dependencies.programs.get(tx, child.program_id)))
+  for (const child of children)
+    if (
+      child.fate === "reset" ||
+      hasReactions(await dependencies.programs.get(tx, child.program_id))
+    )
       candidates.push(child);
   if (candidates.length > CHILDREN_MAX)
     warnOfRepair(
@@ -75,16 +72,25 @@ export async function planChildGraphs(
     // would only get a needless warning.
     if (!(await isContinued(child)) || (await runIsSuperseded(tx, id))) continue;
     const row = await runFull(tx, top.namespace_id, id);
-    const isAll = isReset(child) || row?.state.repeat !== undefined;
-    const plan = row && (await planOfGraph(tx, dependencies, row, { ...retry, isAll }, id));
-    if (row === undefined || plan === undefined) continue;
+    const run = row && (await graphOf(tx, dependencies, row));
+    if (row === undefined || run === undefined) continue;
+    // A replaced child runs nothing again, but its reaction may have reversed the effects of its parent.
+    if (child.fate === "replaced") {
+      found.hasReaction ||= planGraphRepair(run, PLAIN, id).reaction !== undefined;
+      continue;
+    }
+    const isAll = child.fate === "reset" || row.state.repeat !== undefined;
+    // Such a child would finish its compensations and begin again at once, with no chance to ask about a charge that a step has refunded.
+    if (isAll && hasLeftovers(run.state) && effectsOf(run, retry).some((one) => one.isReaction))
+      refuseLeftovers(top, retry, id);
+    const plan = planGraphRepair(run, { ...retry, isAll }, id);
     const decisions = [...new Set(plan.questions.flatMap(({ decision }) => decision ?? []))];
     found.hasReaction ||= plan.reaction !== undefined;
     found.decisions.push(...decisions);
     found.questions.push(
       ...plan.undecided.map((one) => ({ ...one, step: nameInChild(one.step, id) })),
     );
-    if (decisions.length > 0) await handDown(tx, row, { decisions, isAll });
+    if (decisions.length > 0) await handDown(tx, row, decisions);
     // Each child gets its own warnings when it goes on. One example is enough for their parent.
     const [warning] = plan.warnings;
     if (warning !== undefined && !hasWarned)
@@ -94,16 +100,26 @@ export async function planChildGraphs(
   return found;
 }
 
+/** A plain retry only gets a warning, because released scripts rely on it. @throws RefusedChange */
+function refuseLeftovers(top: RunRow, retry: Retry, childId: string): void {
+  const fact = `The child run ${childId} has unfinished compensations, and would then begin again under its old idempotency keys.`;
+  if (canAnswer(retry)) throw new RefusedChange(`${fact} Retry that run or skip them first.`);
+  warnOfRepair(
+    top.state,
+    `${fact} If one of its steps has reversed another, that effect is missing.`,
+  );
+}
+
 /** Stores a child's decisions in its state, where its retry finds them when the parent continues it. */
 async function handDown(
   tx: Transaction,
   { id, state }: GraphRow,
-  retry: { readonly decisions: readonly RetryDecision[]; readonly isAll: boolean },
+  decisions: readonly RetryDecision[],
 ): Promise<void> {
   const { executions = 0 } = state;
   const stored: Partial<RunState> = {
     ...state,
-    fromParent: { ...retry, executions, needsNewerServer: true },
+    fromParent: { decisions, executions, needsNewerServer: true },
   };
   warnOfNewerServer(stored);
   await runFinishedStateSet(tx, id, JSON.stringify(stored));
@@ -119,18 +135,4 @@ export async function planOfGraph(
 ): Promise<GraphPlan | undefined> {
   const run = await graphOf(tx, dependencies, row);
   return run && planGraphRepair(run, repair, childId);
-}
-
-async function graphOf(
-  tx: Transaction,
-  dependencies: RunDependencies,
-  { id, program_id: programId, state }: GraphRow,
-): Promise<GraphRun | undefined> {
-  const program = await dependencies.programs.get(tx, programId);
-  if (!isGraph(state, program)) return undefined;
-  return new GraphRun(
-    program,
-    { id, dialect: dependencies.dialectOf(program) },
-    readState(state, program),
-  );
 }

@@ -18,6 +18,7 @@ import { areEffectsGuarded } from "../../functions/store/function-record.ts";
 import type { FailedBelow } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
+import { failedChildrenOf, type FailedChild } from "./child-fates.ts";
 import { planChildGraphs, type ChildGraphs } from "./plan-child-graphs.ts";
 import { historyOf, summaryOf, type Row, type Summary } from "./function-summary.ts";
 import { functionsBelow, planChildFunctions } from "./plan-child-functions.ts";
@@ -44,7 +45,12 @@ export async function planRelatives(
       ? { ...given, canPause: await areEffectsGuarded(tx, top.namespace_id, top.workflow) }
       : given;
   const isBelowReaction = await hasReactionAbove(tx, top);
-  const runs = await functionsBelow(tx, top, repair);
+  // A rerun lists no questions of its children, so it needs no fates.
+  const children =
+    repair.kind === "rerun"
+      ? new Map<string, FailedChild>()
+      : await failedChildrenOf(tx, dependencies, top, asRetry(repair));
+  const runs = await functionsBelow(tx, top, repair, (id) => children.get(id)?.fate === "replaced");
   const reacted = [...runs.values()].filter((one) => one.hasReaction);
   const aboveReaction = new Set(reacted.flatMap((one) => one.callerIds));
   const child = reacted.find(({ row }) => row.id !== top.id);
@@ -61,7 +67,7 @@ export async function planRelatives(
       questions: [],
       repair: { ...repair, hasOuterReaction: isAsking && child !== undefined },
     };
-  const graphs = await graphsBelow(tx, dependencies, top, repair);
+  const graphs = await graphsBelow(tx, dependencies, top, { repair, children: children.values() });
   const ofFunctions = await planChildFunctions(
     tx,
     runs,
@@ -115,7 +121,7 @@ function graphsBelow(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  repair: Repair,
+  { repair, children }: { readonly repair: Repair; readonly children: Iterable<FailedChild> },
 ): Promise<ChildGraphs> {
   const states = storedStepStates(top.state);
   let own: Promise<Summary> | undefined;
@@ -123,6 +129,10 @@ function graphsBelow(
     top.state.function === undefined
       ? ["failed", "cancelled"].includes(states.get(unpackStep(step).step))
       : (await (own ??= summaryOf(tx, top, repair))).calls.get(callId) === true;
-  const retry = repair.kind === "retried" ? repair : ({ kind: "retried", isPlain: true } as const);
-  return planChildGraphs(tx, dependencies, top, { retry, isContinued });
+  return planChildGraphs(tx, dependencies, top, { retry: asRetry(repair), children, isContinued });
+}
+
+/** A skip or redrive continues the graphs below its run as a plain retry does. */
+function asRetry(repair: Repair): Retry {
+  return repair.kind === "retried" ? repair : { kind: "retried", isPlain: true };
 }

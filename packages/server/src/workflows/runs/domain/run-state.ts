@@ -307,8 +307,6 @@ export interface RunState extends Inherited, RunNotices {
   /** Of a child graph: the decisions from the retry of a run above it, until that retry continues it. */
   fromParent?: {
     readonly decisions: readonly RetryDecision[];
-    /** See `Retry.isAll`. */
-    readonly isAll: boolean;
     /** The run's `executions` at that retry. If the run has executed a step since, the decisions are about an earlier failure. */
     readonly executions: number;
     /** See repair-rules/domain/decided-child.ts. */

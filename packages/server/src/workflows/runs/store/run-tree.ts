@@ -374,6 +374,8 @@ export async function runTreePrune(db: Db, limit: number): Promise<number> {
 
 export interface FailedBelow extends Pick<FunctionBelow, "id" | "call_id" | "top_step"> {
   readonly program_id: number;
+  readonly parent_id: string;
+  readonly parent_step: number;
 }
 
 /**
@@ -383,11 +385,12 @@ export interface FailedBelow extends Pick<FunctionBelow, "id" | "call_id" | "top
 export function runsFailedBelow(db: Db, id: string): Promise<readonly FailedBelow[]> {
   return db.query(sql`
     with recursive below as (
-      select ${id}::uuid as id, null::integer as program_id, null::uuid as call_id, null::integer as top_step
+      select ${id}::uuid as id, null::integer as program_id, null::uuid as call_id, null::integer as top_step,
+             null::uuid as parent_id, null::integer as parent_step
       union all
-      select child.id, child.program_id::integer, coalesce(call_id, child.id), coalesce(top_step, child.parent_step)
+      select child.id, child.program_id::integer, coalesce(call_id, child.id), coalesce(top_step, child.parent_step), below.id, child.parent_step
         from below
        cross join lateral (select id, program_id, parent_step from baton.run_finished where parent_id = below.id and outcome <> 'succeeded' offset 0) as child
     )
-    select id, program_id, call_id, top_step from below where call_id is not null order by id`);
+    select id, program_id, call_id, top_step, parent_id, parent_step from below where call_id is not null order by id`);
 }
