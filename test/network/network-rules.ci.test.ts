@@ -178,6 +178,20 @@ describe("a client behind a gateway", () => {
     assert.deepEqual(sent(), { a: "2", b: "0" });
   });
 
+  it("names a gateway's page also if the fetch client's last try times out", async (t) => {
+    let requestCount = 0;
+    const gateway = http.createServer((_request, response) => {
+      if ((requestCount += 1) === 1) response.end("<html>");
+    });
+    const url = `http://${await listening(t, gateway)}`;
+    t.after(() => gateway.closeAllConnections());
+
+    await assert.rejects(
+      createFetchClient({ url, timeoutMs: 1_500 }).getJob(jobId(1)),
+      telling("login page"),
+    );
+  });
+
   for (const { status, location, cause } of CASES.refusals)
     it(`names the cause of the status ${status}`, async (t) => {
       const seen: http.IncomingHttpHeaders[] = [];

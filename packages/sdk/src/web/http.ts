@@ -129,6 +129,7 @@ export class Http {
         : Math.min(this.#timeoutMs / 3, RESPONSE_MS_MAX) + body.length / UPLOAD_CHARACTERS_PER_MS;
     let isInDoubt = call.isSent === true;
     let isRenewed = false;
+    let earlier: BatonError | undefined;
     for (let failures = 0; ; failures += 1) {
       const watchdog = new Watchdog(signal);
       try {
@@ -137,8 +138,9 @@ export class Http {
         );
       } catch (cause) {
         signal?.throwIfAborted();
-        const error = this.#errorOf(cause);
+        const error = withEarlierCause(this.#errorOf(cause), earlier);
         if (error.code === "deadline_exceeded") tryMs *= 2;
+        else earlier = error;
         isInDoubt ||= LOST.includes(error.code);
         isRenewed = this.#renews(error, isRenewed);
         const delayMs = repeatDelayMs(failures);
@@ -273,4 +275,11 @@ const CODE_BY_STATUS: Readonly<Record<number, string>> = {
 /** Exponential with jitter, so that readers do not all return at once after a restart. */
 function repeatDelayMs(failures: number): number {
   return (Math.min(REPEAT_DELAY_MS * 2 ** failures, REPEAT_DELAY_MS_MAX) * (1 + Math.random())) / 2;
+}
+
+/** A call's last try may have had only a millisecond left. Its timeout alone would hide why the tries before it have failed. */
+function withEarlierCause(error: BatonError, earlier: BatonError | undefined): BatonError {
+  if (earlier === undefined || error.code !== "deadline_exceeded") return error;
+  const message = `${error.message}; an earlier try has failed: ${earlier.message}`;
+  return new BatonError(error.code, message, error.details, { cause: error });
 }
