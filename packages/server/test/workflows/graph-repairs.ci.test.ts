@@ -259,9 +259,12 @@ describe("the repairs of graphs", () => {
       const hold = job("hold", { compensate: job("unhold") });
       const charge = job("charge", { needs: "hold" });
       await bench.operations.workflowPut({ name: "held", steps: { hold, ...paid.steps, charge } });
-      const id = await aFailedRun({ steps: reserved("held") }, ["ship", "unhold"]);
+      const steps = { lock: job("lock"), order: { workflow: "held", needs: "lock" } };
+      const graph = { steps, finally: { unlock: job("unlock") } };
+      const id = await aFailedRun(graph, ["ship", "unhold"]);
+      const answers = { lock: "again", unlock: "again", order: "again" };
 
-      await assert.rejects(retry(id, {}), /unfinished compensations/);
+      await assert.rejects(retry(id, answers), /would then begin again/);
 
       assert.equal(countOf("charge"), 1);
     });
