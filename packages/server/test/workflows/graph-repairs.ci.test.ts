@@ -22,7 +22,10 @@ const stories = fc.record({
     maxLength: 3,
   }),
   place: fc.constantFrom("alone", "in a child", "in an item", "ship in a child"),
-  /** Of a child or an item: a step before it in the parent is undone and runs again, with the same output or with another. */
+  /**
+   * Applies if the graph runs as a child or an item. Unless it is `none`, the parent first runs a step `reserve`, which the failure undoes
+   * and the retry repeats. The child's input then stays the `same`, or is `changed` by the new output of `reserve`.
+   */
   reservation: fc.constantFrom("none", "same", "changed"),
   repairs: fc.array(fc.constantFrom("retry", "rerun"), { minLength: 1, maxLength: 2 }),
 });

@@ -43,7 +43,11 @@ if TYPE_CHECKING:
 _CLEAN_UP_S = 0.5
 _TOKEN_INTERVAL_S = 5
 _OUTAGE_INTERVALS_S = {"gateway": 0.25, "credential": 1}
-"""The function for gateway headers returns at once. The one for `token` may call a service."""
+"""How often a worker without a connection calls each of the user's functions.
+
+The function for gateway headers must return at once. The function for `token` may call a service,
+so the worker calls it less often.
+"""
 _logger = logging.getLogger("batonq.worker")
 
 

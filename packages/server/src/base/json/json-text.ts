@@ -155,7 +155,7 @@ function closingQuote(text: string, start: number): number {
 
 // An escape can hide a letter of a key only as \u00.., since all of them are ASCII.
 function mayHoldForbiddenKey(text: string): boolean {
-  // The first search is only an optimisation: one that begins with a quote stops at every string of the text.
+  // The search for `proto` is only an optimisation. A search for a text that begins with a quote stops at every string in the JSON.
   const hasName =
     text.includes("proto") && (text.includes('"__proto__"') || text.includes('"prototype"'));
   return hasName || text.includes("\\u00");

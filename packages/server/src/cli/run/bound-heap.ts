@@ -28,8 +28,9 @@ const OLD_GROWTH_PERCENT = 100;
 export function boundHeap(): void {
   if (hasUserDecided()) return;
   setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
-  // With a small young generation, the objects of jobs in flight survive a collection, and V8 would then create their like in the old
-  // generation. After a job's end, such an object keeps the young objects that it refers to alive until the next full collection.
+  // With a small young generation, the objects of jobs in flight survive a collection, and V8 would then create later objects of that
+  // kind in the old generation. After a job's end, such an object keeps the young objects that it refers to alive until
+  // the next full collection.
   setFlagsFromString("--no-allocation-site-pretenuring");
   // It doubles at a collection, and it shrinks at one when the process idles, after which it must be able to grow again.
   let wasFull: boolean | undefined;

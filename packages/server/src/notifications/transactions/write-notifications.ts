@@ -36,7 +36,13 @@ const RECOVERY_MS_MAX = 7 * 86_400_000;
 
 type DueGroup = GroupRow & GroupKey & NotificationGroup;
 
-/** One transaction. @param baseUrl for links @param from no group is due before this time @returns whether any group was due */
+/**
+ * Writes the messages of the notification groups that are due, in one transaction.
+ *
+ * @param baseUrl the server's URL, for the links in messages
+ * @param from the time at which the search for due groups begins, so that it skips dead index entries. See db/due-index.ts
+ * @returns whether any group was due
+ */
 export function writeNotifications(
   db: Database,
   baseUrl: string | undefined,

@@ -57,7 +57,10 @@ export interface FinishedUse {
   /** It blocks an ordered key, or will again if its limit returns. */
   readonly is_blocking: boolean;
   readonly is_in_doubt: boolean;
-  /** Its failure hook has no job yet, so only this job keeps their large input from being deleted. */
+  /**
+   * Whether the job has died, and the job of its failure hook has not been created yet. Until then, the dead job is the only owner of a
+   * large input. Deleting the dead job would delete the input that the hook needs.
+   */
   readonly has_pending_hook: boolean;
 }
 

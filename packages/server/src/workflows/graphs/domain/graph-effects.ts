@@ -64,7 +64,8 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
         hasSucceeded: progress === "succeeded",
         isPartial: progress === "partial",
         isDiscarded: isCleanUp || discarded.has(step),
-        // A child run that has succeeded is no exception: if its step is reset, all steps of a child graph run again.
+        // Baton continues only unfinished work by itself. A child run that has succeeded needs a question like any other effect, because
+        // all steps of a child graph run again when the parent resets the child's step.
         isDeduplicated: progress === "partial",
         isIdempotent: isOnce ? false : job.kind === "job" ? job.job.idempotent : undefined,
       },

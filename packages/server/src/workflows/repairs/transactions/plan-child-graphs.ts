@@ -80,7 +80,8 @@ export async function planChildGraphs(
       continue;
     }
     const isAll = child.fate === "reset" || row.state.repeat !== undefined;
-    // Such a child would finish its compensations and begin again at once, with no chance to ask about a charge that a step has refunded.
+    // A child with unfinished compensations gets no questions. If its step is reset, the child finishes those compensations and begins
+    // again at once, so it would repeat a refunded charge under the old key.
     if (isAll && hasLeftovers(run.state) && effectsOf(run, retry).some((one) => one.isReaction))
       refuseLeftovers(top, retry, id);
     const plan = planGraphRepair(run, { ...retry, isAll }, id);

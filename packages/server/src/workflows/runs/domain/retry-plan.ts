@@ -68,6 +68,9 @@ export interface RepairOptions {
 
 export interface Retry extends RepairOptions {
   readonly kind: "retried";
-  /** Of a child graph whose parent has reset its step: all steps run again, except those that a decision keeps. */
+  /**
+   * Set in the retry of a child graph if the parent has reset the step that started the child. All steps of the child then run again,
+   * except the steps that an operator's decision keeps.
+   */
   readonly isAll?: boolean | undefined;
 }
