@@ -65,6 +65,7 @@ describe("a redriven tick", () => {
       for (const id of [current, ...failed]) await finish(id);
 
       assert.match(holds.map(({ message }) => message).join(), /running tick of its schedule/);
+      assert.doesNotMatch(holds.map(({ message }) => message).join(), /its code cannot continue/);
       assert.deepEqual(started, [current, ...failed]);
       assert.equal((await idle()).failureCount, 0);
     });

@@ -25,7 +25,8 @@ export async function readmitTick(
   const work = { id, ownerId, hasTicket: state.hasDeadTurns === true };
   const waitingIds = (await owners.schedule?.readmit?.(tx, [work])) ?? [];
   if (waitingIds.length === 0) return row;
-  await runPause(tx, id, { by: "baton", reason: TICK_AWAITED.message });
+  // The author must not be `PAUSED_BY_BATON`. Screens would then say that the code does not fit the run's history.
+  await runPause(tx, id, { by: "schedule", reason: TICK_AWAITED.message });
   await lookAgainLater(tx, row);
   return { ...row, is_paused: true };
 }
