@@ -2,10 +2,12 @@
 import { before } from "node:test";
 
 import type { Database } from "../../src/db/db.ts";
+import { sql } from "../../src/db/sql.ts";
 import type { RunView } from "../../src/workflows/runs/domain/run-view.ts";
 import { anEngine, aPlayedWorker, refOf, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
 import { runEnd } from "./run-end.ts";
 
 /** A step that runs a job with this input. */
@@ -59,6 +61,24 @@ export class RunBench {
 
   over(runId: string): Promise<RunView> {
     return runEnd(this.operations, runId);
+  }
+
+  /**
+   * Cancels a run while the held job with this input runs in a child of the run, and lets that job end as cancelled.
+   *
+   * @param failedStep a step of the run that must have failed first
+   */
+  async cancelDuring(runId: string, input: string, failedStep?: string): Promise<void> {
+    await until(() => this.held.get(input) !== undefined);
+    await until(async () => {
+      const { steps } = await this.operations.runGet(runId);
+      const step = steps.find(({ name }) => name === failedStep);
+      return step === undefined || step.state === "failed";
+    });
+    await this.operations.runCancel(runId, undefined);
+    const asked = sql`select from baton.job where id = ${this.jobIds.get(input) ?? ""} and cancel_requested_at is not null`;
+    await until(async () => (await this.database.query(asked)).length > 0);
+    await this.held.get(input)?.("cancelled");
   }
 
   /** The items and child workflows of a run, the oldest first. */

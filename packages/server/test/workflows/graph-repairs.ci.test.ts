@@ -28,6 +28,11 @@ const stories = fc.record({
    */
   reservation: fc.constantFrom("none", "same", "changed"),
   repairs: fc.array(fc.constantFrom("retry", "rerun"), { minLength: 1, maxLength: 2 }),
+  /**
+   * Applies if the graph runs as a child or an item. Unless it is `none`, the parent has a failed step `beside`, and is cancelled during the
+   * first `ship`. The first repair is then of this kind, and names `beside`.
+   */
+  afterCancel: fc.constantFrom("none", "none", "retry", "rerun", "skip"),
 });
 type Story = typeof stories extends fc.Arbitrary<infer Value> ? Value : never;
 
@@ -81,6 +86,8 @@ describe("the repairs of graphs", () => {
     // An unfinished child run cannot be continued behind a step that runs again.
     const hasLost = story.earlier.some((one, at) => one === "take" && !held.has(String(at)));
     if (kind === "ship" && hasLost) return { step, answer: "again" };
+    // In a child run, only a cancelled `ship` is asked about. The cancel has come in time.
+    if (step.startsWith("ship@")) return { step, answer: "not_happened" };
     return { step, answer: kind === "take" && !held.has(index) ? "not_happened" : "happened" };
   }
 
@@ -92,7 +99,8 @@ describe("the repairs of graphs", () => {
     const inner =
       story.place === "in an item" ? { each: [1], workflow: "order" } : { workflow: "order" };
     const isOuter = story.place.startsWith("in ");
-    const failing = story.repairs.map(() => "ship");
+    const isCancelled = isOuter && story.afterCancel !== "none";
+    const failing = story.repairs.map((_, at) => (isCancelled && at === 0 ? "beside" : "ship"));
     const reserve = job("reserve", { compensate: job("free") });
     bench.results.set("reserve", () => bench.calls.length);
     const input = story.reservation === "same" ? "seat" : "${reserve.output}";
@@ -100,29 +108,30 @@ describe("the repairs of graphs", () => {
       story.reservation === "none"
         ? { inner }
         : { reserve, inner: { ...inner, needs: "reserve", input } };
-    const id = await bench.start(isOuter ? { steps: outer } : graph, null, failing);
-    for (const wish of story.repairs) {
+    const steps = { ...outer, ...(isCancelled && { beside: job("beside") }) };
+    if (isCancelled) bench.held.set("ship", undefined);
+    const id = await bench.start(isOuter ? { steps } : graph, null, failing);
+    if (isCancelled) await bench.cancelDuring(id, "ship", "beside");
+    for (const [at, wish] of story.repairs.entries()) {
       await bench.over(id);
-      const kind = isOuter ? "retry" : wish;
-      const plan = await operations.runRepairPlan(id, {
-        kind,
-        step: "ship",
-        decisions: { items: [] },
-      });
+      const outerKind = at === 0 && story.afterCancel !== "none" ? story.afterCancel : "retry";
+      const [kind, step] = isOuter ? [outerKind, "beside"] : [wish, "ship"];
+      const plan = await operations.runRepairPlan(id, { kind, step, decisions: { items: [] } });
       const { held } = judge(story, bench.calls);
       const asked = plan.steps.filter(({ action }) => action === "decide");
       const decisions = canAnswer
-        ? { items: asked.map(({ step }) => answerTo(step, story, held)) }
+        ? { items: asked.map((one) => answerTo(one.step, story, held)) }
         : undefined;
       if (kind === "retry") await operations.runRetry(id, decisions);
-      else await operations.runRerun(id, "ship", undefined, decisions);
+      else if (kind === "skip") await operations.runSkip(id, step, decisions);
+      else await operations.runRerun(id, step, undefined, decisions);
     }
     const run = await bench.over(id);
     const report = `${JSON.stringify({ ...story, graph }, null, 1)}\ncalls: ${bench.ran.join(" ")}`;
     return { run, report, ...judge(story, bench.calls) };
   }
 
-  const sample = fc.sample(stories, { seed: SEED, numRuns: sized({ usual: 30, full: 500 }) });
+  const sample = fc.sample(stories, { seed: SEED, numRuns: sized({ usual: 40, full: 500 }) });
 
   it("neither lose nor repeat an effect when the operator answers truthfully", async () => {
     for (const story of sample) {

@@ -33,7 +33,7 @@ import {
 } from "../../runs/store/run-tree.ts";
 import { runReceivedCopy } from "../../runs/store/run-value.ts";
 import * as store from "../../runs/store/run.ts";
-import { resumeTimer, timerDeleteCancels } from "../../runs/store/timer.ts";
+import { REQUIRES_DECISIONS, resumeTimer, timerDeleteCancels } from "../../runs/store/timer.ts";
 import {
   programFind,
   workflowProgram,
@@ -191,7 +191,8 @@ async function continueChildren(
       if (order === "repeated") await timerDeleteCancels(tx, id);
       if ("name" in run.workflow && run.workflow.name)
         await resubscribeRuns(tx, dependencies, [id]);
-      timers.push(resumeTimer(id, order));
+      const flag = row.state.requiresDecisions === true ? REQUIRES_DECISIONS : undefined;
+      timers.push({ ...resumeTimer(id, order), branch: flag });
     };
     // The child may be live, because an operator has retried it directly. It may even have succeeded since, which the next lookup finds.
     if (await runAdopt(tx, id, step, branch)) {

@@ -7,7 +7,8 @@ import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS } from "../../../engine/jobs/transactions/effects.ts";
 import type { RunEvent } from "../../runs/domain/decision.ts";
-import { writeState } from "../../runs/domain/run-state.ts";
+import { isRepair } from "../../functions/domain/decide-function.ts";
+import { writeState, type RunState } from "../../runs/domain/run-state.ts";
 import { runChildFailure } from "../../runs/store/run-tree.ts";
 import { chooseDecider } from "./deciders/choose-decider.ts";
 import { RUN_BUDGET_MIN, type LockedRun } from "./deciders/decider.ts";
@@ -38,6 +39,7 @@ export async function decideRun(
     ms: Math.max(batch.ms, RUN_BUDGET_MIN.ms),
   };
   const given = { ...budget };
+  noteRequiredDecisions(run.row.state, events);
   const decider = await chooseDecider(tx, dependencies, run);
   const decided = await decider.decide(tx, dependencies, run, events, budget);
   batch.characters -= given.characters - budget.characters;
@@ -55,12 +57,23 @@ export async function decideRun(
   // `hasDeadTurns` says that dead jobs of the run may still block ordered keys, and `releaseDeadTickets` looks only at such runs. A graph
   // that is restarted or repeated gets a fresh state without the flag. It could then succeed and leave those keys blocked.
   if (run.row.state.hasDeadTurns === true) decided.state.hasDeadTurns = true;
+  // A child graph that begins again gets a fresh state too, and must still pass this flag on to its own children.
+  if (run.row.state.requiresDecisions === true) decided.state.requiresDecisions = true;
   await noteFailedStep(tx, decided);
   const stateText = writeState(decided.state);
   if (stateText.length > RUN_STATE_CHARACTERS_MAX) {
     throw new Error(`the state of a run must be at most ${RUN_STATE_CHARACTERS_MAX} characters`);
   }
   return Object.assign(decided, { stateText });
+}
+
+/** Sets `RunState.requiresDecisions` before the decision, because that decision may already continue children. */
+function noteRequiredDecisions(state: Partial<RunState>, events: readonly RunEvent[]): void {
+  for (const event of events) {
+    if (!isRepair(event)) continue;
+    if ("requiresDecisions" in event && event.requiresDecisions) state.requiresDecisions = true;
+    else delete state.requiresDecisions;
+  }
 }
 
 /**

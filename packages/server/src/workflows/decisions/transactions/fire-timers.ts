@@ -24,6 +24,7 @@ import {
 import {
   CANCELLED_AGAIN,
   FORCED,
+  REQUIRES_DECISIONS,
   RESUME_KINDS,
   timerDeleteOrphans,
   timerDueRuns,
@@ -130,9 +131,13 @@ function toEvent(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): RunEven
   switch (what) {
     case "start":
       return { kind: "started" };
-    case "resume":
+    case "resume": {
       // Timers of the kinds `resume` and `cancel` belong to no step. Their `step` column says which variant they are.
-      return { kind: RESUME_KINDS[step] ?? "resumed" };
+      const kind = RESUME_KINDS[step] ?? "resumed";
+      return kind === "continued" || kind === "repeated"
+        ? { kind, requiresDecisions: timer.branch === REQUIRES_DECISIONS }
+        : { kind };
+    }
     case "cancel":
       return {
         kind: "cancelled",

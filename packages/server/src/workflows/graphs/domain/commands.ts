@@ -182,7 +182,7 @@ export function applyDeferred(run: RunDraft): boolean {
  * Whether a retry or redrive must wait for an `each` that is cancelling its items. The `each` fails only after that, and only a failed
  * step can be continued.
  */
-export function waitsForFork(run: RunDraft, { kind }: Repair): boolean {
+export function waitsForFork(run: GraphRun, { kind }: Repair): boolean {
   if (kind !== "retried" && kind !== "redriven") return false;
   return run.runningSteps().some((step) => run.state.forks[step]?.isStopping === true);
 }

@@ -40,6 +40,8 @@ import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { freeKey } from "./spent-keys.ts";
 
+export const STILL_STOPPING = "The run is still stopping. Wait for its end, and decide then.";
+
 /** An effect that needs a decision, with the decision if the caller has sent one. */
 interface Question extends GraphEffect {
   readonly name: string;
@@ -132,8 +134,7 @@ export function repairGraph(
     if (undecided.length > 0 && command.isDryRun !== true) throw new UndecidedRepair(undecided);
     // A deferred repair is applied later without its answers, which would lose them.
     const isDeferred = (state.deferred?.length ?? 0) > deferredCount;
-    if (isDeferred && questions.length > 0)
-      throw new RefusedChange("The run is still stopping. Wait for its end, and decide then.");
+    if (isDeferred && questions.length > 0) throw new RefusedChange(STILL_STOPPING);
     carryOut(run, questions);
   });
   for (const text of warnings) warnOfRepair(state, text);
@@ -146,19 +147,23 @@ export function repairGraph(
 
 /**
  * Retries a child run because its parent was repaired. No operator can be asked at this point, so it uses the decisions that the parent's
- * repair has stored in the child. If a question has no stored decision, the child is not retried and ends with its old failure.
+ * repair has stored in the child. If a question has no stored decision, the child is not retried and ends with its old failure. A child
+ * without any stored decisions is retried plainly, unless the parent's repair has `requiresDecisions`.
  *
  * @param isRepeated the parent has reset the child's step, so the child begins again
  */
 export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   const { state } = run;
   const isAll = isRepeated || state.repeat !== undefined;
-  const decisions = takeParentDecisions(run);
+  const { hasOuterReaction } = state.fromParent ?? {};
+  const decisions =
+    takeParentDecisions(run) ?? (hasUnforeseenQuestion(run, isAll) ? [] : undefined);
   // `repeat` runs every step again under its old key. With decisions, that would send a refunded charge under its old key, and ship unpaid.
   // A child that is live or has succeeded was retried directly, and its decisions are out of date.
   const isDecided = decisions !== undefined && state.isClosed === true && !willSucceed(run);
   if (isAll && !isDecided) return repeat(run);
-  const command = { kind: "retried", decisions, isPlain: decisions === undefined, isAll } as const;
+  const isPlain = decisions === undefined;
+  const command = { kind: "retried", decisions, hasOuterReaction, isPlain, isAll } as const;
   try {
     const plan = planGraphRepair(run, command, run.facts.id);
     if (plan.undecided.length > 0) throw new UndecidedRepair(plan.undecided);
@@ -173,6 +178,15 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   }
   // The child's results are still from its earlier input, so the parent's next repair must begin it again.
   if (isAll) state.repeat = "cancelled";
+}
+
+/**
+ * Whether the parent's caller wants every question, and this child has one that the parent's plan has not listed. That happens if a function
+ * gives the child another input, or if the parent has more failed children than one repair plans.
+ */
+function hasUnforeseenQuestion(run: RunDraft, isAll: boolean): boolean {
+  if (run.state.requiresDecisions !== true || run.state.isClosed !== true) return false;
+  return planGraphRepair(run, { kind: "retried", isAll }, run.facts.id).undecided.length > 0;
 }
 
 /** @returns undefined if the parent's repair has stored no decisions */

@@ -7,7 +7,7 @@ import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { dangerOf, needsNewKey, type Effect } from "../../repair-rules/domain/dangers.ts";
 import { canAnswer, decisionsOf } from "../../repair-rules/domain/decisions.ts";
-import type { Retry } from "../../runs/domain/retry-plan.ts";
+import type { Fate } from "../../repair-rules/domain/children.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
 import { keyOf, stepAddressOf } from "./keys.ts";
@@ -73,32 +73,58 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
   });
 }
 
-/** What a retry and its decisions do with the steps of failed child runs. */
-export interface Restarts {
-  /** The steps that start from their beginning. */
-  readonly reset: ReadonlySet<number>;
-  /** The unfinished steps that get a new key, and the steps inside them. */
-  readonly renewed: ReadonlySet<number>;
+/**
+ * What a repair and its decisions do with the failed and cancelled child runs of each step. Call it before the repair changes the run.
+ *
+ * @param childId set if this run is below the repaired one
+ * @returns a function that gives undefined for a step whose children stay as they are
+ */
+export function fatesOf(
+  run: GraphRun,
+  repair: Repair,
+  childId: string | undefined,
+): (step: number) => Fate | undefined {
+  const { isFinally, reset, continued } = scopeOf(run, repair);
+  const { repeated, renewed } = answeredSteps(run, repair, childId);
+  const skipped = repair.kind === "skipped" ? [repair.step] : [];
+  const rerun = stepsFrom(run.program, repair.kind === "rerun" ? [repair.step] : []);
+  const restarted = stepsFrom(run.program, [...reset, ...repeated, ...skipped]);
+  const replacedBlocks = [...renewed, ...skipped];
+  const goesOn = new Set(continued);
+  return (step) => {
+    // A step that has succeeded is an effect itself, so its own question or warning covers its children.
+    if (!["failed", "cancelled", "ignored"].includes(run.steps.get(step))) return undefined;
+    if (rerun.has(step) || replacedBlocks.some((one) => step >= one && step < run.endOf(one)))
+      return "replaced";
+    if (restarted.has(step) || (!isFinally && run.isFinally(step))) return "reset";
+    return goesOn.has(step) ? "continued" : undefined;
+  };
 }
 
-/** @param childId set if this run is below the retried one */
-export function restartsOf(run: GraphRun, retry: Retry, childId: string | undefined): Restarts {
-  const decisionFor = decisionsOf(retry, childId);
-  const effects = effectsOf(run, retry);
+/** The steps that the decisions of a repair make start from their beginning, and the unfinished steps that get a new key. */
+function answeredSteps(
+  run: GraphRun,
+  repair: Repair,
+  childId: string | undefined,
+): Readonly<Record<"repeated" | "renewed", readonly number[]>> {
+  const decisionFor = decisionsOf(repair, childId);
+  const effects = effectsOf(run, repair);
   const hasReaction = effects.some(({ isReaction }) => isReaction);
-  const [repeated, renewed] = [new Array<number>(), new Set<number>()];
+  const [repeated, renewed] = [new Array<number>(), new Array<number>()];
   for (const effect of effects) {
-    const { step, hasSucceeded, isPartial } = effect;
+    const { step, hasSucceeded, isPartial, isReaction } = effect;
     // A pattern such as `*` answers only questions. A succeeded step can become one by a reaction in another run, which is not known yet.
     const danger = dangerOf(effect, hasReaction || hasSucceeded);
     const name = run.stepAt(step).name;
-    const answer = danger && decisionFor({ name, isAsked: true, hasSucceeded })?.answer;
+    // An unfinished reaction cannot be kept, so its answer is known already. A dry run then lists no questions of a child that is replaced.
+    const foreseen = isPartial && isReaction && canAnswer(repair) ? "again" : undefined;
+    const answer =
+      (danger && decisionFor({ name, isAsked: true, hasSucceeded })?.answer) ?? foreseen;
     if (answer === undefined || answer === "happened" || !(hasSucceeded || isPartial)) continue;
     repeated.push(step);
-    if (isPartial && needsNewKey({ hasSucceeded, danger }, answer))
-      for (let inner = step; inner < run.endOf(step); inner += 1) renewed.add(inner);
+    if (isPartial && needsNewKey({ hasSucceeded, danger }, answer)) renewed.push(step);
   }
-  return { reset: stepsFrom(run.program, [...scopeOf(run, retry).reset, ...repeated]), renewed };
+  return { repeated, renewed };
 }
 
 /** Whether a step has begun although, or because, a step before it has failed. */

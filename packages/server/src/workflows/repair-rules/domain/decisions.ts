@@ -26,7 +26,9 @@ export interface GivenDecisions {
 
 /** Whether the caller of a repair gets questions. Otherwise the repair is plain, and only warns of some dangers. */
 export function canAnswer(repair: Repair): boolean {
-  return repair.kind === "redriven" ? repair.requiresDecisions === true : repair.isPlain !== true;
+  if (repair.kind !== "redriven") return repair.isPlain !== true;
+  // A redrive with `childId` follows the repair of that child, whose caller has had no chance to answer for the parent.
+  return repair.requiresDecisions === true && repair.childId === undefined;
 }
 
 /** A repair is refused until an operator has decided about these steps. */

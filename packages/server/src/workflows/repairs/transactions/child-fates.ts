@@ -1,61 +1,129 @@
 /**
- * Finds out what a retry does with each failed run below the retried one. The questions about a child depend on that: a child that begins
- * again repeats its succeeded steps, and a child that is replaced runs nothing, so answers about its steps would be ignored.
+ * Finds out what a repair does with each failed or cancelled run below the repaired one. The questions about a child depend on that: a child
+ * that begins again repeats its succeeded steps, and a child that is replaced runs nothing, so answers about its steps would be ignored.
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
-import { restartsOf, type Restarts } from "../../graphs/domain/graph-effects.ts";
-import type { Retry } from "../../runs/domain/retry-plan.ts";
+import { fatesOf } from "../../graphs/domain/graph-effects.ts";
+import { retryBelow, type Fate } from "../../repair-rules/domain/children.ts";
+import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
+import { runIsSuperseded } from "../../runs/store/run-command.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import { runsFailedBelow, type FailedBelow } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
-import { graphOf } from "./stored-graph.ts";
+import { summaryBelow, summaryOf, type Summary } from "./function-summary.ts";
+import { readGraph } from "./stored-graph.ts";
 
-/** The most parents whose states one retry reads here. The children of further parents count as continued. */
+/** The most parents whose states one repair reads here. The children of further parents count as continued. */
 const PARENTS_MAX = 1_000;
-
-/**
- * - `continued`: the child goes on where it has failed.
- * - `reset`: its step starts again with the same key, so a child graph begins again.
- * - `replaced`: its step, or that of a run above it, gets a new key, and starts a new child.
- */
-export type Fate = "continued" | "reset" | "replaced";
 
 export interface FailedChild extends FailedBelow {
   readonly fate: Fate;
+  /** The runs above it, up to the repaired one. */
+  readonly callerIds: readonly string[];
+  /** Its parent is a function, whose history names it as the present child of a call. */
+  readonly isCalled: boolean;
 }
 
-/** The failed runs below `top`, by id, in the order of their ids. */
+/** @returns undefined for a child that the repair leaves as it is, such as one whose failure its parent has handled */
+type FateOf = (child: FailedBelow) => Fate | undefined;
+
+interface Parent {
+  readonly fateOf: FateOf;
+  readonly isFunction: boolean;
+}
+
+const UNREAD: Parent = { fateOf: () => "continued", isFunction: false };
+
+/** The failed and cancelled runs below `top` that the repair continues, resets or replaces. Each comes before its own children. */
 export async function failedChildrenOf(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  retry: Retry,
-): Promise<ReadonlyMap<string, FailedChild>> {
-  const below = await runsFailedBelow(tx, top.id);
-  const byParent = Map.groupBy(below, (child) => child.parent_id);
-  const restartsIn = async (id: string, fate: Fate): Promise<Restarts | undefined> => {
-    const isTop = id === top.id;
-    const row = isTop ? top : await runFull(tx, top.namespace_id, id);
-    const graph = row && (await graphOf(tx, dependencies, row));
-    // A function continues its calls, and under Conductor's rules a retry asks no questions.
-    if (graph === undefined || graph.facts.dialect.isRepairPlain) return undefined;
-    return restartsOf(graph, { ...retry, isAll: fate === "reset" }, isTop ? undefined : id);
-  };
-  // The loop also visits the runs that it adds, so each parent comes before its children.
-  const fates = new Map<string, Fate>([[top.id, "continued"]]);
-  let readCount = 0;
-  for (const [id, fate] of fates) {
-    const children = byParent.get(id) ?? [];
-    const isRead = children.length > 0 && fate !== "replaced" && (readCount += 1) <= PARENTS_MAX;
-    const restarts = isRead ? await restartsIn(id, fate) : undefined;
-    for (const child of children) {
-      const { step } = unpackStep(child.parent_step);
-      if (fate === "replaced" || restarts?.renewed.has(step) === true)
-        fates.set(child.id, "replaced");
-      else fates.set(child.id, restarts?.reset.has(step) === true ? "reset" : "continued");
+  repair: Repair,
+): Promise<readonly FailedChild[]> {
+  const byParent = Map.groupBy(await runsFailedBelow(tx, top.id), (child) => child.parent_id);
+  if (byParent.size === 0) return [];
+  const found: FailedChild[] = [];
+  const addChildren = (id: string, { fateOf, isFunction }: Parent, above?: FailedChild): void => {
+    const callerIds = [id, ...(above?.callerIds ?? [])];
+    for (const child of byParent.get(id) ?? []) {
+      const own = fateOf(child);
+      if (own === undefined) continue;
+      const fate = above?.fate === "replaced" ? "replaced" : own;
+      found.push({ ...child, fate, callerIds, isCalled: isFunction });
     }
+  };
+  addChildren(top.id, await readTop(tx, dependencies, top, repair));
+  let readCount = 0;
+  // The loop also visits the runs that it adds.
+  for (const child of found) {
+    if (!byParent.has(child.id)) continue;
+    readCount += 1;
+    const parent =
+      readCount > PARENTS_MAX
+        ? UNREAD
+        : await readBetween(tx, dependencies, top, { child, repair });
+    if (parent !== undefined) addChildren(child.id, parent, child);
   }
-  return new Map(below.map((one) => [one.id, { ...one, fate: fates.get(one.id) ?? "continued" }]));
+  return found;
+}
+
+/**
+ * Reads a child for its plan.
+ *
+ * @returns undefined if the child is superseded, as the child of an earlier execution of its step is. It runs nothing again, so its
+ * questions would refuse the repair until the operator had decided about steps that never run.
+ */
+export async function readChild(
+  tx: Transaction,
+  top: RunRow,
+  { id, isCalled }: FailedChild,
+): Promise<Awaited<ReturnType<typeof runFull>>> {
+  if (!isCalled && (await runIsSuperseded(tx, id))) return undefined;
+  return runFull(tx, top.namespace_id, id);
+}
+
+async function readTop(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RunRow,
+  repair: Repair,
+): Promise<Parent> {
+  if (top.state.function !== undefined) return functionParent(await summaryOf(tx, top, repair));
+  const graph = await readGraph(tx, dependencies, top);
+  if (graph !== undefined && !graph.facts.dialect.isRepairPlain)
+    return graphParent(fatesOf(graph, repair, undefined));
+  // A run under Conductor's rules has no questions of its own. Only its retry plans its children.
+  const states = storedStepStates(top.state);
+  return graphParent((step) =>
+    repair.kind === "retried" && ["failed", "cancelled"].includes(states.get(step))
+      ? "continued"
+      : undefined,
+  );
+}
+
+/** Reads a run between the repaired one and its failed descendants. */
+async function readBetween(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RunRow,
+  { child, repair }: { readonly child: FailedChild; readonly repair: Repair },
+): Promise<Parent | undefined> {
+  const row = await readChild(tx, top, child);
+  if (row === undefined) return undefined;
+  if (row.state.function !== undefined)
+    return functionParent(await summaryBelow(tx, row, repair, child.fate));
+  const graph = await readGraph(tx, dependencies, row);
+  if (graph === undefined || graph.facts.dialect.isRepairPlain) return UNREAD;
+  return graphParent(fatesOf(graph, retryBelow(repair, child.fate, row.state), row.id));
+}
+
+function functionParent({ calls }: Summary): Parent {
+  return { fateOf: ({ id }) => calls.get(id), isFunction: true };
+}
+
+function graphParent(fateOfStep: (step: number) => Fate | undefined): Parent {
+  return { fateOf: (child) => fateOfStep(unpackStep(child.parent_step).step), isFunction: false };
 }

@@ -5,6 +5,8 @@ import { RepairPlan } from "../../functions/domain/repair-plan.ts";
 import { requestOf } from "../../functions/domain/repairs.ts";
 import { questionsOf } from "../../functions/domain/reset-steps.ts";
 import { stepKeyOf, type FunctionFacts } from "../../functions/domain/function-draft.ts";
+import type { Fate } from "../../repair-rules/domain/children.ts";
+import { RefusedChange } from "../../runs/domain/decision.ts";
 import { nameInChild } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
@@ -23,8 +25,24 @@ export interface Summary {
   readonly decisions: readonly RetryDecision[];
   /** Whether one of the decisions is about a `ctx.uuid` or `ctx.random`. */
   readonly decidesValues: boolean;
-  /** By the child runs of its discarded calls, whether they go on. */
-  readonly calls: ReadonlyMap<string | undefined, boolean>;
+  /** The fates of the child runs of its discarded calls. */
+  readonly calls: ReadonlyMap<string | undefined, Fate>;
+  /** Why a child would refuse its decisions. */
+  readonly refusal: RefusedChange | undefined;
+}
+
+/** The plan of a function below the repaired run. */
+export function summaryBelow(
+  tx: Transaction,
+  row: Row,
+  repair: Repair,
+  fate: Fate,
+): Promise<Summary> {
+  if (fate === "replaced") return summaryOf(tx, row, { kind: "retried" });
+  // Only a plain retry may go through a function's dangers (see plain-retry.ts), so the other repairs do not pass `isPlain` on.
+  const { decisions, requiresDecisions, hasOuterReaction } = repair;
+  const retry = { kind: "retried", decisions, requiresDecisions, hasOuterReaction } as const;
+  return summaryOf(tx, row, repair.kind === "retried" ? repair : retry, row.id);
 }
 
 /** @param childId of a run below the repaired one that goes on */
@@ -40,17 +58,15 @@ export async function summaryOf(
     ...requestOf(repair, named, state.function, childId),
     isAll: state.function?.isOutdated,
   });
-  // Contradictory decisions about a child must refuse the parent's repair here. The child itself would refuse them only later, when the
-  // parent has already repeated its own steps.
-  if (childId !== undefined) plan.requireConsistent();
   // A child goes on if an earlier repair has kept it for its call, or if this one discards the call and keeps its key. A call with a new
   // key starts another child, and one that is skipped or has happened starts none. Questions about those children would decide nothing.
-  const calls = new Map<string | undefined, boolean>(
-    state.function?.continued?.map(([, calledId]) => [calledId, true]),
+  const calls = new Map<string | undefined, Fate>(
+    state.function?.continued?.map(([, calledId]) => [calledId, "continued"]),
   );
   for (const step of plan.discarded) {
     const isSettled = step === named || plan.decisions.get(step)?.answer === "happened";
-    if (step.kind === "workflow") calls.set(step.workId, !isSettled && !plan.hasNewKey(step));
+    if (step.kind === "workflow")
+      calls.set(step.workId, isSettled || plan.hasNewKey(step) ? "replaced" : "continued");
   }
   const asked = questionsOf(plan, (name, round) =>
     stepKeyOf({ id, generation, steps: history.steps }, name, round),
@@ -63,7 +79,18 @@ export async function summaryOf(
     decisions: [...new Set(plan.decisions.values())],
     decidesValues: plan.decisions.keys().some(isValue),
     calls,
+    refusal: childId === undefined ? undefined : refusalOf(plan),
   };
+}
+
+function refusalOf(plan: RepairPlan): RefusedChange | undefined {
+  try {
+    plan.requireConsistent();
+    return undefined;
+  } catch (error) {
+    if (error instanceof RefusedChange) return error;
+    throw error;
+  }
 }
 
 export async function historyOf(

@@ -1,28 +1,19 @@
 /** The functions below a repaired run. The repair continues them later, when no operator can be asked, so their questions are part of its plan. */
 import type { Transaction } from "../../../db/transaction.ts";
 import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
-import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { warnOfNewerServer } from "../../repair-rules/domain/decided-child.ts";
-import { unpackStep } from "../../definitions/domain/program.ts";
-import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
-import { runIsSuperseded } from "../../runs/store/run-command.ts";
-import { runFull } from "../../runs/store/run-read.ts";
-import { runFinishedStateSet, runFunctionsBelow } from "../../runs/store/run-tree.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
+import { runFinishedStateSet } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
-import { summaryOf, type Row, type Summary } from "./function-summary.ts";
+import { readChild, type FailedChild } from "./child-fates.ts";
+import { summaryBelow, summaryOf, type Row, type Summary } from "./function-summary.ts";
 
-/**
- * Bounds the child functions that one repair plans, because each needs a read of its whole history. One more is fetched to detect an
- * excess, and is planned too.
- */
+/** Bounds the child functions that one repair plans, because each needs a read of its whole history. */
 const CHILDREN_MAX = 1_000;
 
-interface Relative extends Summary {
+interface Relative extends Summary, Pick<FailedChild, "callerIds" | "fate"> {
   readonly row: Row;
-  /** The functions above it, and the repaired run. */
-  readonly callerIds: readonly string[];
-  readonly isContinued: boolean;
 }
 
 /**
@@ -30,87 +21,65 @@ interface Relative extends Summary {
  *
  * @param runs from {@link functionsBelow}
  * @param isExposed whether a run above the repaired one, or below this function, has reacted to the failure
- * @returns the steps that still need a decision
+ * @returns the plans of those functions
+ * @throws RefusedChange
  */
 export async function planChildFunctions(
   tx: Transaction,
   runs: ReadonlyMap<string, Relative>,
   repair: Repair,
   isExposed: (id: string) => boolean,
-): Promise<readonly PlannedStep[]> {
-  const questions: (readonly PlannedStep[])[] = [];
+): Promise<readonly Summary[]> {
+  const plans: Summary[] = [];
   for (const [id, one] of runs) {
     // The repaired run itself has no callers.
-    if (one.callerIds.length === 0 || !one.isContinued) continue;
+    if (one.callerIds.length === 0 || one.fate === "replaced") continue;
     // A refund in a caller or in a run below may have reversed this child's charge, which its own history does not show. So the child is
     // planned again, and asks about every effect. Otherwise it would keep the charge, and ship unpaid.
     const hasOuterReaction =
       isExposed(id) || one.callerIds.some((callerId) => runs.get(callerId)?.hasReaction);
     const plan = hasOuterReaction
-      ? await summaryOf(tx, one.row, { ...forChildren(repair), hasOuterReaction }, id)
+      ? await summaryBelow(tx, one.row, { ...repair, hasOuterReaction }, one.fate)
       : one;
-    questions.push(plan.questions);
+    // Contradictory decisions about a child must refuse the parent's repair here. The child itself would refuse them only later, when the
+    // parent has already repeated its own steps.
+    if (plan.refusal !== undefined) throw plan.refusal;
+    plans.push(plan);
     await handDown(tx, one.row, plan, hasOuterReaction);
   }
-  return questions.flat();
+  return plans;
 }
 
-/** The functions whose failures the repair discards, by id. With the run itself, if it is a function that has any. */
+/**
+ * Summarises the functions among the failed children, and the repaired run if it is a function above one of them. A replaced child gets no
+ * questions, but is summarised too, because its reaction may have reversed the effects of its callers.
+ *
+ * @returns the functions by their ids
+ */
 export async function functionsBelow(
   tx: Transaction,
   top: RunRow,
   repair: Repair,
-  isReplaced: (id: string) => boolean,
+  children: readonly FailedChild[],
 ): Promise<ReadonlyMap<string, Relative>> {
   const found = new Map<string, Relative>();
-  const below = await runFunctionsBelow(tx, top.id, CHILDREN_MAX + 1);
-  if (below.length === 0) return found;
-  if (below.length > CHILDREN_MAX)
+  if (children.length === 0) return found;
+  if (children.length > CHILDREN_MAX)
     warnOfRepair(
       top.state,
       `Only ${CHILDREN_MAX} of its failed child runs were checked for effects that other runs have reversed.`,
     );
-  if (top.state.function !== undefined)
-    found.set(top.id, {
-      ...(await summaryOf(tx, top, repair)),
-      row: top,
-      callerIds: [],
-      isContinued: true,
-    });
-  const states = storedStepStates(top.state);
-  for (const { id, caller_id: callerId, call_id: callId, top_step: step } of below) {
-    const caller = found.get(callerId);
-    // Below a function, a child counts if that function's plan discards its call. Below a repaired graph, it counts if its step has failed
-    // or was cancelled. Otherwise the operator would be asked about children whose failures were handled, and which do not run again.
-    const isDiscarded =
-      caller?.calls.has(callId) ??
-      (callerId === top.id && ["failed", "cancelled"].includes(states.get(unpackStep(step).step)));
-    const row = isDiscarded ? await runFull(tx, top.namespace_id, id) : undefined;
-    // The search also finds the children of a step's earlier executions. Those are superseded and do not go on, so they are left out. A
-    // child in `caller.calls` is the current one of its call, and needs no such check.
-    if (row === undefined || (!caller?.calls.has(id) && (await runIsSuperseded(tx, id)))) continue;
-    // A child does not go on if its call, or a call above it, is settled or gets a new key. It then gets no questions and no decisions. It
-    // is still summarised, because its reaction may have reversed the effects of its callers.
-    const isContinued =
-      !isReplaced(id) &&
-      (caller === undefined || (caller.isContinued && caller.calls.get(callId) === true));
-    const summary = await (isContinued
-      ? summaryOf(tx, row, forChildren(repair), id)
-      : summaryOf(tx, row, { kind: "retried" }));
-    found.set(id, {
-      ...summary,
-      row,
-      callerIds: [callerId, ...(caller?.callerIds ?? [])],
-      isContinued,
-    });
+  if (top.state.function !== undefined) {
+    const summary = await summaryOf(tx, top, repair);
+    found.set(top.id, { ...summary, row: top, callerIds: [], fate: "continued" });
+  }
+  for (const child of children.slice(0, CHILDREN_MAX)) {
+    const { id, callerIds, fate } = child;
+    const row = await readChild(tx, top, child);
+    if (row === undefined) continue;
+    found.set(id, { ...(await summaryBelow(tx, row, repair, fate)), row, callerIds, fate });
   }
   return found;
-}
-
-function forChildren(repair: Repair): Repair {
-  return repair.kind === "retried"
-    ? repair
-    : { kind: "retried", requiresDecisions: repair.requiresDecisions };
 }
 
 /** Stores a child's decisions in its state, where its retry finds them when the parent continues it. */

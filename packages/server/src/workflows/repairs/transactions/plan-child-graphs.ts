@@ -1,110 +1,111 @@
 /**
- * The graphs below a retried run. The retry continues them later, when no operator can be asked, so their questions are part of its plan. A
- * skip or redrive in a durable function continues child graphs too, and plans them as a plain retry. `planOfGraph` also plans the graph
- * above a repaired child.
+ * The graphs below a repaired run. The repair continues them later, when no operator can be asked, so their questions are part of its plan.
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";
-import { planGraphRepair, type GraphPlan } from "../../graphs/domain/decided-repair.ts";
+import { planGraphRepair } from "../../graphs/domain/decided-repair.ts";
 import { effectsOf, hasReactions } from "../../graphs/domain/graph-effects.ts";
+import { retryBelow } from "../../repair-rules/domain/children.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { warnOfNewerServer } from "../../repair-rules/domain/decided-child.ts";
 import { canAnswer, nameInChild } from "../../repair-rules/domain/decisions.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
-import type { PlannedStep, Retry, RetryDecision } from "../../runs/domain/retry-plan.ts";
+import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair, RunState } from "../../runs/domain/run-state.ts";
-import { runIsSuperseded } from "../../runs/store/run-command.ts";
-import { runFull } from "../../runs/store/run-read.ts";
 import { runFinishedStateSet } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
-import type { FailedChild } from "./child-fates.ts";
-import { graphOf, type GraphRow } from "./stored-graph.ts";
+import { readChild, type FailedChild } from "./child-fates.ts";
+import { readGraph, type GraphRow } from "./stored-graph.ts";
 
-/** The most child graphs that one retry plans. Each needs a read of its state. */
+/** The most child graphs that one repair plans, apart from the graphs above a reaction. Each needs a read of its state. */
 const CHILDREN_MAX = 1_000;
 
-const PLAIN: Retry = { kind: "retried", isPlain: true };
-
 export interface ChildGraphs {
-  readonly hasReaction: boolean;
+  /** The runs above a child graph that has a reaction. */
+  readonly aboveReaction: ReadonlySet<string>;
   readonly questions: readonly PlannedStep[];
   readonly decisions: readonly RetryDecision[];
 }
 
 interface Below {
-  readonly retry: Retry;
-  readonly children: Iterable<FailedChild>;
-  readonly isContinued: (child: FailedChild) => Promise<boolean>;
+  readonly repair: Repair;
+  /** The children that are no functions, each before its own children. */
+  readonly children: readonly FailedChild[];
+  /** The runs above a child function that has a reaction. */
+  readonly aboveFunctionReaction: ReadonlySet<string>;
 }
 
-/** Gives each graph its decisions, and the retried run their warnings. @throws RefusedChange */
+/** Gives each graph its decisions, and the repaired run their warnings. @throws RefusedChange */
 export async function planChildGraphs(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { retry, children, isContinued }: Below,
+  { repair, children, aboveFunctionReaction }: Below,
 ): Promise<ChildGraphs> {
-  const candidates: FailedChild[] = [];
-  // Only graphs that begin again, or whose programs have steps that can react to a failure, are planned here. The retry lists no questions
-  // of other graphs.
-  for (const child of children)
-    if (
-      child.fate === "reset" ||
-      hasReactions(await dependencies.programs.get(tx, child.program_id))
-    )
-      candidates.push(child);
-  if (candidates.length > CHILDREN_MAX)
+  const chosen = await chooseGraphs(tx, dependencies, top, { repair, children });
+  const aboveReaction = new Set<string>();
+  const questions: (readonly PlannedStep[])[] = [];
+  const decisions: RetryDecision[] = [];
+  let warning: string | undefined;
+  // Children come before their parents, because a refund in a child puts the charge of each graph above it in question.
+  for (const child of children.toReversed()) {
+    const { id } = child;
+    const hasOuterReaction =
+      canAnswer(repair) && (aboveReaction.has(id) || aboveFunctionReaction.has(id));
+    if (!chosen.has(child) && !hasOuterReaction) continue;
+    const row = await readChild(tx, top, child);
+    const run = row && (await readGraph(tx, dependencies, row));
+    if (row === undefined || run === undefined) continue;
+    const retry = { ...retryBelow(repair, child.fate, row.state), hasOuterReaction };
+    const plan = planGraphRepair(run, retry, id);
+    if (plan.reaction !== undefined) for (const one of child.callerIds) aboveReaction.add(one);
+    // A replaced child runs nothing again. It is planned only because its reaction may have reversed the effects of the runs above it.
+    if (child.fate === "replaced") continue;
+    // A child with unfinished compensations gets no questions. If its step is reset, the child finishes those compensations and begins
+    // again at once, so it would repeat a refunded charge under the old key.
+    if (retry.isAll && hasLeftovers(run.state) && effectsOf(run, retry).some((e) => e.isReaction))
+      refuseLeftovers(top, repair, id);
+    const own = [...new Set(plan.questions.flatMap(({ decision }) => decision ?? []))];
+    decisions.push(...own);
+    questions.push(plan.undecided.map((one) => ({ ...one, step: nameInChild(one.step, id) })));
+    if (own.length > 0) await handDown(tx, row, own, hasOuterReaction);
+    if (plan.warnings[0] !== undefined) warning = `In the child run ${id}: ${plan.warnings[0]}`;
+  }
+  // Each child gets its own warnings when it goes on, so one example is enough for their parent. With `requiresDecisions`, such a child
+  // refuses instead of going on.
+  if (warning !== undefined && repair.requiresDecisions !== true) warnOfRepair(top.state, warning);
+  return { aboveReaction, questions: questions.toReversed().flat(), decisions };
+}
+
+/**
+ * The child graphs to plan. Those that begin again, or whose programs have steps that can react to a failure, come first. The others are
+ * planned only with `requiresDecisions`, because a script for release 0.4 may send a fixed list of decisions that lacks their questions.
+ */
+async function chooseGraphs(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RunRow,
+  { repair, children }: Pick<Below, "repair" | "children">,
+): Promise<ReadonlySet<FailedChild>> {
+  const [risky, others] = [new Array<FailedChild>(), new Array<FailedChild>()];
+  for (const child of children) {
+    const program = await dependencies.programs.get(tx, child.program_id);
+    if (child.fate === "reset" || hasReactions(program)) risky.push(child);
+    else if (repair.requiresDecisions === true && child.fate === "continued") others.push(child);
+  }
+  if (risky.length > CHILDREN_MAX)
     warnOfRepair(
       top.state,
       `Only ${CHILDREN_MAX} of its failed child graphs were checked for steps that have reacted to the failure.`,
     );
-  const found = {
-    hasReaction: false,
-    questions: new Array<PlannedStep>(),
-    decisions: new Array<RetryDecision>(),
-  };
-  let hasWarned = false;
-  for (const child of candidates.slice(0, CHILDREN_MAX)) {
-    const { id } = child;
-    // A child that the retry does not continue, or whose work another child has replaced, runs nothing again. `runsFailedBelow` returns
-    // such children too. Their questions would refuse the retry until the operator had decided about steps that never run. A plain retry
-    // would only get a needless warning.
-    if (!(await isContinued(child)) || (await runIsSuperseded(tx, id))) continue;
-    const row = await runFull(tx, top.namespace_id, id);
-    const run = row && (await graphOf(tx, dependencies, row));
-    if (row === undefined || run === undefined) continue;
-    // A replaced child runs nothing again, but its reaction may have reversed the effects of its parent.
-    if (child.fate === "replaced") {
-      found.hasReaction ||= planGraphRepair(run, PLAIN, id).reaction !== undefined;
-      continue;
-    }
-    const isAll = child.fate === "reset" || row.state.repeat !== undefined;
-    // A child with unfinished compensations gets no questions. If its step is reset, the child finishes those compensations and begins
-    // again at once, so it would repeat a refunded charge under the old key.
-    if (isAll && hasLeftovers(run.state) && effectsOf(run, retry).some((one) => one.isReaction))
-      refuseLeftovers(top, retry, id);
-    const plan = planGraphRepair(run, { ...retry, isAll }, id);
-    const decisions = [...new Set(plan.questions.flatMap(({ decision }) => decision ?? []))];
-    found.hasReaction ||= plan.reaction !== undefined;
-    found.decisions.push(...decisions);
-    found.questions.push(
-      ...plan.undecided.map((one) => ({ ...one, step: nameInChild(one.step, id) })),
-    );
-    if (decisions.length > 0) await handDown(tx, row, decisions);
-    // Each child gets its own warnings when it goes on. One example is enough for their parent.
-    const [warning] = plan.warnings;
-    if (warning !== undefined && !hasWarned)
-      warnOfRepair(top.state, `In the child run ${id}: ${warning}`);
-    hasWarned ||= warning !== undefined;
-  }
-  return found;
+  return new Set([...risky, ...others].slice(0, CHILDREN_MAX));
 }
 
-/** A plain retry only gets a warning, because released scripts rely on it. @throws RefusedChange */
-function refuseLeftovers(top: RunRow, retry: Retry, childId: string): void {
+/** A plain repair only gets a warning, because released scripts rely on it. @throws RefusedChange */
+function refuseLeftovers(top: RunRow, repair: Repair, childId: string): void {
   const fact = `The child run ${childId} has unfinished compensations, and would then begin again under its old idempotency keys.`;
-  if (canAnswer(retry)) throw new RefusedChange(`${fact} Retry that run or skip them first.`);
+  if (canAnswer(repair)) throw new RefusedChange(`${fact} Retry that run or skip them first.`);
   warnOfRepair(
     top.state,
     `${fact} If one of its steps has reversed another, that effect is missing.`,
@@ -116,24 +117,13 @@ async function handDown(
   tx: Transaction,
   { id, state }: GraphRow,
   decisions: readonly RetryDecision[],
+  hasOuterReaction: boolean,
 ): Promise<void> {
   const { executions = 0 } = state;
   const stored: Partial<RunState> = {
     ...state,
-    fromParent: { decisions, executions, needsNewerServer: true },
+    fromParent: { decisions, hasOuterReaction, executions, needsNewerServer: true },
   };
   warnOfNewerServer(stored);
   await runFinishedStateSet(tx, id, JSON.stringify(stored));
-}
-
-/** Plans a repair without a lock, and changes nothing. @returns undefined if the run is no graph @throws RefusedChange */
-export async function planOfGraph(
-  tx: Transaction,
-  dependencies: RunDependencies,
-  row: GraphRow,
-  repair: Repair,
-  childId?: string,
-): Promise<GraphPlan | undefined> {
-  const run = await graphOf(tx, dependencies, row);
-  return run && planGraphRepair(run, repair, childId);
 }

@@ -1,6 +1,8 @@
 /** The runs above a child that is repaired by itself. They have taken its failure, and may have reversed its effects. */
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";
+import { planGraphRepair } from "../../graphs/domain/decided-repair.ts";
+import { PLAIN_RETRY } from "../../repair-rules/domain/children.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { canAnswer } from "../../repair-rules/domain/decisions.ts";
@@ -9,7 +11,7 @@ import { runFull } from "../../runs/store/run-read.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { isItem } from "../../decisions/transactions/advance-runs.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
-import { planOfGraph } from "./plan-child-graphs.ts";
+import { readGraph } from "./stored-graph.ts";
 import { summaryOf } from "./function-summary.ts";
 
 /**
@@ -28,8 +30,8 @@ export async function guardGraphAbove(
   if (parentId === null || !isTold || hasLeftovers(top.state)) return;
   const parent = await runFull(tx, top.namespace_id, parentId);
   if (parent === undefined || parent.outcome === "succeeded") return;
-  const { reaction } =
-    (await planOfGraph(tx, dependencies, parent, { kind: "retried", isPlain: true })) ?? {};
+  const graph = await readGraph(tx, dependencies, parent);
+  const reaction = graph && planGraphRepair(graph, PLAIN_RETRY).reaction;
   if (reaction === undefined) return;
   const text = `Its parent ${parentId} has reacted to the failure with the step ${reaction}, which may have reversed earlier effects.`;
   // The repair of an item continues its parent too.

@@ -347,7 +347,11 @@ export async function reopenParent(
     end.outcome !== "succeeded" && { failure: childEnded(step, branch, row.id, end) };
   if (failure && !deciderOf((await runFull(tx, namespaceId, parentId))?.state ?? {}).hasJournal)
     return NO_EFFECTS;
-  const redriven = { kind: "redriven", step, branch, childId: row.id, ...failure } as const;
+  // The parent also continues the items that the failure has cancelled. With this flag, which the repair has just set in
+  // `row`, such an item refuses if it has a question.
+  const { requiresDecisions } = row.state;
+  const child = { childId: row.id, requiresDecisions, ...failure };
+  const redriven = { kind: "redriven", step, branch, ...child } as const;
   try {
     return await tx.savepoint((part) =>
       repairIn(part, { ...run, runId: parentId }, () => redriven, by),

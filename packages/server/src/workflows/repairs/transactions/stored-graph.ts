@@ -9,7 +9,7 @@ import type { RunDependencies } from "../../runs/transactions/run-dependencies.t
 export type GraphRow = Pick<RunRow, "id" | "program_id" | "state">;
 
 /** @returns undefined if the run is no graph */
-export async function graphOf(
+export async function readGraph(
   tx: Transaction,
   dependencies: RunDependencies,
   { id, program_id: programId, state }: GraphRow,

@@ -304,9 +304,13 @@ export interface RunState extends Inherited, RunNotices {
   kept?: number[];
   /** Those of `kept` that later steps must not pass yet. See {@link disguiseKept} for how they are stored. */
   keptWaiting?: number[];
-  /** Of a child graph: the decisions from the retry of a run above it, until that retry continues it. */
+  /** The run's latest repair, or the repair of the parent that has continued it, had `requiresDecisions`. The run passes that on to its children. */
+  requiresDecisions?: true;
+  /** Of a child graph: the decisions from the repair of a run above it, until that repair continues it. */
   fromParent?: {
     readonly decisions: readonly RetryDecision[];
+    /** See `RepairOptions.hasOuterReaction`. */
+    readonly hasOuterReaction?: boolean;
     /** The run's `executions` at that retry. If the run has executed a step since, the decisions are about an earlier failure. */
     readonly executions: number;
     /** See repair-rules/domain/decided-child.ts. */

@@ -185,33 +185,6 @@ export function runsEndedWith(
     select id from below where is_found limit ${limit}`);
 }
 
-interface FunctionBelow {
-  readonly id: string;
-  /** The nearest function above this one, or else the run where the search began. `call_id` is that run's child on the path to this one. */
-  readonly caller_id: string;
-  readonly call_id: string;
-  /** The step of the run where the search began under which this one lies. See `packStep`. */
-  readonly top_step: number;
-}
-
-/** The finished functions below a run that have not succeeded, and have no succeeded run between them and that run. Parents come first. */
-export function runFunctionsBelow(
-  db: Db,
-  id: string,
-  limit: number,
-): Promise<readonly FunctionBelow[]> {
-  return db.query(sql`
-    with recursive below as (
-      select ${id}::uuid as id, null::uuid as caller_id, null::uuid as call_id, true as is_caller, 0 as depth, null::integer as top_step
-      union all
-      select child.id, case when is_caller then below.id else caller_id end, case when is_caller then child.id else call_id end,
-             exists (select from baton.function_record where run_id = child.id offset 0), depth + 1, coalesce(top_step, child.parent_step)
-        from below
-       cross join lateral (select id, parent_step from baton.run_finished where parent_id = below.id and outcome <> 'succeeded' offset 0) as child
-    )
-    select id, caller_id, call_id, top_step from below where is_caller and depth > 0 order by depth, id limit ${limit}`);
-}
-
 export async function runFinishedStateSet(tx: Db, id: string, state: string): Promise<void> {
   await tx.query(sql`update baton.run_finished set state = ${state}::json where id = ${id}`);
 }
@@ -372,7 +345,8 @@ export async function runTreePrune(db: Db, limit: number): Promise<number> {
   return Math.max(waits.length, trees.length);
 }
 
-export interface FailedBelow extends Pick<FunctionBelow, "id" | "call_id" | "top_step"> {
+export interface FailedBelow {
+  readonly id: string;
   readonly program_id: number;
   readonly parent_id: string;
   readonly parent_step: number;
@@ -385,12 +359,11 @@ export interface FailedBelow extends Pick<FunctionBelow, "id" | "call_id" | "top
 export function runsFailedBelow(db: Db, id: string): Promise<readonly FailedBelow[]> {
   return db.query(sql`
     with recursive below as (
-      select ${id}::uuid as id, null::integer as program_id, null::uuid as call_id, null::integer as top_step,
-             null::uuid as parent_id, null::integer as parent_step
+      select ${id}::uuid as id, null::integer as program_id, null::uuid as parent_id, null::integer as parent_step
       union all
-      select child.id, child.program_id::integer, coalesce(call_id, child.id), coalesce(top_step, child.parent_step), below.id, child.parent_step
+      select child.id, child.program_id::integer, below.id, child.parent_step
         from below
        cross join lateral (select id, program_id, parent_step from baton.run_finished where parent_id = below.id and outcome <> 'succeeded' offset 0) as child
     )
-    select id, program_id, call_id, top_step, parent_id, parent_step from below where call_id is not null order by id`);
+    select id, program_id, parent_id, parent_step from below where parent_id is not null order by id`);
 }

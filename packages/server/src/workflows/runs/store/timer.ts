@@ -30,6 +30,9 @@ export const CANCELLED_AGAIN = 2;
  */
 export const RESUME_KINDS = ["resumed", "woken", "continued", "undone", "repeated"] as const;
 
+/** A `resume` timer with a parent's command uses its column `branch` as a flag. This value passes on `RunState.requiresDecisions`. */
+export const REQUIRES_DECISIONS = 1;
+
 export function resumeTimer(
   runId: string,
   kind: (typeof RESUME_KINDS)[number],

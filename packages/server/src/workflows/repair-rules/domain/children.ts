@@ -1,0 +1,25 @@
+/** What the repair of a run means for a failed or cancelled run below it. README.md of this feature has the rule. */
+import type { Retry } from "../../runs/domain/retry-plan.ts";
+import type { Repair, RunState } from "../../runs/domain/run-state.ts";
+import { canAnswer } from "./decisions.ts";
+
+/**
+ * - `continued`: the child goes on where it has failed.
+ * - `reset`: its step starts again with the same key, so a child graph begins again.
+ * - `replaced`: the child runs nothing again, because its step, or that of a run above it, is skipped or gets a new key.
+ */
+export type Fate = "continued" | "reset" | "replaced";
+
+export const PLAIN_RETRY: Retry = { kind: "retried", isPlain: true };
+
+/**
+ * The retry with which a repair of any kind goes on in a child graph.
+ *
+ * @param state of the child. With `repeat`, an earlier repair has reset its step, and the child has not begun again yet.
+ */
+export function retryBelow(repair: Repair, fate: Fate, state: Partial<RunState>): Retry {
+  if (fate === "replaced") return PLAIN_RETRY;
+  const { decisions, isBulk } = repair;
+  const isAll = fate === "reset" || state.repeat !== undefined;
+  return { kind: "retried", decisions, isBulk, isPlain: !canAnswer(repair), isAll };
+}

@@ -1,0 +1,39 @@
+/**
+ * A graph that is still stopping defers a repair until its children have ended. Those children may be refunding right now, so no plan can
+ * list their questions yet.
+ */
+import type { Transaction } from "../../../db/transaction.ts";
+import { waitsForEnd, waitsForFork } from "../../graphs/domain/commands.ts";
+import { STILL_STOPPING } from "../../graphs/domain/decided-repair.ts";
+import { hasReactions } from "../../graphs/domain/graph-effects.ts";
+import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
+import { canAnswer } from "../../repair-rules/domain/decisions.ts";
+import { RefusedChange } from "../../runs/domain/decision.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
+import { runProgramsBelow } from "../../runs/store/run-tree.ts";
+import type { RunRow } from "../../runs/store/run.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
+import { readGraph } from "./stored-graph.ts";
+
+/** Refuses a deferred repair whose caller can answer, or warns of a plain one, if a child may react to the stop. @throws RefusedChange */
+export async function guardStoppingChildren(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RunRow,
+  repair: Repair,
+): Promise<void> {
+  const run = await readGraph(tx, dependencies, top);
+  if (run === undefined || run.facts.dialect.isRepairPlain) return;
+  if (!waitsForEnd(run, repair) && !waitsForFork(run, repair)) return;
+  for (const programId of await runProgramsBelow(tx, top.id, run.runningSteps())) {
+    const program = await dependencies.programs.get(tx, programId);
+    if (canAnswer(repair) && (program.isFunction === true || hasReactions(program)))
+      throw new RefusedChange(STILL_STOPPING);
+    // A child function needs no warning, because it refuses by itself if it has reacted.
+    if (hasReactions(program) && repair.requiresDecisions !== true)
+      return warnOfRepair(
+        top.state,
+        "A child run was still stopping when this run was repaired. If one of its steps reverses another, as an unlock does, the child goes on without that effect.",
+      );
+  }
+}

@@ -1,0 +1,206 @@
+/**
+ * A child run has charged and refunded, and a repair of another run continues it. However the repair reaches that child, the order must not
+ * ship unpaid.
+ */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { describe, it, type TestContext } from "node:test";
+
+import { createClient, durable, Fatal, task, type RetryDecision } from "@baton/sdk/v2";
+
+import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
+import { until } from "../../packages/server/test/until.ts";
+
+describe("a child run that has refunded", () => {
+  const baton = new TestedBaton();
+  let count = 0;
+
+  /** Each input in `failing` fails once, each in `hanging` runs once until its cancel, and each in `gates` waits for its promise. */
+  async function aShop(t: TestContext, failing: string[], hanging: string[] = []) {
+    const name = `order-${(count += 1)}`;
+    const [calls, effects, keys] = [new Array<string>(), new Array<string>(), new Set<unknown>()];
+    const gates = new Map<string, Promise<unknown>>();
+    const take = (list: string[], what: string) =>
+      list.includes(what) && list.splice(list.indexOf(what), 1);
+    const act = task({
+      name: `act-${count}`,
+      run: async (what: string, { idempotencyKey, signal }) => {
+        calls.push(what);
+        await gates.get(what);
+        if (take(failing, what)) throw new Fatal("Down.");
+        if (take(hanging, what)) throw (await once(signal, "abort"), signal.reason);
+        if (!keys.has(idempotencyKey)) effects.push(what);
+        keys.add(idempotencyKey);
+        return calls.length;
+      },
+    });
+    const client = createClient({ address: baton.server.address });
+    t.after(() => client.close());
+    const step = (input: string, more: object = {}) => ({ task: act.name, input, ...more });
+    await baton.worker({ tasks: [act] });
+    const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
+    const refund = step("refund", { needs: ["ship"], when: "failed" });
+    await client.workflows.put({ name, steps: { ...steps, refund } });
+    const start = async (graph: object) => {
+      await client.workflows.put({ name: `${name}-parent`, steps: {}, ...graph });
+      return (await client.runs.start(`${name}-parent`, null)).id;
+    };
+    const stateOf = async (id: string) => (await client.runs.wait(id)).state;
+    return { name, act, step, start, stateOf, calls, effects, gates, runs: client.runs };
+  }
+
+  const deciding = (answers: Record<string, RetryDecision["answer"]>) => ({
+    decisions: Object.entries(answers).map(([step, answer]) => ({ step, answer })),
+  });
+  const paidAgain = deciding({ "charge*": "not_happened", "refund*": "again" });
+  const unshipped = deciding({
+    "charge*": "not_happened",
+    "refund*": "again",
+    "ship*": "not_happened",
+  });
+  const PAID = ["charge", "refund", "charge", "ship"];
+  const ofOrder = (effects: string[]) => effects.filter((one) => PAID.includes(one));
+
+  it("is asked about if its optional step runs again behind an undone step", async (t) => {
+    const { name, step, start, stateOf, effects, runs } = await aShop(t, ["ship", "mail"]);
+    const reserve = step("reserve", { compensate: step("free") });
+    const order = { workflow: name, needs: ["reserve"], optional: true };
+    const id = await start({ steps: { reserve, order, mail: step("mail", { needs: ["order"] }) } });
+    await stateOf(id);
+
+    await assert.rejects(runs.retry(id), /charge@/);
+    await runs.retry(id, paidAgain);
+
+    assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
+  });
+
+  it("puts the charge of a graph in between in question", async (t) => {
+    const { name, step, start, stateOf, effects, runs } = await aShop(t, ["ship"]);
+    const refund = step("refund", { needs: ["ship"], when: "failed" });
+    const { workflows } = baton.client;
+    await workflows.put({ name: `${name}-ship`, steps: { ship: step("ship"), refund } });
+    const delivery = { workflow: `${name}-ship`, needs: ["charge"] };
+    await workflows.put({ name, steps: { charge: step("charge"), delivery } });
+    const id = await start({ steps: { order: { workflow: name } } });
+    await stateOf(id);
+
+    await assert.rejects(runs.retry(id, deciding({ "refund*": "again" })), /charge@/);
+    await runs.retry(id, paidAgain);
+
+    assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
+  });
+
+  it("is asked about in the rerun of an earlier step of a function", async (t) => {
+    const { name, act, stateOf, effects, runs } = await aShop(t, ["ship"]);
+    const parent = durable({
+      name: `${name}-function`,
+      run: async (_: null, ctx) => {
+        await ctx.call("check", act, "check");
+        await ctx.call("order", { workflow: name }, null);
+      },
+    });
+    await baton.worker({ workflows: [parent] });
+    const { id } = await runs.start(parent.name, null);
+    await stateOf(id);
+
+    await assert.rejects(runs.rerun(id, "check"), /charge@/);
+    await runs.rerun(id, "check", undefined, paidAgain);
+
+    assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
+  });
+
+  it("is asked about in a skip beside it, if it is a cancelled function", async (t) => {
+    const shop = await aShop(t, ["mail"], ["ship"]);
+    const { name, act, step, start, stateOf, calls, effects, runs } = shop;
+    const child = durable({
+      name: `${name}-function`,
+      run: async (_: null, ctx) => {
+        await ctx.call("charge", act, "charge");
+        await ctx.call("ship", act, "ship").catch(async (error: unknown) => {
+          await ctx.cleanup(() => ctx.call("refund", act, "refund"));
+          throw error;
+        });
+      },
+    });
+    await baton.worker({ workflows: [child] });
+    const id = await start({ steps: { order: { workflow: child.name }, mail: step("mail") } });
+    await until(async () => (await runs.get(id)).steps.some(({ state }) => state === "failed"));
+    await until(() => calls.includes("ship"));
+    await runs.cancel(id);
+    await stateOf(id);
+
+    await assert.rejects(runs.skip(id, "mail"), /charge@/);
+    await runs.skip(id, "mail", unshipped);
+
+    assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
+  });
+
+  it("refuses a retry of its parent that would wait for the end of the refund", async (t) => {
+    const { name, step, start, stateOf, calls, gates, runs } = await aShop(t, [], ["ship"]);
+    const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
+    await baton.client.workflows.put({ name, steps, finally: { refund: step("refund") } });
+    const refund = Promise.withResolvers<void>();
+    t.after(() => refund.resolve());
+    gates.set("refund", refund.promise);
+    const id = await start({ steps: { order: { workflow: name } } });
+    await until(() => calls.includes("ship"));
+    await runs.cancel(id);
+    await until(() => calls.includes("refund"));
+
+    await assert.rejects(runs.retry(id), /still stopping/);
+
+    refund.resolve();
+    assert.equal(await stateOf(id), "cancelled");
+  });
+
+  it("does not go on unasked when another item is retried", async (t) => {
+    const shop = await aShop(t, ["ship 1"], ["ship 2"]);
+    const { step, start, stateOf, calls, effects, gates, runs } = shop;
+    const steps = {
+      charge: step("charge ${input}"),
+      ship: step("ship ${input}", { needs: ["charge"] }),
+    };
+    const last = { refund: step("refund ${input}") };
+    await baton.client.workflows.put({ name: shop.name, steps, finally: last });
+    const hasBegun = until(() => calls.includes("ship 2"));
+    gates.set("ship 1", hasBegun);
+    const orders = { each: [1, 2], workflow: shop.name, input: "${item}" };
+    const id = await start({ steps: { orders } });
+    await stateOf(id);
+    const [failed] = await Array.fromAsync(runs.list({ parentId: id, states: ["failed"] }));
+
+    await runs.retry(failed?.id ?? "", paidAgain);
+
+    assert.equal(await stateOf(id), "failed");
+    assert.ok(!effects.includes("ship 2"));
+    await runs.retry(id, unshipped);
+    assert.equal(await stateOf(id), "succeeded");
+    assert.deepEqual(
+      effects.filter((one) => one.endsWith("2")),
+      ["charge 2", "refund 2", "charge 2", "ship 2", "refund 2"],
+    );
+  });
+
+  it("does not repeat a mail unasked when a function gives it another input", async (t) => {
+    const { name, act, step, stateOf, calls, runs } = await aShop(t, ["ship"]);
+    const steps = { mail: step("mail"), ship: step("ship", { needs: ["mail"] }) };
+    await baton.client.workflows.put({ name, steps });
+    const parent = durable({
+      name: `${name}-function`,
+      run: async (_: null, ctx) => {
+        await ctx.call("order", { workflow: name }, await ctx.call("seat", act, "seat"));
+      },
+    });
+    await baton.worker({ workflows: [parent] });
+    const { id } = await runs.start(parent.name, null);
+    await stateOf(id);
+
+    await runs.rerun(id, "seat");
+
+    assert.equal(await stateOf(id), "failed");
+    await assert.rejects(runs.retry(id), /mail@/);
+    await runs.retry(id, deciding({ "mail*": "happened" }));
+    assert.equal(await stateOf(id), "succeeded");
+    assert.deepEqual(calls, ["seat", "mail", "ship", "seat", "ship"]);
+  });
+});
