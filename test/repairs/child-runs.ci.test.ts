@@ -164,7 +164,7 @@ describe("a child run that has refunded", () => {
     await baton.client.workflows.put({ name: shop.name, steps, finally: last });
     const hasBegun = until(() => calls.includes("ship 2"));
     gates.set("ship 1", hasBegun);
-    const orders = { each: [1, 2], workflow: shop.name, input: "${item}" };
+    const orders = { each: [1, 2], steps: { order: { workflow: shop.name, input: "${item}" } } };
     const id = await start({ steps: { orders } });
     await stateOf(id);
     const [failed] = await Array.fromAsync(runs.list({ parentId: id, states: ["failed"] }));
@@ -202,5 +202,147 @@ describe("a child run that has refunded", () => {
     await runs.retry(id, deciding({ "mail*": "happened" }));
     assert.equal(await stateOf(id), "succeeded");
     assert.deepEqual(calls, ["seat", "mail", "ship", "seat", "ship"]);
+  });
+
+  it("fails instead of mailing again if it has succeeded, and gets another input", async (t) => {
+    const { name, act, step, stateOf, calls, runs } = await aShop(t, ["ship"]);
+    await baton.client.workflows.put({ name, steps: { mail: step("mail") } });
+    const parent = durable({
+      name: `${name}-function`,
+      run: async (_: null, ctx) => {
+        const seat = await ctx.step("seat", () => calls.push("seat"), { compensate: () => {} });
+        await ctx.call("confirm", { workflow: name }, seat);
+        await ctx.call("ship", act, "ship");
+      },
+    });
+    await baton.worker({ workflows: [parent] });
+    const { id } = await runs.start(parent.name, null);
+    await stateOf(id);
+
+    await runs.retry(id);
+
+    assert.equal(await stateOf(id), "failed");
+    await assert.rejects(runs.retry(id), /mail@/);
+    await runs.retry(id, deciding({ "mail*": "happened" }));
+    assert.equal(await stateOf(id), "succeeded");
+    assert.deepEqual(calls, ["seat", "mail", "ship", "seat", "seat", "ship"]);
+  });
+
+  it("is asked about its charge if the function above it has refunded", async (t) => {
+    const { name, act, step, stateOf, effects, runs } = await aShop(t, ["ship"]);
+    const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
+    await baton.client.workflows.put({ name, steps });
+    const parent = durable({
+      name: `${name}-function`,
+      run: (_: null, ctx) =>
+        ctx.call("order", { workflow: name }, null).catch(async (error: unknown) => {
+          await ctx.call("refund", act, "refund");
+          throw error;
+        }),
+    });
+    await baton.worker({ workflows: [parent] });
+    const { id } = await runs.start(parent.name, null);
+    await stateOf(id);
+
+    await assert.rejects(runs.retry(id, deciding({ refund: "again" })), /charge@/);
+    await runs.retry(id, paidAgain);
+
+    assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
+  });
+
+  it("is asked about in the rerun of a function that has caught its failure", async (t) => {
+    const { name, act, stateOf, effects, runs } = await aShop(t, ["ship"]);
+    const parent = durable({
+      name: `${name}-function`,
+      run: async (_: null, ctx) => {
+        await ctx.call("check", act, "check");
+        await ctx.call("order", { workflow: name }, null).catch(() => {});
+      },
+    });
+    await baton.worker({ workflows: [parent] });
+    const { id } = await runs.start(parent.name, null);
+    assert.equal(await stateOf(id), "succeeded");
+
+    await assert.rejects(runs.rerun(id, "check"), /charge@/);
+    await runs.rerun(id, "check", undefined, paidAgain);
+
+    assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
+  });
+
+  it("cannot be retried alone if it is an item, and its owner has charged", async (t) => {
+    const { step, start, stateOf, effects, runs } = await aShop(t, ["ship"]);
+    const refund = step("refund", { needs: ["ship"], when: "failed" });
+    const parcels = { each: [1], needs: ["charge"], steps: { ship: step("ship"), refund } };
+    const id = await start({ steps: { charge: step("charge"), parcels } });
+    await stateOf(id);
+    const [item] = await Array.fromAsync(runs.list({ parentId: id }));
+
+    const alone = runs.retry(item?.id ?? "", deciding({ refund: "again" }));
+    await assert.rejects(alone, /Retry that run instead/);
+    await runs.retry(id, paidAgain);
+
+    assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
+  });
+
+  it("asks before an each behind an undone step repeats its succeeded items", async (t) => {
+    const { step, start, stateOf, calls, runs } = await aShop(t, ["mail 2"]);
+    const steps = { mail: step("mail ${item}") };
+    const mails = { each: [1, 2], parallelMax: 1, needs: ["reserve"], steps };
+    const reserve = step("reserve", { compensate: step("free") });
+    const id = await start({ steps: { reserve, mails } });
+    await stateOf(id);
+
+    await assert.rejects(runs.retry(id), /mails: /);
+    await assert.rejects(runs.retry(id, deciding({ mails: "happened" })), /cannot be kept/);
+    await runs.retry(id, deciding({ mails: "again" }));
+
+    assert.equal(await stateOf(id), "succeeded");
+    assert.deepEqual(calls.slice(-3), ["reserve", "mail 1", "mail 2"]);
+  });
+
+  describe("and a script for release 0.4", () => {
+    async function aRefundingFunction(t: TestContext, failing: string[]) {
+      const shop = await aShop(t, failing);
+      const child = durable({
+        name: `${shop.name}-function`,
+        run: async (_: null, ctx) => {
+          await ctx.call("charge", shop.act, "charge");
+          await ctx.call("ship", shop.act, "ship").catch(async (error: unknown) => {
+            await ctx.call("refund", shop.act, "refund");
+            throw error;
+          });
+        },
+      });
+      await baton.worker({ workflows: [child] });
+      return { ...shop, workflow: child.name };
+    }
+
+    it("retries a graph plainly, although a function under an optional step has a question", async (t) => {
+      const { step, start, stateOf, workflow } = await aRefundingFunction(t, ["ship", "mail"]);
+      const reserve = step("reserve", { compensate: step("free") });
+      const order = { workflow, needs: ["reserve"], optional: true };
+      const mail = step("mail", { needs: ["order"] });
+      const id = await start({ steps: { reserve, order, mail } });
+      await stateOf(id);
+
+      await baton.client.runs.retry(id);
+
+      assert.equal(await stateOf(id), "succeeded");
+    });
+
+    it("retries a graph with an alert by answering only for its child function", async (t) => {
+      const { step, start, stateOf, workflow, effects, runs } = await aRefundingFunction(t, [
+        "ship",
+      ]);
+      const order = { workflow, needs: ["fetch"] };
+      const alert = step("alert", { needs: ["order"], when: "failed" });
+      const id = await start({ steps: { fetch: step("fetch"), order, alert } });
+      await stateOf(id);
+
+      await baton.client.runs.retry(id, paidAgain);
+
+      assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
+      assert.match((await runs.get(id)).warnings.join(), /Step alert had reacted/);
+    });
   });
 });

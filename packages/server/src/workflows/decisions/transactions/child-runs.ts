@@ -185,19 +185,21 @@ async function continueChildren(
     }
     // A repeat without a new input only has to finish what the child has left, so it becomes a retry.
     const order = earlier.order === "repeated" && input === undefined ? "continued" : earlier.order;
-    const send = async (): Promise<void> => {
+    const send = async (hasSucceeded: boolean): Promise<void> => {
       if (input !== undefined) await store.runStartSet(tx, id, { input, correlationId: undefined });
       // The reset of the step may have sent the child a cancel that has not fired yet. That cancel would stop the repetition.
       if (order === "repeated") await timerDeleteCancels(tx, id);
       if ("name" in run.workflow && run.workflow.name)
         await resubscribeRuns(tx, dependencies, [id]);
-      const flag = row.state.requiresDecisions === true ? REQUIRES_DECISIONS : undefined;
+      // The operator has decided about an `each` or a loop as a whole, so its succeeded children must not ask again.
+      const isDecided = hasSucceeded && run.isOneOfMany === true;
+      const flag = row.state.requiresDecisions && !isDecided ? REQUIRES_DECISIONS : undefined;
       timers.push({ ...resumeTimer(id, order), branch: flag });
     };
     // The child may be live, because an operator has retried it directly. It may even have succeeded since, which the next lookup finds.
     if (await runAdopt(tx, id, step, branch)) {
       adopted.push({ id, step, branch });
-      if (order === "repeated") await send();
+      if (order === "repeated") await send(false);
       // The parent waits for this child's tree again, which can close a cycle of limits. A woken run looks for one (end-deadlocks.ts).
       for (const runId of await runsWaitingInTree(tx, id))
         timers.push({ runId, step: 0, what: "start" });
@@ -214,7 +216,7 @@ async function continueChildren(
     if (!(await runAdopt(tx, id, step, branch))) return false;
     // The child gave up its permit when it ended. It waits for a new one, or it would exceed the limit of its workflow.
     await runRequeue(tx, id);
-    await send();
+    await send(end?.outcome === "succeeded");
     return true;
   };
   const continued = await Promise.all(runs.map(isContinued));

@@ -24,6 +24,7 @@ import {
   decisionsOf,
   namesOwnStep,
   UndecidedRepair,
+  undecidedText,
 } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
@@ -156,12 +157,14 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   const { state } = run;
   const isAll = isRepeated || state.repeat !== undefined;
   const { hasOuterReaction } = state.fromParent ?? {};
-  const decisions =
-    takeParentDecisions(run) ?? (hasUnforeseenQuestion(run, isAll) ? [] : undefined);
+  const stored = takeParentDecisions(run);
+  // A child that is live or has succeeded has no failure to end with. If it has decisions, it was retried directly, and they are out of date.
+  const hasFailed = state.isClosed === true && !willSucceed(run);
+  const unforeseen = unforeseenQuestions(run, isAll);
+  if (isAll && !hasFailed && unforeseen.length > 0) return failInsteadOfRepeat(run, unforeseen);
+  const decisions = stored ?? (hasFailed && unforeseen.length > 0 ? [] : undefined);
   // `repeat` runs every step again under its old key. With decisions, that would send a refunded charge under its old key, and ship unpaid.
-  // A child that is live or has succeeded was retried directly, and its decisions are out of date.
-  const isDecided = decisions !== undefined && state.isClosed === true && !willSucceed(run);
-  if (isAll && !isDecided) return repeat(run);
+  if (isAll && (decisions === undefined || !hasFailed)) return repeat(run);
   const isPlain = decisions === undefined;
   const command = { kind: "retried", decisions, hasOuterReaction, isPlain, isAll } as const;
   try {
@@ -181,12 +184,21 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
 }
 
 /**
- * Whether the parent's caller wants every question, and this child has one that the parent's plan has not listed. That happens if a function
- * gives the child another input, or if the parent has more failed children than one repair plans.
+ * The questions that a child has if no decisions were stored for it, and the parent's caller wants every question. The parent's plan does not
+ * list them if a function gives the child another input, or if the parent has more failed children than one repair plans.
  */
-function hasUnforeseenQuestion(run: RunDraft, isAll: boolean): boolean {
-  if (run.state.requiresDecisions !== true || run.state.isClosed !== true) return false;
-  return planGraphRepair(run, { kind: "retried", isAll }, run.facts.id).undecided.length > 0;
+function unforeseenQuestions(run: RunDraft, isAll: boolean): readonly PlannedStep[] {
+  if (run.state.requiresDecisions !== true) return [];
+  return planGraphRepair(run, { kind: "retried", isAll }, run.facts.id).undecided;
+}
+
+/** Fails a child that would have to begin again, so that the next repair of its parent finds the child and lists its questions. */
+function failInsteadOfRepeat(run: RunDraft, questions: readonly PlannedStep[]): void {
+  const advice = "Retry the parent run with a decision about each of these steps.";
+  const message = `Its parent needs this run to begin again. ${undecidedText(questions, advice)}`;
+  delete run.state.ending;
+  run.stop({ state: "failed", error: { code: "change_refused", message } });
+  run.state.repeat = "cancelled";
 }
 
 /** @returns undefined if the parent's repair has stored no decisions */
@@ -273,7 +285,9 @@ function requireConsistent(run: GraphRun, questions: readonly Question[], isAll:
     // The reset of an earlier step also resets an unfinished `each`, loop or child run, or a whole block. Work that the operator wants to
     // keep would then run a second time.
     const losesProgress =
-      isPartial && !runsAgain(question) && (isAll || behind.has(step) || question.isReaction);
+      isPartial &&
+      !runsAgain(question) &&
+      (isAll || behind.has(step) || question.isReaction || question.repeatsItems === true);
     if (losesProgress || (spared.includes(step) && run.blocksAround(step).length > 0))
       throw new RefusedChange(
         `Step ${name} cannot be kept: it is unfinished or inside a block, and a step before it runs again. Run it again too, or start a run for the work that is left.`,
@@ -303,10 +317,14 @@ function warningsOf(dangers: readonly Question[], reaction: string | undefined):
   const exposed = dangers.filter(({ danger }) => danger === "maybe_reversed");
   const kept = exposed.findLast(({ isDiscarded }) => !isDiscarded) ?? exposed.at(-1);
   const repeated = dangers.filter(
-    (one) => one.hasSucceeded && one.isDiscarded && !one.isReaction && one.isIdempotent !== true,
+    (one) =>
+      (one.hasSucceeded || one.repeatsItems === true) &&
+      one.isDiscarded &&
+      !one.isReaction &&
+      one.isIdempotent !== true,
   );
   return [
-    ...(reaction !== undefined && kept !== undefined ? [reversalText(reaction, kept.name)] : []),
+    ...(kept === undefined ? [] : [reversalText(reaction, kept.name)]),
     ...(repeated.length > 0 ? [repetitionText(repeated.map(({ name }) => name))] : []),
   ];
 }

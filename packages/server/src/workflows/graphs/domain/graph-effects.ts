@@ -30,13 +30,14 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
   // not idempotent, or whose run has a reaction. Its own step would be a question, and a redrive cannot answer, so it would be refused.
   const named = command.kind === "redriven" && !canAnswer(command) ? undefined : stepOf(command);
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
+  const restarted = stepsFrom(run.program, named === undefined ? reset : [...reset, named]);
   const discarded = new Set([
     ...continued,
     ...stepsFrom(
       run.program,
       continued.flatMap((step) => run.graph.next[step] ?? []),
     ),
-    ...stepsFrom(run.program, named === undefined ? reset : [...reset, named]),
+    ...restarted,
   ]);
   // A step after a reaction is a reaction too, such as a refund that follows an alert.
   const reactions = stepsFrom(
@@ -44,6 +45,8 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     [...discarded].filter((step) => step !== named && hasReacted(run, step)),
   );
   const undone = new Set(run.state.undo?.undone);
+  // A redrive names its step, but only continues it.
+  const isRestarted = (step: number): boolean => command.kind !== "redriven" && restarted.has(step);
   return run.program.steps.flatMap(({ action, compensates }, step): GraphEffect[] => {
     const isUndone = [step, ...run.blocksAround(step)].some((one) => undone.has(one));
     const isNamed = named !== undefined && step >= named && step < run.endOf(named);
@@ -67,6 +70,7 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
         // Baton continues only unfinished work by itself. A child run that has succeeded needs a question like any other effect, because
         // all steps of a child graph run again when the parent resets the child's step.
         isDeduplicated: progress === "partial",
+        repeatsItems: progress === "partial" && isRestarted(step) && hasFinishedItems(run, step),
         isIdempotent: isOnce ? false : job.kind === "job" ? job.job.idempotent : undefined,
       },
     ];
@@ -176,6 +180,14 @@ function progressOf(
     (loops[step]?.iteration ?? 0) > 1 ||
     children?.[step] !== undefined;
   return hasBegun ? "partial" : undefined;
+}
+
+/** Whether an unfinished `each` or loop has items or iterations that have succeeded. */
+function hasFinishedItems({ state }: GraphRun, step: number): boolean {
+  const { started = 0, running = 0, failed = [], again = [] } = state.forks[step] ?? {};
+  return (
+    started > running + failed.length + again.length || (state.loops[step]?.iteration ?? 0) > 1
+  );
 }
 
 /** Whether any run of a program can have a reaction. */

@@ -21,6 +21,8 @@ export interface Effect {
   readonly isNumbered?: boolean;
   /** Baton itself prevents a second effect: it recognises a message by its key, and continues a child run. */
   readonly isDeduplicated?: boolean;
+  /** For graphs: an unfinished `each` or loop that starts from its beginning, and so repeats the items that have succeeded. */
+  readonly repeatsItems?: boolean;
   /** As the step declares it. */
   readonly isIdempotent: boolean | undefined;
   /** For functions: another result, such as a shorter list, would give the keys of later effects to other work. */
@@ -38,6 +40,7 @@ export function dangerOf(effect: Effect, hasReaction: boolean): Danger | undefin
   if (hasReaction) return "maybe_reversed";
   if (!effect.isDiscarded) return undefined;
   if (effect.isNumbered === true) return "numbered";
+  if (effect.repeatsItems === true) return effect.isIdempotent === true ? undefined : "outdated";
   if (effect.isDeduplicated === true) return undefined;
   // A step in doubt runs again under its old key, which is safe unless its service ignores keys.
   if (!effect.hasSucceeded) return effect.isIdempotent === false ? "in_doubt" : undefined;
@@ -84,8 +87,10 @@ export function warnOfRepair(state: RunNotices, text: string): void {
   state.repairWarningCount = (state.repairWarningCount ?? 0) + 1;
 }
 
-export function reversalText(reaction: string, kept: string): string {
-  return `Step ${reaction} had reacted to the end of the run. If it has reversed ${kept} or an earlier step, the run goes on without that effect.`;
+/** @param reaction absent if it is a step of a parent or child run */
+export function reversalText(reaction: string | undefined, kept: string): string {
+  const step = reaction === undefined ? "A step of a parent or child run" : `Step ${reaction}`;
+  return `${step} had reacted to the end of the run. If it has reversed ${kept} or an earlier step, the run goes on without that effect.`;
 }
 
 export function repetitionText(names: readonly string[]): string {

@@ -22,6 +22,8 @@ export interface FailedChild extends FailedBelow {
   readonly fate: Fate;
   /** The runs above it, up to the repaired one. */
   readonly callerIds: readonly string[];
+  /** The step of the repaired run under which it lies. */
+  readonly topStep: number;
   /** Its parent is a function, whose history names it as the present child of a call. */
   readonly isCalled: boolean;
 }
@@ -52,7 +54,8 @@ export async function failedChildrenOf(
       const own = fateOf(child);
       if (own === undefined) continue;
       const fate = above?.fate === "replaced" ? "replaced" : own;
-      found.push({ ...child, fate, callerIds, isCalled: isFunction });
+      const topStep = above?.topStep ?? unpackStep(child.parent_step).step;
+      found.push({ ...child, fate, callerIds, topStep, isCalled: isFunction });
     }
   };
   addChildren(top.id, await readTop(tx, dependencies, top, repair));

@@ -12,7 +12,7 @@ import { summaryBelow, summaryOf, type Row, type Summary } from "./function-summ
 /** Bounds the child functions that one repair plans, because each needs a read of its whole history. */
 const CHILDREN_MAX = 1_000;
 
-interface Relative extends Summary, Pick<FailedChild, "callerIds" | "fate"> {
+export interface Relative extends Summary, Pick<FailedChild, "callerIds" | "fate"> {
   readonly row: Row;
 }
 
@@ -51,7 +51,7 @@ export async function planChildFunctions(
 }
 
 /**
- * Summarises the functions among the failed children, and the repaired run if it is a function above one of them. A replaced child gets no
+ * Summarises the functions among the failed children, and the repaired run if it is a function. A replaced child gets no
  * questions, but is summarised too, because its reaction may have reversed the effects of its callers.
  *
  * @returns the functions by their ids
@@ -63,7 +63,6 @@ export async function functionsBelow(
   children: readonly FailedChild[],
 ): Promise<ReadonlyMap<string, Relative>> {
   const found = new Map<string, Relative>();
-  if (children.length === 0) return found;
   if (children.length > CHILDREN_MAX)
     warnOfRepair(
       top.state,

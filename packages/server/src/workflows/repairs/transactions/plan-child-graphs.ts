@@ -22,7 +22,9 @@ import { readGraph, type GraphRow } from "./stored-graph.ts";
 const CHILDREN_MAX = 1_000;
 
 export interface ChildGraphs {
-  /** The runs above a child graph that has a reaction. */
+  /** One of the child graphs that have a reaction. */
+  readonly reactedId: string | undefined;
+  /** The runs above those graphs. */
   readonly aboveReaction: ReadonlySet<string>;
   readonly questions: readonly PlannedStep[];
   readonly decisions: readonly RetryDecision[];
@@ -32,8 +34,8 @@ interface Below {
   readonly repair: Repair;
   /** The children that are no functions, each before its own children. */
   readonly children: readonly FailedChild[];
-  /** The runs above a child function that has a reaction. */
-  readonly aboveFunctionReaction: ReadonlySet<string>;
+  /** Whether a function above or below this child has a reaction. */
+  readonly isNearReaction: (child: FailedChild) => boolean;
 }
 
 /** Gives each graph its decisions, and the repaired run their warnings. @throws RefusedChange */
@@ -41,25 +43,28 @@ export async function planChildGraphs(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { repair, children, aboveFunctionReaction }: Below,
+  { repair, children, isNearReaction }: Below,
 ): Promise<ChildGraphs> {
-  const chosen = await chooseGraphs(tx, dependencies, top, { repair, children });
+  const chosen = await chooseGraphs(tx, dependencies, top, { repair, children, isNearReaction });
   const aboveReaction = new Set<string>();
   const questions: (readonly PlannedStep[])[] = [];
   const decisions: RetryDecision[] = [];
+  let reactedId: string | undefined;
   let warning: string | undefined;
   // Children come before their parents, because a refund in a child puts the charge of each graph above it in question.
   for (const child of children.toReversed()) {
     const { id } = child;
-    const hasOuterReaction =
-      canAnswer(repair) && (aboveReaction.has(id) || aboveFunctionReaction.has(id));
-    if (!chosen.has(child) && !hasOuterReaction) continue;
+    const hasOuterReaction = aboveReaction.has(id) || isNearReaction(child);
+    if (!chosen.has(child) && !aboveReaction.has(id)) continue;
     const row = await readChild(tx, top, child);
     const run = row && (await readGraph(tx, dependencies, row));
     if (row === undefined || run === undefined) continue;
     const retry = { ...retryBelow(repair, child.fate, row.state), hasOuterReaction };
     const plan = planGraphRepair(run, retry, id);
-    if (plan.reaction !== undefined) for (const one of child.callerIds) aboveReaction.add(one);
+    if (plan.reaction !== undefined) {
+      reactedId = id;
+      for (const callerId of child.callerIds) aboveReaction.add(callerId);
+    }
     // A replaced child runs nothing again. It is planned only because its reaction may have reversed the effects of the runs above it.
     if (child.fate === "replaced") continue;
     // A child with unfinished compensations gets no questions. If its step is reset, the child finishes those compensations and begins
@@ -75,23 +80,23 @@ export async function planChildGraphs(
   // Each child gets its own warnings when it goes on, so one example is enough for their parent. With `requiresDecisions`, such a child
   // refuses instead of going on.
   if (warning !== undefined && repair.requiresDecisions !== true) warnOfRepair(top.state, warning);
-  return { aboveReaction, questions: questions.toReversed().flat(), decisions };
+  return { reactedId, aboveReaction, questions: questions.toReversed().flat(), decisions };
 }
 
 /**
- * The child graphs to plan. Those that begin again, or whose programs have steps that can react to a failure, come first. The others are
+ * The child graphs to plan. Those that begin again, may have a reaction, or are near a function's reaction come first. The others are
  * planned only with `requiresDecisions`, because a script for release 0.4 may send a fixed list of decisions that lacks their questions.
  */
 async function chooseGraphs(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { repair, children }: Pick<Below, "repair" | "children">,
+  { repair, children, isNearReaction }: Below,
 ): Promise<ReadonlySet<FailedChild>> {
   const [risky, others] = [new Array<FailedChild>(), new Array<FailedChild>()];
   for (const child of children) {
     const program = await dependencies.programs.get(tx, child.program_id);
-    if (child.fate === "reset" || hasReactions(program)) risky.push(child);
+    if (child.fate === "reset" || hasReactions(program) || isNearReaction(child)) risky.push(child);
     else if (repair.requiresDecisions === true && child.fate === "continued") others.push(child);
   }
   if (risky.length > CHILDREN_MAX)

@@ -18,10 +18,11 @@ import { areEffectsGuarded } from "../../functions/store/function-record.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { failedChildrenOf, type FailedChild } from "./child-fates.ts";
-import { planChildGraphs } from "./plan-child-graphs.ts";
+import { askedFunctions, isListForFunctions, skipsFunctions } from "./released-callers.ts";
+import { planChildGraphs, type ChildGraphs } from "./plan-child-graphs.ts";
 import { historyOf, type Summary } from "./function-summary.ts";
-import { functionsBelow, planChildFunctions } from "./plan-child-functions.ts";
-import { guardGraphAbove, hasReactionAbove } from "./plan-parents.ts";
+import { functionsBelow, planChildFunctions, type Relative } from "./plan-child-functions.ts";
+import { guardGraphAbove, guardOwners, hasReactionAbove } from "./plan-parents.ts";
 import { guardStoppingChildren } from "./stopping-children.ts";
 
 /**
@@ -45,53 +46,91 @@ export async function planRelatives(
     given.kind === "retried" && given.isPlain === true && !isGraph && top.parent_id === null
       ? { ...given, canPause: await areEffectsGuarded(tx, top.namespace_id, top.workflow) }
       : given;
-  const isAsking = canAnswer(repair);
-  // Earlier releases have accepted these plain repairs whatever the functions below them had done. Such a function refuses by itself.
-  const isTolerant =
-    !isAsking && (repair.kind === "rerun" || (isGraph && repair.kind !== "retried"));
-  const isBelowReaction = await hasReactionAbove(tx, top);
-  const children = await byKind(
-    tx,
-    dependencies,
-    await failedChildrenOf(tx, dependencies, top, repair),
-  );
-  const functions = await functionsBelow(tx, top, repair, children.functions);
-  const reacted = [...functions.values()].filter((one) => one.hasReaction);
-  const aboveFunctionReaction = new Set(reacted.flatMap((one) => one.callerIds));
-  const child = reacted.find(({ row }) => row.id !== top.id);
-  if (child !== undefined && !isAsking && (isGraph || isTolerant))
+  const family = await readFamily(tx, dependencies, top, repair);
+  const { graphs, asksGraphs } = await planGraphs(tx, dependencies, family);
+  const hasReactionBelow = family.aboveReaction.has(top.id) || graphs.aboveReaction.has(top.id);
+  await guardOwners(tx, dependencies, top, { repair, hasReactionBelow });
+  const asksFunctions = !skipsFunctions(top, repair);
+  // A reaction in another run may have reversed a run's effects. Without `hasOuterReaction`, the repair would keep a charge that a child has
+  // refunded, and ship unpaid. Where a reaction raises no questions, the repair warns of it.
+  const isExposed = (id: string): boolean =>
+    family.isBelowReaction ||
+    family.aboveReaction.has(id) ||
+    (asksGraphs && graphs.aboveReaction.has(id));
+  const asksTop = isGraph ? asksGraphs : asksFunctions;
+  const unaskedId =
+    (asksTop ? undefined : family.reactedId) ?? (asksGraphs ? undefined : graphs.reactedId);
+  if (unaskedId !== undefined)
     warnOfRepair(
       top.state,
-      `The child run ${child.row.id} has reacted to its failure. If that reaction, such as a refund, has reversed a step that the repair does not repeat, this run goes on without that effect.`,
+      `The child run ${unaskedId} has reacted to its failure. If that reaction, such as a refund, has reversed a step that the repair does not repeat, this run goes on without that effect.`,
     );
-  const below = { repair, children: children.graphs, aboveFunctionReaction };
-  const graphs = await planChildGraphs(tx, dependencies, top, below);
-  if (isTolerant) return { questions: [], repair };
-  // A reaction in another run may have reversed a run's effects: in a function above the repaired run, or in a function or graph below the
-  // run. Without `hasOuterReaction`, the repair would keep a charge that a child has refunded, and ship unpaid. A plain repair of a function
-  // goes through a reaction in a child graph, as released programs expect.
-  const isExposed = (id: string): boolean =>
-    isBelowReaction || aboveFunctionReaction.has(id) || (isAsking && graphs.aboveReaction.has(id));
-  const ofFunctions = await planChildFunctions(tx, functions, repair, isExposed);
-  requireTaken(repair, [graphs, ...ofFunctions]);
-  const hasOuterReaction = (!isGraph || isAsking) && isExposed(top.id);
+  if (!asksFunctions) return { questions: [], repair };
+  const functions = await planChildFunctions(tx, family.functions, repair, isExposed);
+  requireTaken(repair, [graphs, ...functions]);
+  const own = isGraph && !asksGraphs ? { ...repair, isPlain: true } : repair;
   return {
-    questions: [graphs, ...ofFunctions].flatMap((one) => one.questions),
-    repair: hasOuterReaction ? { ...repair, hasOuterReaction } : repair,
+    questions: [graphs, ...functions].flatMap((one) => one.questions),
+    repair: asksTop && isExposed(top.id) ? { ...own, hasOuterReaction: true } : own,
   };
 }
 
-async function byKind(
+/** The runs around a repaired one, and the reactions of the functions among them. */
+interface Family {
+  readonly top: RunRow;
+  readonly repair: Repair;
+  readonly functions: ReadonlyMap<string, Relative>;
+  /** The failed children that are no functions. */
+  readonly graphs: readonly FailedChild[];
+  /** A function above the repaired run has a reaction. */
+  readonly isBelowReaction: boolean;
+  /** One of the child functions that have a reaction. */
+  readonly reactedId: string | undefined;
+  /** The runs above those child functions. */
+  readonly aboveReaction: ReadonlySet<string>;
+}
+
+async function readFamily(
   tx: Transaction,
-  { programs }: RunDependencies,
-  children: readonly FailedChild[],
-): Promise<Readonly<Record<"functions" | "graphs", readonly FailedChild[]>>> {
-  const found = { functions: new Array<FailedChild>(), graphs: new Array<FailedChild>() };
-  for (const child of children) {
-    const { isFunction } = await programs.get(tx, child.program_id);
-    found[isFunction === true ? "functions" : "graphs"].push(child);
+  dependencies: RunDependencies,
+  top: RunRow,
+  repair: Repair,
+): Promise<Family> {
+  const isBelowReaction = await hasReactionAbove(tx, top);
+  const [called, graphs] = [new Array<FailedChild>(), new Array<FailedChild>()];
+  for (const child of await failedChildrenOf(tx, dependencies, top, repair)) {
+    const { isFunction } = await dependencies.programs.get(tx, child.program_id);
+    (isFunction === true ? called : graphs).push(child);
   }
-  return found;
+  const functions =
+    called.length + graphs.length === 0
+      ? new Map<string, Relative>()
+      : await functionsBelow(tx, top, repair, askedFunctions(top, repair, called));
+  const reacted = [...functions.values()].filter((one) => one.hasReaction && one.row !== top);
+  const aboveReaction = new Set(reacted.flatMap((one) => one.callerIds));
+  const reactedId = reacted[0]?.row.id;
+  return { top, repair, functions, graphs, isBelowReaction, reactedId, aboveReaction };
+}
+
+/** Plans the child graphs. @returns `asksGraphs`: false if the graphs, including the repaired run if it is one, are repaired plainly */
+async function planGraphs(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  { top, repair, functions, graphs: children, isBelowReaction, aboveReaction }: Family,
+): Promise<{ readonly graphs: ChildGraphs; readonly asksGraphs: boolean }> {
+  const isNearReaction = ({ id, callerIds }: FailedChild): boolean =>
+    isBelowReaction ||
+    aboveReaction.has(id) ||
+    callerIds.some((one) => functions.get(one)?.hasReaction);
+  const plan = (how: Repair): Promise<ChildGraphs> =>
+    planChildGraphs(tx, dependencies, top, { repair: how, children, isNearReaction });
+  const graphs = await plan(repair);
+  const hasOuterReaction =
+    isBelowReaction || aboveReaction.has(top.id) || graphs.aboveReaction.has(top.id);
+  const list = { repair: { ...repair, hasOuterReaction }, functions: functions.values() };
+  if (graphs.decisions.length === 0 && (await isListForFunctions(tx, dependencies, top, list)))
+    return { graphs: await plan({ ...repair, isPlain: true }), asksGraphs: false };
+  return { graphs, asksGraphs: canAnswer(repair) };
 }
 
 /** Refuses a decision about a child's step that no plan has used, so that a wrong run id or step name is not ignored. */
@@ -104,7 +143,9 @@ function requireTaken(
     (one) => !taken.has(one) && !one.step.endsWith("*") && !namesOwnStep(one.step),
   );
   if (left !== undefined && isBulk !== true)
-    throw new RefusedChange(`The repair continues no step ${JSON.stringify(left.step)}.`);
+    throw new RefusedChange(
+      `The repair continues no step ${JSON.stringify(left.step)}. If another answer makes a new child run replace that step's run, leave out the decisions about the old child.`,
+    );
 }
 
 /**
@@ -123,7 +164,9 @@ async function continuesWork(
     if (repair.kind !== "redriven") return true;
     return storedStepStates(state).get(unpackStep(repair.step).step) === "failed";
   }
-  if (state.isClosed !== true || state.ending === undefined) return false;
+  // A function that has succeeded takes only a rerun, which can come back to a child whose failure the function has caught.
+  if (state.isClosed !== true || (state.ending === undefined && repair.kind !== "rerun"))
+    return false;
   if ("name" in repair && repair.name?.endsWith(compensationOf(""))) return false;
   return leftoversOf(await historyOf(tx, id)).length === 0;
 }

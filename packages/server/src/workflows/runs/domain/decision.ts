@@ -240,6 +240,8 @@ export interface StartedChild {
   readonly keyed?: Pick<RunState, "key" | "placeId"> | undefined;
   /** A child with the same `keyed` may exist. Without `earlier`, it is repeated. */
   readonly mayExist?: boolean | undefined;
+  /** It is an item of an `each`, or belongs to one iteration of a loop. */
+  readonly isOneOfMany?: boolean;
 }
 
 /** A child run that a step continues or undoes in place of starting one: by its id, or by the step that it belongs to. */
