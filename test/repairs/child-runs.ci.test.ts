@@ -169,10 +169,10 @@ describe("a child run that has refunded", () => {
     await stateOf(id);
     const [failed] = await Array.fromAsync(runs.list({ parentId: id, states: ["failed"] }));
 
-    await runs.retry(failed?.id ?? "", paidAgain);
+    const refusal = /charge@.*Retry that run instead/;
+    await assert.rejects(runs.planRetry(failed?.id ?? "", paidAgain), refusal);
+    await assert.rejects(runs.retry(failed?.id ?? "", paidAgain), refusal);
 
-    assert.equal(await stateOf(id), "failed");
-    assert.ok(!effects.includes("ship 2"));
     await runs.retry(id, unshipped);
     assert.equal(await stateOf(id), "succeeded");
     assert.deepEqual(
@@ -300,6 +300,72 @@ describe("a child run that has refunded", () => {
     assert.deepEqual(calls.slice(-3), ["reserve", "mail 1", "mail 2"]);
   });
 
+  it("asks an item about its charge if a function above its owner has refunded", async (t) => {
+    const { name, act, step, stateOf, runs } = await aShop(t, ["ship"]);
+    const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
+    await baton.client.workflows.put({ name, steps: { orders: { each: [1], steps } } });
+    const parent = durable({
+      name: `${name}-function`,
+      run: (_: null, ctx) =>
+        ctx.call("order", { workflow: name }, null).catch(async (error: unknown) => {
+          await ctx.call("refund", act, "refund");
+          throw error;
+        }),
+    });
+    await baton.worker({ workflows: [parent] });
+    const { id } = await runs.start(parent.name, null);
+    await stateOf(id);
+    const childOf = async (parentId: string) =>
+      (await Array.fromAsync(runs.list({ parentId })))[0]?.id ?? "";
+
+    await assert.rejects(runs.retry(await childOf(await childOf(id))), /charge: /);
+  });
+
+  it("asks before an answer makes an each repeat its succeeded items", async (t) => {
+    const { step, start, stateOf, effects, runs } = await aShop(t, ["ship 2"]);
+    const refund = step("refund", { needs: ["ship"], when: "failed" });
+    const steps = { ship: step("ship ${item}"), refund };
+    const parcels = { each: [1, 2], parallelMax: 1, needs: ["charge"], steps };
+    const id = await start({ steps: { charge: step("charge"), parcels } });
+    await stateOf(id);
+
+    await assert.rejects(runs.retry(id, paidAgain), /parcels: /);
+    await runs.retry(id, deciding({ charge: "not_happened", parcels: "not_happened" }));
+
+    assert.equal(await stateOf(id), "succeeded");
+    assert.deepEqual(effects, ["charge", "ship 1", "refund", "charge", "ship 1", "ship 2"]);
+  });
+
+  it("repeats a failed optional each that is not idempotent only under new keys", async (t) => {
+    const { step, start, stateOf, effects, runs } = await aShop(t, ["mail 2", "ship"]);
+    const each = { each: [1, 2], parallelMax: 1, idempotent: false, optional: true };
+    const mails = step("mail ${item}", { ...each, needs: ["reserve"] });
+    const reserve = step("reserve", { compensate: step("free") });
+    const id = await start({ steps: { reserve, mails, ship: step("ship", { needs: ["mails"] }) } });
+    await stateOf(id);
+
+    await assert.rejects(runs.retry(id), /mails: /);
+    await assert.rejects(runs.retry(id, deciding({ mails: "again" })), /not idempotent/);
+    await runs.retry(id, deciding({ mails: "not_happened" }));
+
+    assert.equal(await stateOf(id), "succeeded");
+    assert.deepEqual(effects.slice(-4), ["reserve", "mail 1", "mail 2", "ship"]);
+  });
+
+  it("asks about the mails of items that have succeeded and were undone", async (t) => {
+    const { step, start, stateOf, calls, runs } = await aShop(t, ["pay"]);
+    const book = step("book", { compensate: step("unbook") });
+    const rooms = { each: [1], steps: { book, mail: step("mail", { needs: ["book"] }) } };
+    const id = await start({ steps: { rooms, pay: step("pay", { needs: ["rooms"] }) } });
+    await stateOf(id);
+
+    await assert.rejects(runs.retry(id), /mail@/);
+    await runs.retry(id, deciding({ "mail*": "happened" }));
+
+    assert.equal(await stateOf(id), "succeeded");
+    assert.deepEqual(calls, ["book", "mail", "pay", "unbook", "book", "pay"]);
+  });
+
   describe("and a script for release 0.4", () => {
     async function aRefundingFunction(t: TestContext, failing: string[]) {
       const shop = await aShop(t, failing);
@@ -343,6 +409,17 @@ describe("a child run that has refunded", () => {
 
       assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
       assert.match((await runs.get(id)).warnings.join(), /Step alert had reacted/);
+    });
+
+    it("does not repeat the step of a graph by a pattern for its child function", async (t) => {
+      const { step, start, stateOf, workflow, calls } = await aRefundingFunction(t, ["ship"]);
+      const id = await start({ steps: { fee: step("fee"), order: { workflow, needs: ["fee"] } } });
+      await stateOf(id);
+
+      await baton.client.runs.retry(id, deciding({ "*": "not_happened" }));
+
+      assert.equal(await stateOf(id), "succeeded");
+      assert.deepEqual(calls, ["fee", "charge", "ship", "refund", "charge", "ship"]);
     });
   });
 });

@@ -74,9 +74,10 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
   const reaction = effects.find(({ isReaction }) => isReaction);
   const decisionFor = decisionsOf(command, childId);
   const all = effects.flatMap((effect): Question[] => {
-    // A reaction in a parent or child run may have reversed this effect. Unfinished work, such as the failed child run itself, is exempt,
-    // because the plan asks about that child's own steps.
-    const isExposed = command.hasOuterReaction === true && !effect.isPartial;
+    // A reaction in a parent or child run may have reversed this effect. An unfinished step without finished items is exempt, because the
+    // plan asks about the steps of its failed child runs.
+    const isExposed =
+      command.hasOuterReaction === true && (!effect.isPartial || effect.hasItemsDone);
     const danger = dangerOf(effect, reaction !== undefined || isExposed);
     // The operator has asked for the repetition of the steps after a rerun step, so those are no questions.
     if (danger === undefined || effect.isRerun) return [];
@@ -282,6 +283,16 @@ function requireConsistent(run: GraphRun, questions: readonly Question[], isAll:
     const { step, name, isPartial, decision } = question;
     if (decision?.result !== undefined)
       throw new RefusedChange(`Step ${name} is in a graph, and takes no result. Leave it out.`);
+    // The key of each item that has run is spent, so those items would fail without running.
+    if (
+      question.hasItemsDone &&
+      question.isIdempotent === false &&
+      decision?.answer === "again" &&
+      !isRenewed(question)
+    )
+      throw new RefusedChange(
+        `The items of step ${name} are not idempotent, so they cannot run again under their old keys. Answer "not happened" to run all of them under new keys, or start a run for the work that is left.`,
+      );
     // The reset of an earlier step also resets an unfinished `each`, loop or child run, or a whole block. Work that the operator wants to
     // keep would then run a second time.
     const losesProgress =

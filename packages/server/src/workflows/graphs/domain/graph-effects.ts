@@ -19,6 +19,8 @@ export interface GraphEffect extends Effect {
   readonly step: number;
   /** An `each`, a loop or a child run that has not succeeded, but may have done part of its work. */
   readonly isPartial: boolean;
+  /** An unfinished `each` or loop with items or iterations that have succeeded. */
+  readonly hasItemsDone: boolean;
   /** It belongs to the steps that a rerun repeats on purpose. */
   readonly isRerun: boolean;
 }
@@ -60,17 +62,18 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     const progress = progressOf(run, step, isReaction);
     if (progress === undefined) return [];
     const isOnce = action.kind === "job" && isKeySpent(run, stepAddressOf(run, step));
+    const hasItemsDone = progress === "partial" && hasFinishedItems(run, step);
     const job = action.kind === "each" ? action.action : action;
     return [
       {
-        ...{ step, isReaction, isRerun: rerun.has(step) },
+        ...{ step, isReaction, hasItemsDone, isRerun: rerun.has(step) },
         hasSucceeded: progress === "succeeded",
         isPartial: progress === "partial",
         isDiscarded: isCleanUp || discarded.has(step),
         // Baton continues only unfinished work by itself. A child run that has succeeded needs a question like any other effect, because
         // all steps of a child graph run again when the parent resets the child's step.
         isDeduplicated: progress === "partial",
-        repeatsItems: progress === "partial" && isRestarted(step) && hasFinishedItems(run, step),
+        repeatsItems: hasItemsDone && isRestarted(step),
         isIdempotent: isOnce ? false : job.kind === "job" ? job.job.idempotent : undefined,
       },
     ];
@@ -94,10 +97,16 @@ export function fatesOf(
   const rerun = stepsFrom(run.program, repair.kind === "rerun" ? [repair.step] : []);
   const restarted = stepsFrom(run.program, [...reset, ...repeated, ...skipped]);
   const replacedBlocks = [...renewed, ...skipped];
-  const goesOn = new Set(continued);
-  return (step) => {
-    // A step that has succeeded is an effect itself, so its own question or warning covers its children.
-    if (!["failed", "cancelled", "ignored"].includes(run.steps.get(step))) return undefined;
+  const [goesOn, undone] = [new Set(continued), new Set(run.state.undo?.undone)];
+  return (owner) => {
+    // An item that its owner has undone belongs to the compensation of its `each`. Any other child of a compensation has done its own work.
+    const { compensates } = run.stepAt(owner);
+    if (compensates !== undefined && run.state.undo?.renewed?.[compensates] !== false)
+      return undefined;
+    const step = compensates ?? owner;
+    // A step that has succeeded is an effect itself, so its own question or warning covers its children. An undone step is no effect.
+    const isUnfinished = ["failed", "cancelled", "ignored"].includes(run.steps.get(step));
+    if (!isUnfinished && !undone.has(step)) return undefined;
     if (rerun.has(step) || replacedBlocks.some((one) => step >= one && step < run.endOf(one)))
       return "replaced";
     if (restarted.has(step) || (!isFinally && run.isFinally(step))) return "reset";
@@ -118,12 +127,15 @@ function answeredSteps(
   for (const effect of effects) {
     const { step, hasSucceeded, isPartial, isReaction } = effect;
     // A pattern such as `*` answers only questions. A succeeded step can become one by a reaction in another run, which is not known yet.
-    const danger = dangerOf(effect, hasReaction || hasSucceeded);
+    // So can an `each` or a loop with finished items, but only its full name counts here.
+    const known = dangerOf(effect, hasReaction || hasSucceeded);
+    const danger = known ?? (effect.hasItemsDone ? "maybe_reversed" : undefined);
     const name = run.stepAt(step).name;
     // An unfinished reaction cannot be kept, so its answer is known already. A dry run then lists no questions of a child that is replaced.
     const foreseen = isPartial && isReaction && canAnswer(repair) ? "again" : undefined;
     const answer =
-      (danger && decisionFor({ name, isAsked: true, hasSucceeded })?.answer) ?? foreseen;
+      (danger && decisionFor({ name, isAsked: known !== undefined, hasSucceeded })?.answer) ??
+      foreseen;
     if (answer === undefined || answer === "happened" || !(hasSucceeded || isPartial)) continue;
     repeated.push(step);
     if (isPartial && needsNewKey({ hasSucceeded, danger }, answer)) renewed.push(step);
@@ -162,7 +174,7 @@ function progressOf(
   step: number,
   isReaction: boolean,
 ): "succeeded" | "in_doubt" | "partial" | undefined {
-  const { forks, loops, children, jobIds = {} } = run.state;
+  const { forks, children, jobIds = {} } = run.state;
   const state = run.steps.get(step);
   if (state === "succeeded") return "succeeded";
   // A repair of a run that is ending waits for the end, so the remaining reactions will have run by then. Other running steps are not
@@ -176,14 +188,17 @@ function progressOf(
     return keyOf(run, address) in jobIds || isKeySpent(run, address) ? "in_doubt" : undefined;
   }
   const hasBegun =
+    hasFinishedItems(run, step) ||
     (forks[step]?.started ?? 0) > 0 ||
-    (loops[step]?.iteration ?? 0) > 1 ||
     children?.[step] !== undefined;
   return hasBegun ? "partial" : undefined;
 }
 
 /** Whether an unfinished `each` or loop has items or iterations that have succeeded. */
-function hasFinishedItems({ state }: GraphRun, step: number): boolean {
+function hasFinishedItems(run: GraphRun, step: number): boolean {
+  const { state } = run;
+  // The run forgets the progress of an optional step that has failed, so any of its items may have succeeded.
+  if (run.steps.get(step) === "ignored") return run.stepAt(step).action.kind !== "run";
   const { started = 0, running = 0, failed = [], again = [] } = state.forks[step] ?? {};
   return (
     started > running + failed.length + again.length || (state.loops[step]?.iteration ?? 0) > 1

@@ -61,7 +61,8 @@ export function needsNewKey(
   if (hasSucceeded || danger === "reaction") return true;
   // For a charge in doubt that a reaction may have refunded, `not_happened` can mean that it was made and refunded, so its key may be
   // spent. `again` leaves open that the charge stands, and a new key could then charge twice.
-  return danger === "maybe_reversed" && answer === "not_happened";
+  // An `outdated` step that has not succeeded is an `each` or a loop, whose finished items have spent their keys.
+  return (danger === "maybe_reversed" || danger === "outdated") && answer === "not_happened";
 }
 
 /**

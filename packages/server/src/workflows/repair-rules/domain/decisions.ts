@@ -26,9 +26,7 @@ export interface GivenDecisions {
 
 /** Whether the caller of a repair gets questions. Otherwise the repair is plain, and only warns of some dangers. */
 export function canAnswer(repair: Repair): boolean {
-  if (repair.kind !== "redriven") return repair.isPlain !== true;
-  // A redrive with `childId` follows the repair of that child, whose caller has had no chance to answer for the parent.
-  return repair.requiresDecisions === true && repair.childId === undefined;
+  return repair.kind === "redriven" ? repair.requiresDecisions === true : repair.isPlain !== true;
 }
 
 /** A repair is refused until an operator has decided about these steps. */
@@ -138,7 +136,12 @@ export function decisionsOf(
 
 /** Whether a decision names one step of the repaired run itself, and is neither a prefix nor a step of a child run. */
 export function namesOwnStep(name: string): boolean {
-  return !/\*$|@[\da-f-]{36}$/.test(name);
+  return !name.endsWith("*") && childIdOf(name) === undefined;
+}
+
+/** The run of a name such as `STEP@RUN`. */
+export function childIdOf(name: string): string | undefined {
+  return /@([\da-f-]{36})$/.exec(name)?.[1];
 }
 
 /** How the plan of a run names a step of a run below it. */

@@ -12,8 +12,7 @@ import type { RunRow } from "../../runs/store/run.ts";
 import { isItem } from "../../decisions/transactions/advance-runs.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { effectsOf } from "../../graphs/domain/graph-effects.ts";
-import { unpackStep } from "../../definitions/domain/program.ts";
-import { readGraph, type GraphRow } from "./stored-graph.ts";
+import { readGraph } from "./stored-graph.ts";
 import { summaryOf } from "./function-summary.ts";
 
 /**
@@ -43,49 +42,28 @@ export async function guardGraphAbove(
 }
 
 /**
- * The repair of an item also continues the runs that own it, and cannot ask about their steps. A refund in the item, or in an owner further
- * up, may have reversed a charge of an owner.
- *
- * @throws RefusedChange
+ * Whether the repair of an item discards a reaction of that item. The repair also continues the item's owner, whose effects that reaction may
+ * have reversed. Call it before the repair changes the item.
  */
-export async function guardOwners(
+export async function hasItemReacted(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { repair, hasReactionBelow }: { readonly repair: Repair; readonly hasReactionBelow: boolean },
-): Promise<void> {
-  // The redrive that continues an owner has been checked with the repair of its item.
-  if (!top.is_parent_told || (repair.kind === "redriven" && repair.childId !== undefined)) return;
-  const item = await readGraph(tx, dependencies, top);
-  if (item === undefined || item.facts.dialect.isRepairPlain) return;
-  const hasReaction = hasReactionBelow || effectsOf(item, repair).some((one) => one.isReaction);
-  for (let row: Owned = top; isItem(row) && row.parent_id !== null;) {
-    const owner: Owned | undefined = await runFull(tx, top.namespace_id, row.parent_id);
-    const graph = owner && (await readGraph(tx, dependencies, owner));
-    // An owner whose step has not failed goes on, or has gone on, without this item.
-    if (!owner || graph?.steps.get(unpackStep(row.parent_step ?? 0).step) !== "failed") return;
-    const effects = effectsOf(graph, PLAIN_RETRY);
-    // `guardGraphAbove` has dealt with a reaction of the first owner.
-    const isOwnReaction = row !== top && effects.some((one) => one.isReaction);
-    if (isOwnReaction || (hasReaction && effects.some((one) => !one.isPartial))) {
-      const text = `This repair also continues the run ${owner.id}. A step has reacted to the failure, and may have reversed an effect of that run.`;
-      if (repair.requiresDecisions === true)
-        throw new RefusedChange(`${text} Retry that run instead.`);
-      return warnOfRepair(top.state, text);
-    }
-    row = owner;
-  }
+  repair: Repair,
+): Promise<boolean> {
+  const item = isItem(top) ? await readGraph(tx, dependencies, top) : undefined;
+  return item !== undefined && effectsOf(item, repair).some((one) => one.isReaction);
 }
-
-type Owned = GraphRow & Pick<RunRow, "workflow" | "parent_id" | "parent_step">;
 
 /** Whether a function above the child has reacted to its failure. It warns the child if it goes on alone. */
 export async function hasReactionAbove(tx: Transaction, top: RunRow): Promise<boolean> {
-  for (let id = top.is_parent_told && !isItem(top) ? top.parent_id : null; id !== null;) {
+  for (let id = top.is_parent_told ? top.parent_id : null; id !== null;) {
     const row = await runFull(tx, top.namespace_id, id);
-    if (row === undefined) break;
+    // Until the owner of an item has ended, no run above that owner knows of the item's failure.
+    if (row === undefined || (isItem(top) && row.id === top.parent_id && !row.outcome)) break;
     const isFunction = row.state.function !== undefined;
-    if (isFunction || row.state.undo?.undone !== undefined)
+    // An item does not go on alone, because its repair continues its owner.
+    if (!isItem(top) && (isFunction || row.state.undo?.undone !== undefined))
       warnOfRepair(
         top.state,
         `The parent run ${top.parent_id} has already received this run's failure. This run goes on alone, even if the runs above it have undone their steps.`,

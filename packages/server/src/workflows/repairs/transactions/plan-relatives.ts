@@ -19,27 +19,37 @@ import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { failedChildrenOf, type FailedChild } from "./child-fates.ts";
 import { askedFunctions, isListForFunctions, skipsFunctions } from "./released-callers.ts";
-import { planChildGraphs, type ChildGraphs } from "./plan-child-graphs.ts";
+import { planChildGraphs } from "./plan-child-graphs.ts";
 import { historyOf, type Summary } from "./function-summary.ts";
 import { functionsBelow, planChildFunctions, type Relative } from "./plan-child-functions.ts";
-import { guardGraphAbove, guardOwners, hasReactionAbove } from "./plan-parents.ts";
+import { guardGraphAbove, hasItemReacted, hasReactionAbove } from "./plan-parents.ts";
 import { guardStoppingChildren } from "./stopping-children.ts";
+
+export interface Relatives {
+  /** The steps of children that still need a decision. */
+  readonly questions: readonly PlannedStep[];
+  /** The repair for the run itself. */
+  readonly repair: Repair;
+  /** For an item: a reaction in it or below it may have reversed the effects of its owner. */
+  readonly exposesOwner: boolean;
+}
 
 /**
  * Gives each child its decisions, and the run its warnings. Call it before the repair, which can revive the children.
  *
- * @returns the steps that still need a decision, and the repair for the run itself @throws RefusedChange
+ * @throws RefusedChange
  */
 export async function planRelatives(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
   given: Repair,
-): Promise<{ readonly questions: readonly PlannedStep[]; readonly repair: Repair }> {
+): Promise<Relatives> {
   const isGraph = top.state.function === undefined;
   await guardGraphAbove(tx, dependencies, top, given);
   await guardStoppingChildren(tx, dependencies, top, given);
-  if (!(await continuesWork(tx, top, given))) return { questions: [], repair: given };
+  if (!(await continuesWork(tx, top, given)))
+    return { questions: [], repair: given, exposesOwner: false };
   // A plain retry of a function may rely on a pause before new work. A child run cannot, because its parent's next step would not wait for
   // that pause.
   const repair =
@@ -47,9 +57,17 @@ export async function planRelatives(
       ? { ...given, canPause: await areEffectsGuarded(tx, top.namespace_id, top.workflow) }
       : given;
   const family = await readFamily(tx, dependencies, top, repair);
-  const { graphs, asksGraphs } = await planGraphs(tx, dependencies, family);
-  const hasReactionBelow = family.aboveReaction.has(top.id) || graphs.aboveReaction.has(top.id);
-  await guardOwners(tx, dependencies, top, { repair, hasReactionBelow });
+  const ofGraphs = family.isListForFunctions ? { ...repair, isPlain: true } : repair;
+  const asksGraphs = canAnswer(ofGraphs);
+  const graphs = await planChildGraphs(tx, dependencies, top, {
+    repair: ofGraphs,
+    children: family.graphs,
+    isNearReaction: (child) => isNearReaction(family, child),
+  });
+  const exposesOwner =
+    (family.reactedId ?? graphs.reactedId) !== undefined ||
+    given.hasOuterReaction === true ||
+    (await hasItemReacted(tx, dependencies, top, repair));
   const asksFunctions = !skipsFunctions(top, repair);
   // A reaction in another run may have reversed a run's effects. Without `hasOuterReaction`, the repair would keep a charge that a child has
   // refunded, and ship unpaid. Where a reaction raises no questions, the repair warns of it.
@@ -65,20 +83,19 @@ export async function planRelatives(
       top.state,
       `The child run ${unaskedId} has reacted to its failure. If that reaction, such as a refund, has reversed a step that the repair does not repeat, this run goes on without that effect.`,
     );
-  if (!asksFunctions) return { questions: [], repair };
+  if (!asksFunctions) return { questions: [], repair, exposesOwner };
   const functions = await planChildFunctions(tx, family.functions, repair, isExposed);
   requireTaken(repair, [graphs, ...functions]);
-  const own = isGraph && !asksGraphs ? { ...repair, isPlain: true } : repair;
+  const own = isGraph ? ofGraphs : repair;
   return {
     questions: [graphs, ...functions].flatMap((one) => one.questions),
     repair: asksTop && isExposed(top.id) ? { ...own, hasOuterReaction: true } : own,
+    exposesOwner,
   };
 }
 
 /** The runs around a repaired one, and the reactions of the functions among them. */
 interface Family {
-  readonly top: RunRow;
-  readonly repair: Repair;
   readonly functions: ReadonlyMap<string, Relative>;
   /** The failed children that are no functions. */
   readonly graphs: readonly FailedChild[];
@@ -88,6 +105,7 @@ interface Family {
   readonly reactedId: string | undefined;
   /** The runs above those child functions. */
   readonly aboveReaction: ReadonlySet<string>;
+  readonly isListForFunctions: boolean;
 }
 
 async function readFamily(
@@ -109,28 +127,22 @@ async function readFamily(
   const reacted = [...functions.values()].filter((one) => one.hasReaction && one.row !== top);
   const aboveReaction = new Set(reacted.flatMap((one) => one.callerIds));
   const reactedId = reacted[0]?.row.id;
-  return { top, repair, functions, graphs, isBelowReaction, reactedId, aboveReaction };
+  const functionIds = new Set(called.map(({ id }) => id));
+  if (top.state.function !== undefined) functionIds.add(top.id);
+  return {
+    ...{ functions, graphs, isBelowReaction, reactedId, aboveReaction },
+    isListForFunctions: isListForFunctions(top, repair, functionIds),
+  };
 }
 
-/** Plans the child graphs. @returns `asksGraphs`: false if the graphs, including the repaired run if it is one, are repaired plainly */
-async function planGraphs(
-  tx: Transaction,
-  dependencies: RunDependencies,
-  { top, repair, functions, graphs: children, isBelowReaction, aboveReaction }: Family,
-): Promise<{ readonly graphs: ChildGraphs; readonly asksGraphs: boolean }> {
-  const isNearReaction = ({ id, callerIds }: FailedChild): boolean =>
+/** Whether a function above or below a child graph has a reaction. */
+function isNearReaction(family: Family, { id, callerIds }: FailedChild): boolean {
+  const { isBelowReaction, aboveReaction, functions } = family;
+  return (
     isBelowReaction ||
     aboveReaction.has(id) ||
-    callerIds.some((one) => functions.get(one)?.hasReaction);
-  const plan = (how: Repair): Promise<ChildGraphs> =>
-    planChildGraphs(tx, dependencies, top, { repair: how, children, isNearReaction });
-  const graphs = await plan(repair);
-  const hasOuterReaction =
-    isBelowReaction || aboveReaction.has(top.id) || graphs.aboveReaction.has(top.id);
-  const list = { repair: { ...repair, hasOuterReaction }, functions: functions.values() };
-  if (graphs.decisions.length === 0 && (await isListForFunctions(tx, dependencies, top, list)))
-    return { graphs: await plan({ ...repair, isPlain: true }), asksGraphs: false };
-  return { graphs, asksGraphs: canAnswer(repair) };
+    callerIds.some((callerId) => functions.get(callerId)?.hasReaction)
+  );
 }
 
 /** Refuses a decision about a child's step that no plan has used, so that a wrong run id or step name is not ignored. */

@@ -2,15 +2,10 @@
  * Repairs that earlier releases have accepted, and that the questions about child runs would now refuse. Scripts rely on them, so they go
  * through with a warning. A caller that sends `requireDecisions` is never spared a question.
  */
-import type { Transaction } from "../../../db/transaction.ts";
-import { planGraphRepair } from "../../graphs/domain/decided-repair.ts";
-import { canAnswer } from "../../repair-rules/domain/decisions.ts";
+import { canAnswer, childIdOf } from "../../repair-rules/domain/decisions.ts";
 import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import type { RunRow } from "../../runs/store/run.ts";
-import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import type { FailedChild } from "./child-fates.ts";
-import type { Summary } from "./function-summary.ts";
-import { readGraph } from "./stored-graph.ts";
 
 /** Whether the repair lists no questions of child functions. Such a function refuses by itself when the run comes to it. */
 export function skipsFunctions({ state }: RunRow, repair: Repair): boolean {
@@ -18,7 +13,7 @@ export function skipsFunctions({ state }: RunRow, repair: Repair): boolean {
   return repair.kind === "rerun" || (state.function === undefined && repair.kind !== "retried");
 }
 
-/** The child functions to plan. One under a failed optional step is left out: it refuses by itself, and the run goes on without it. */
+/** The child functions to plan. One under an optional or an undone step is left out, and refuses by itself. */
 export function askedFunctions(
   { state }: RunRow,
   repair: Repair,
@@ -26,25 +21,25 @@ export function askedFunctions(
 ): readonly FailedChild[] {
   if (state.function !== undefined || repair.requiresDecisions === true) return functions;
   const states = storedStepStates(state);
-  return functions.filter(({ topStep }) => states.get(topStep) !== "ignored");
+  return functions.filter(({ topStep }) => ["failed", "cancelled"].includes(states.get(topStep)));
 }
 
 /**
- * Whether a retry's decisions answer only questions of functions. Release 0.4 has asked no others, so its scripts may send such a fixed list.
- * The graphs of that retry are repaired plainly. Call it only if no child graph has taken a decision.
+ * Whether the decisions of a retry may be a fixed list for release 0.4, which has applied them only to functions. The graphs of that retry are
+ * repaired plainly. Otherwise `--not-happened '*'` would repeat the charge of a graph, and a graph's alert would refuse the retry.
+ *
+ * @param functionIds the functions among the repaired run and its failed children
  */
-export async function isListForFunctions(
-  tx: Transaction,
-  dependencies: RunDependencies,
+export function isListForFunctions(
   top: RunRow,
-  { repair, functions }: { readonly repair: Repair; readonly functions: Iterable<Summary> },
-): Promise<boolean> {
-  const { kind, requiresDecisions, decisions = [] } = repair;
-  if (kind !== "retried" || requiresDecisions === true || decisions.length === 0) return false;
-  const graph = await readGraph(tx, dependencies, top);
-  if (graph === undefined) return true;
+  repair: Repair,
+  functionIds: ReadonlySet<string>,
+): boolean {
+  const { kind, requiresDecisions, repairCount, decisions = [] } = repair;
+  if (kind !== "retried" || requiresDecisions === true || repairCount !== undefined) return false;
   return (
-    [...functions].some((one) => one.decisions.length > 0) &&
-    planGraphRepair(graph, repair).questions.every(({ decision }) => decision === undefined)
+    decisions.length > 0 &&
+    functionIds.size > 0 &&
+    decisions.every(({ step }) => step.endsWith("*") || functionIds.has(childIdOf(step) ?? top.id))
   );
 }

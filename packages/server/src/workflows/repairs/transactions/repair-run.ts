@@ -44,6 +44,7 @@ import {
   decisionsText,
   requireRepairCount,
   UndecidedRepair,
+  undecidedText,
 } from "../../repair-rules/domain/decisions.ts";
 import { isAsListed, type ListedStep } from "../../runs/domain/dismissal.ts";
 import { runsEndedWith } from "../../runs/store/run-tree.ts";
@@ -56,7 +57,7 @@ import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.
 import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
 import { readmitTick } from "../../decisions/transactions/awaited-tick.ts";
 import { guardRepair, guardRestart } from "./guard-repair.ts";
-import { planRelatives } from "./plan-relatives.ts";
+import { planRelatives, type Relatives } from "./plan-relatives.ts";
 import { requireRoom } from "../../limits/transactions/run-limits.ts";
 import type { DecidedRun, RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { resumeEventsOrRefuse } from "../../subscriptions/transactions/missed-events.ts";
@@ -118,8 +119,9 @@ async function repairIn(
   const { repairWarningCount: warnedCount } = row.state;
   // A bulk retry takes no repair count, so its refusal must not suggest one.
   const repairCount = repair.kind === "retried" && repair.isBulk ? undefined : admitted.repairCount;
-  const { questions = [], repair: planned = repair } =
-    repair.kind === "commanded" ? {} : await planRelatives(tx, dependencies, row, repair);
+  const relatives =
+    repair.kind === "commanded" ? undefined : await planRelatives(tx, dependencies, row, repair);
+  const { questions = [], repair: planned = repair } = relatives ?? {};
   if (questions.length > 0) throw new UndecidedRepair(questions, repairCount);
   const failedSteps = failedStepsOf(row.state, program);
   await runCommandInsert(tx, [runId], commandOf(repair, by));
@@ -137,7 +139,7 @@ async function repairIn(
     const still = failedStepsOf(after, program);
     await runCommandSupersede(tx, runId, [repair.step, ...failedSteps.difference(still)]);
   }
-  return mergeEffects([effects, await reopenParent(tx, run, row, by)]);
+  return mergeEffects([effects, await reopenParent(tx, run, row, by, relatives)]);
 }
 
 /** Adds the run's repair count to a decider's refusal that lists questions. */
@@ -232,6 +234,8 @@ export async function planRepair(
       warnings: state.warnings ?? [],
       repairCount,
     };
+    if (repair.requiresDecisions === true && isItem(row))
+      await reopenParent(tx, run, row, by, below);
     // This rolls the transaction back.
     throw new UnchangedRun();
   });
@@ -323,15 +327,22 @@ async function requireChildrenUndone(tx: Db, { id, state }: store.RunRow): Promi
   throw new AppError("change_refused", message, { runId: id });
 }
 
+/** Refuses the repair of an item, also through the savepoints of several owners. */
+class OwnerUndecided extends RefusedChange {}
+
 /**
  * Continues the parent's step that had failed because of this run. That applies to an item of an `each`, and to children under Conductor's
  * rules. If the parent refuses, only the savepoint is rolled back, and the child goes on alone.
+ *
+ * @param relatives the plan of the child's repair
+ * @throws RefusedChange if the repair has `requiresDecisions` and the parent has questions, because only the parent's own repair takes answers
  */
 export async function reopenParent(
   tx: Transaction,
   run: ChangedRun,
   row: store.RunRow,
   by: Approver | undefined,
+  relatives?: Relatives,
 ): Promise<Effects> {
   const { dependencies, namespaceId } = run;
   const { parent_id: parentId, parent_step: step } = row;
@@ -347,16 +358,22 @@ export async function reopenParent(
     end.outcome !== "succeeded" && { failure: childEnded(step, branch, row.id, end) };
   if (failure && !deciderOf((await runFull(tx, namespaceId, parentId))?.state ?? {}).hasJournal)
     return NO_EFFECTS;
-  // The parent also continues the items that the failure has cancelled. With this flag, which the repair has just set in
-  // `row`, such an item refuses if it has a question.
-  const { requiresDecisions } = row.state;
-  const child = { childId: row.id, requiresDecisions, ...failure };
+  const options = isItem(row) && {
+    requiresDecisions: relatives?.repair.requiresDecisions,
+    hasOuterReaction: relatives?.exposesOwner,
+  };
+  const child = { childId: row.id, ...options, ...failure };
   const redriven = { kind: "redriven", step, branch, ...child } as const;
   try {
     return await tx.savepoint((part) =>
       repairIn(part, { ...run, runId: parentId }, () => redriven, by),
     );
   } catch (error) {
+    if (error instanceof UndecidedRepair) {
+      const advice = `This repair also continues the run ${parentId}. Retry that run instead.`;
+      throw new OwnerUndecided(undecidedText(error.steps, advice));
+    }
+    if (error instanceof OwnerUndecided) throw error;
     const isGoneOrFull =
       error instanceof AppError &&
       ["run_not_found", "run_limit_reached", "unique_conflict"].includes(error.code);
