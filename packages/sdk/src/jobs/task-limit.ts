@@ -73,6 +73,8 @@ export function toWireLimit(
     rate: rate && {
       burst: undefined,
       ...rate,
+      // Untyped code can leave it out. The server refuses 0 with a message, where `undefined` would make a worker reconnect for ever.
+      perMs: rate.perMs ?? 0,
       isWindowed: rate.isWindowed ?? false,
     },
     permits: String(permits),

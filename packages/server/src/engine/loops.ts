@@ -37,6 +37,7 @@ import { PolledAttempts } from "./connections/dispatch/polled-attempts.ts";
 import { releaseSchemaJobsOnce } from "./deployments/dispatch/schema-release.ts";
 import { every, unlessIdle, type Loop } from "./server-module.ts";
 import { jobCancelRequested } from "./lease/store/job-lease.ts";
+import { TicketMarks } from "./ordering/dispatch/ticket-marks.ts";
 import { wakeWaitingJobs } from "./limits/transactions/wake-keys.ts";
 import { noteRefusedServer } from "./cluster/transactions/refuse-server.ts";
 
@@ -62,6 +63,9 @@ const EXPIRE_INTERVAL_MS = 1_000;
 
 /** Interval between looks at the dead rows of live jobs: at 30,000 jobs a second there are 150,000 by then. */
 const VACUUM_INTERVAL_MS = 5_000;
+
+/** Interval between looks for an old snapshot. Behind one, each job reads the dead tickets of its key from about two intervals. */
+const MARK_INTERVAL_MS = 250;
 
 /** Interval between searches for workers that are marked as connected but are not. */
 const DETACH_ABSENT_INTERVAL_MS = 10_000;
@@ -267,6 +271,7 @@ async function pollJobsOnce({ db }: Core, dispatch: Dispatch): Promise<void> {
 function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
   const { db, logger, now, stopping } = core;
   const sampler = new BacklogSampler();
+  const marks = new TicketMarks();
   const vacuumer = new Vacuumer({
     db,
     signal: stopping.signal,
@@ -278,6 +283,9 @@ function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
     tidy_leases: unlessIdle(SLOW_POLL_MS, () => tidyLeasesOnce(db)),
     vacuum: unlessIdle(VACUUM_INTERVAL_MS, async () => {
       if (await vacuumer.passOnce()) core.counts.vacuums += 1;
+    }),
+    mark_tickets: unlessIdle(MARK_INTERVAL_MS, async () => {
+      if (core.lease.isLeader) await marks.passOnce(db);
     }),
     sample_backlog: every(
       FLOWS_INTERVAL_MS,

@@ -31,6 +31,8 @@ export interface PermitKey {
   readonly reservedBy?: readonly string[] | undefined;
   /** Whether jobs may be parked for the key. It can still be true after the last of them has left. */
   readonly hasWaiting?: boolean | undefined;
+  /** Whether the key has a floor that parking a job must lower. See store/parked-floor.ts. */
+  readonly hasParkedFloor?: boolean | undefined;
   /** Whether jobs are parked until their tickets in this key are first. */
   readonly hasFollowers?: boolean | undefined;
   readonly rate?: JobRate | undefined;

@@ -6,10 +6,13 @@
  */
 import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { isDue, isDueSoon } from "../../../db/due-index.ts";
-import { integerArray, textArray } from "../../../db/array-parameter.ts";
+import { bigintArray, integerArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
-import { sql } from "../../../db/sql.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
 import { isAnyReserved, keepersOf } from "./reservation.ts";
+import { keyRow, updateKeys } from "./key-row.ts";
+import { lowestParked, parkedFloor, parkedFloorAssignments } from "./parked-floor.ts";
+import { firstTickets, nextTicketFloor } from "../../ordering/store/ticket-floor.ts";
 import { firstOf } from "../../ordering/store/ticket.ts";
 
 /** A row of `baton.limit_key` as a lease reads it. `PermitKey` in domain/permits.ts explains the fields. */
@@ -22,6 +25,7 @@ export interface KeyRow {
   readonly kept_by: readonly string[] | null;
   /** Whether jobs may be parked for the key. */
   readonly has_waiting: boolean;
+  readonly has_parked_floor: boolean;
   readonly next_in_ms: number | null;
   readonly closed_for_ms: number | null;
   readonly is_held: boolean;
@@ -51,20 +55,34 @@ export async function limitKeyLock(tx: Db, locks: readonly number[]): Promise<vo
   );
 }
 
-/** For an outer row named `limit_key`: whether jobs are parked until their tickets in this key are first. */
-const hasFollowers = sql`exists (select from baton.job where job.waits_for = '~' || limit_key.key offset 0)`;
+/**
+ * For an outer row named `limit_key`: whether jobs may be parked until their tickets in this key are first. The index of parked jobs has a dead
+ * entry for each earlier follower. So in a key with a floor, the number of tickets answers instead.
+ *
+ * @param ticketsMin the fewest tickets with which the key can have a follower that matters to the caller
+ */
+function hasFollowers(ticketsMin: Statement): Statement {
+  const tickets = firstTickets(sql`limit_key.key`, ticketsMin, sql`limit_key.ticket_floor`);
+  return sql`case when limit_key.ticket_floor is null then exists (select from baton.job where job.waits_for = '~' || limit_key.key offset 0)
+                  else (select count(*) = ${ticketsMin} from ${tickets} as first) end`;
+}
+
+/** A `from` list with the rows of these keys, as `limit_key`. A key that has no row is left out. */
+function rowsOf(keys: readonly string[]): Statement {
+  return sql`unnest(${textArray(keys)}::text[]) as given(wanted) cross join lateral ${keyRow(sql`given.wanted`)} as limit_key`;
+}
 
 /** Reads the state of keys. A key that has no row is missing from the result. */
 export function limitKeyGet(tx: Db, keys: readonly string[]): Promise<readonly KeyRow[]> {
   return tx.query<KeyRow>(
     sql`
     select key, limit_id, in_use, has_waiting, is_held, larger, overtaken,
-           ${firstOf(sql`limit_key.key`)} as first_id, ${hasFollowers} as has_followers,
+           ${firstOf(sql`limit_key.key`, sql`limit_key.ticket_floor`)} as first_id, ${hasFollowers(sql`2`)} as has_followers,
+           parked_floor_until is not null as has_parked_floor,
            case when ${isAnyReserved} then array(select job.id::text from ${keepersOf(sql`limit_key.key`)}) end as kept_by,
            date_part('epoch', next_at - baton.clock()) * 1000 as next_in_ms,
            date_part('epoch', closed_until - baton.clock()) * 1000 as closed_for_ms
-      from baton.limit_key
-     where key = any(${textArray(keys)}::text[])`,
+      from ${rowsOf(keys)}`,
     "limit_key_get",
   );
 }
@@ -95,31 +113,35 @@ export interface KeyChange {
 /**
  * Changes the permits in use of keys that this transaction has locked.
  *
- * @param blockedKeys the keys for which this transaction parks jobs
+ * @param blockedKeys the keys for which this transaction parks jobs, each with the lowest queue position among those jobs
  * @returns the keys that may have jobs to wake: jobs that are parked for permits, or behind a ticket
  */
 export function limitKeyCount(
   tx: Db,
   changes: readonly Pick<KeyChange, "key" | "freed">[],
-  blockedKeys: ReadonlySet<string> = new Set(),
+  blockedKeys: ReadonlyMap<string, number> = new Map(),
 ): Promise<readonly Pick<KeyRow, "key" | "has_waiting" | "has_followers">[]> {
+  const assignments = sql`
+    in_use = greatest(0, limit_key.in_use - change.freed),
+    has_waiting = limit_key.has_waiting or change.parked is not null,
+    ticket_floor = change.ticket_floor,
+    ${parkedFloorAssignments(sql`change.lowest`, sql`change.parked`)}`;
   return tx.query(
     sql`
-    with change as materialized (
+    with given as materialized (
       select unnest(${textArray(changes.map(({ key }) => key))}::text[]) collate "C" as key,
              unnest(${integerArray(changes.map(({ freed }) => freed))}::integer[]) as freed,
-             unnest(${integerArray(changes.map(({ key }) => Number(blockedKeys.has(key))))}::integer[]) = 1 as is_blocked
+             unnest(${integerArray(changes.map(({ key }) => Number(blockedKeys.has(key))))}::integer[]) = 1 as is_blocked,
+             unnest(${bigintArray(changes.map(({ key }) => blockedKeys.get(key) ?? 0))}::bigint[]) as position
     ),
-    counted as (
-      update baton.limit_key
-         set in_use = greatest(0, limit_key.in_use - change.freed),
-             has_waiting = limit_key.has_waiting or change.is_blocked
-        from change
-       where limit_key.key = any(array(select key from change))
-         and limit_key.key = change.key
-      returning limit_key.key, limit_key.has_waiting, change.freed >= 0 and ${hasFollowers} as has_followers
-    )
-    select * from counted where has_waiting or has_followers`,
+    change as materialized (
+      select given.key, given.freed, case when given.is_blocked then given.position end as parked, limit_key.ctid,
+             ${nextTicketFloor} as ticket_floor, case when given.freed > 0 then ${lowestParked} end as lowest,
+             given.freed >= 0 and ${hasFollowers(sql`1`)} as has_followers
+        from given cross join lateral ${keyRow(sql`given.key`)} as limit_key
+    ),
+    ${updateKeys(assignments, sql`limit_key.key, limit_key.has_waiting, change.has_followers`)}
+    select * from updated where has_waiting or has_followers`,
     "limit_key_count",
   );
 }
@@ -135,20 +157,24 @@ export interface KeyTimes {
 
 /** Writes the next planned starts and the opening times of keys that this transaction has locked. */
 export async function limitKeyTime(tx: Db, times: readonly KeyTimes[]): Promise<void> {
+  const assignments = sql`
+    next_at = coalesce(baton.clock() + change.next_in_ms * interval '1 ms', next_at),
+    opens_at = coalesce(baton.clock() + change.opens_in_ms * interval '1 ms', opens_at),
+    opens_for = change.opens_for`;
   await tx.query(
     sql`
-    update baton.limit_key
-       set next_at = coalesce(baton.clock() + given.next_in_ms * interval '1 ms', next_at),
-           opens_at = coalesce(baton.clock() + given.opens_in_ms * interval '1 ms', opens_at),
-           opens_for = given.opens_for
-      from unnest(
-             ${times.map(({ key }) => key)}::text[],
-             ${times.map(({ nextInMs }) => nextInMs ?? null)}::float8[],
-             ${times.map(({ opensInMs }) => opensInMs ?? null)}::float8[],
-             ${times.map(({ opensFor }) => opensFor)}::integer[]
-           ) as given(key, next_in_ms, opens_in_ms, opens_for)
-     where limit_key.key = any(${times.map(({ key }) => key)}::text[])
-       and limit_key.key = given.key`,
+    with change as materialized (
+      select given.*, limit_key.ctid
+        from unnest(
+               ${times.map(({ key }) => key)}::text[],
+               ${times.map(({ nextInMs }) => nextInMs ?? null)}::float8[],
+               ${times.map(({ opensInMs }) => opensInMs ?? null)}::float8[],
+               ${times.map(({ opensFor }) => opensFor)}::integer[]
+             ) as given(key, next_in_ms, opens_in_ms, opens_for)
+       cross join lateral ${keyRow(sql`given.key`)} as limit_key
+    ),
+    ${updateKeys(assignments, sql`limit_key.key`)}
+    select from updated limit 0`,
     "limit_key_time",
   );
 }
@@ -253,11 +279,14 @@ export function limitKeyNextOpening(
 export async function limitKeyClearWaiting(tx: Db, keys: readonly string[]): Promise<void> {
   await tx.query(
     sql`
-    update baton.limit_key
-       set has_waiting = false
-     where key = any(${textArray(keys)}::text[])
+    with change as materialized (
+      select limit_key.key, limit_key.ctid
+        from ${rowsOf(keys)}
        -- The offset keeps this from becoming a join with all jobs that wait.
-       and not exists (select from baton.job where job.waits_for = limit_key.key offset 0)`,
+       where not exists (select from baton.job where job.waits_for = limit_key.key and queue_position >= ${parkedFloor} offset 0)
+    ),
+    ${updateKeys(sql`has_waiting = false`, sql`limit_key.key`)}
+    select from updated limit 0`,
     "limit_key_look",
   );
 }

@@ -19,6 +19,8 @@ import { rangesOf, type LaneRange, type PlacedJob } from "../../jobs/domain/posi
 import { firstReady, nameFor, type LaneQuota } from "../../lease/store/job-lease.ts";
 import { fitsInto, type TimeFit } from "../../lease/store/time-fit.ts";
 import { isAnyReserved, keepersOf } from "./reservation.ts";
+import { keyRow } from "./key-row.ts";
+import { parkedFloor } from "./parked-floor.ts";
 import type { KeyChange } from "./permit.ts";
 
 /** A job in the ready index that may need permits. */
@@ -60,24 +62,20 @@ export async function waitingWake(
   changes: readonly Pick<KeyChange, "key" | "wake">[],
   fit?: TimeFit,
 ): Promise<readonly LaneRange[]> {
+  const isParked = sql`job.waits_for = room.key and job.queue_position >= room.floor`;
   const rows = await tx.query<PlacedJob>(
     sql`
     with change as materialized (
       select unnest(${textArray(changes.map(({ key }) => key))}::text[]) as key,
              unnest(${integerArray(changes.map(({ wake }) => wake))}::integer[]) as wake
     ),
-    free as materialized (
-      select key, (select case when is_held then 0 else job_limit.count - in_use end
-                     from baton.job_limit
-                    where job_limit.id = limit_id) as permits,
-             (select definition->>'counts' = 'batches' from baton.job_limit where job_limit.id = limit_id) as counts_batches
-        from baton.limit_key
-       where key = any(array(select key from change))
-    ),
-    -- A key without a limit, as that was deleted, lets all go on: least() ignores null.
+    -- A key without a row, as its limit was deleted, lets all go on: least() ignores null.
     room as materialized (
-      select change.key, least(change.wake, free.permits) as wake, free.counts_batches
-        from change left join free on free.key = change.key
+      select change.key, ${parkedFloor} as floor,
+             least(change.wake, (select case when is_held then 0 else job_limit.count - in_use end
+                                   from baton.job_limit where job_limit.id = limit_id)) as wake,
+             (select definition->>'counts' = 'batches' from baton.job_limit where job_limit.id = limit_id) as counts_batches
+        from change left join lateral ${keyRow(sql`change.key`)} as limit_key on true
     ),
     returning_job as materialized (
       select next.id
@@ -85,11 +83,11 @@ export async function waitingWake(
        cross join lateral (
                -- Skips through the index: one probe for each lane that has such jobs.
                with recursive lane as (
-                 (select job.lane_id from baton.job where job.waits_for = room.key order by job.lane_id limit 1)
+                 (select job.lane_id from baton.job where ${isParked} order by job.lane_id limit 1)
                  union all
                  select (select job.lane_id
                            from baton.job
-                          where job.waits_for = room.key and job.lane_id > lane.lane_id
+                          where ${isParked} and job.lane_id > lane.lane_id
                           order by job.lane_id
                           limit 1)
                    from lane
@@ -100,7 +98,7 @@ export async function waitingWake(
        cross join lateral (
                select job.id
                  from baton.job
-                where job.waits_for = room.key and job.lane_id = lane.lane_id ${fit ? sql`and ${fitsInto(fit)}` : sql``}
+                where ${isParked} and job.lane_id = lane.lane_id ${fit ? sql`and ${fitsInto(fit)}` : sql``}
                 order by - job.priority, job.queue_position
                 limit greatest(0, case when room.counts_batches then ${jobsForBatches(sql`room.wake`, sql`lane.lane_id`)} else room.wake end)
                   for update skip locked

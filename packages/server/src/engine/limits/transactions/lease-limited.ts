@@ -129,14 +129,28 @@ export async function writeDecision(
       // Wait for the answer only if jobs may be woken: the effects must name their lanes.
       changes.some(({ wake }) => wake > 0) ? tx : unawaited,
       changes,
-      // Only an optimisation: `has_waiting` is not written again for a key that has it.
-      blocked.map(({ key }) => key).filter((key) => keys.get(key)?.hasWaiting === false),
+      keysToNote(decision, keys),
     ),
     noteTimes(unawaited, decision),
     noteOvertaken(unawaited, decision),
     advanceVirtualTimes(unawaited, started),
   ]);
   return mergeEffects([effects, { dueInMs: openingInMs(decision) }]);
+}
+
+/** The keys whose rows must record that jobs are parked, each with the lowest queue position among those jobs. */
+function keysToNote(
+  { blocked }: PermitDecision<ReadyJob>,
+  keys: ReadonlyMap<string, PermitKey>,
+): ReadonlyMap<string, number> {
+  const lowest = new Map<string, number>();
+  for (const { job, key } of blocked) {
+    const { hasWaiting, hasParkedFloor } = keys.get(key) ?? {};
+    // Only an optimisation: the row of a key that has `has_waiting` and no floor need not be written again.
+    if (hasWaiting === false || hasParkedFloor === true)
+      lowest.set(key, Math.min(job.queue_position, lowest.get(key) ?? Infinity));
+  }
+  return lowest;
 }
 
 /** Advances the virtual time of each lane with a fair share to the highest position among the leased jobs. */

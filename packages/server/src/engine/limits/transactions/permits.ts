@@ -237,20 +237,20 @@ export function queueReplacements(tx: Db, ended: readonly Taking[]): Promise<Eff
 /**
  * Changes the permits in use, and wakes parked jobs. The caller must have locked the keys whose counts or flags change.
  *
- * @param blockedKeys the keys for which this transaction parks jobs; they get `has_waiting`
+ * @param blockedKeys see {@link store.limitKeyCount}
  */
 export async function changeKeys(
   tx: Db,
   changes: readonly store.KeyChange[],
-  blockedKeys: readonly string[] = [],
+  blockedKeys: ReadonlyMap<string, number> = new Map(),
 ): Promise<Effects> {
   const counted = changes.filter(({ freed }) => freed !== 0);
   const woken = changes.filter(({ wake }) => wake > 0);
-  const blocked = new Set(blockedKeys);
+  const blocked = new Set(blockedKeys.keys());
   for (const { key } of counted) blocked.delete(key);
   const all = [...counted, ...Array.from(blocked, (key) => ({ key, freed: 0 }))];
   const [, returned] = await Promise.all([
-    all.length === 0 ? undefined : store.limitKeyCount(tx, all, new Set(blockedKeys)),
+    all.length === 0 ? undefined : store.limitKeyCount(tx, all, blockedKeys),
     // Sent after the update of the counts, so that it wakes jobs only for the permits that are still free.
     woken.length === 0 ? [] : waitingWake(tx, woken),
   ]);
@@ -326,6 +326,7 @@ function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {
     firstId: limit?.ordered === true ? (row.first_id ?? undefined) : undefined,
     reservedBy: row.kept_by ?? undefined,
     hasWaiting: row.has_waiting,
+    hasParkedFloor: row.has_parked_floor,
     hasFollowers: row.has_followers,
     nextInMs: row.next_in_ms ?? undefined,
     closedForMs:

@@ -2,13 +2,14 @@
 import { textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
+import { firstTickets } from "./ticket-floor.ts";
 
 function countsBatches(key: Statement): Statement {
   return sql`split_part(${key}, ':', 1)::integer = any(array(select id from baton.job_limit where definition->>'counts' = 'batches'))`;
 }
 
-function firstTickets(key: Statement, most: Statement): Statement {
-  return sql`array(select job_id from baton.job_turn where job_turn.key = ${key} order by position, job_id limit ${most})`;
+function firstJobIds(key: Statement, most: Statement): Statement {
+  return sql`array(select job_id from ${firstTickets(key, most)} as first order by position, job_id)`;
 }
 
 /** For an outer row named `job`: its ticket in a key whose limit counts batches, as JSON. Of several, the one with the lowest key. */
@@ -25,7 +26,7 @@ export const batchedTicket = sql`(
  */
 export function ticketsBatchedWith(key: Statement, firstId: Statement): Statement {
   return sql`case when ${countsBatches(key)} then (
-    select ${firstTickets(
+    select ${firstJobIds(
       key,
       sql`coalesce((select (select (definition->'batch'->>'size')::integer from baton.task
                              where task.namespace_id = lane.namespace_id and task.name = lane.task)
@@ -42,7 +43,7 @@ export function ticketQueues(
 ): Promise<readonly { readonly key: string; readonly ids: readonly string[] }[]> {
   return tx.query(
     sql`
-    select given.key, ${firstTickets(sql`given.key`, sql`given.most`)}::text[] as ids
+    select given.key, ${firstJobIds(sql`given.key`, sql`given.most`)}::text[] as ids
       from unnest(${textArray(wanted.map(({ key }) => key))}::text[], ${wanted.map(({ most }) => most)}::integer[]) as given(key, most)`,
     "turn_lines",
   );

@@ -15,6 +15,7 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobState } from "../../jobs/domain/job.ts";
 import { ticketsBatchedWith } from "./batched-ticket.ts";
+import { firstTickets } from "./ticket-floor.ts";
 import { rangesOf, type LaneRange, type PlacedJob } from "../../jobs/domain/position-ranges.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 
@@ -31,11 +32,13 @@ export const hasTicket = sql`case when job.permits is null then false else exist
  *
  * If that job is dead and a run may pass it, this is the first job of that run or its descendants in the key. Without such a job, it is the
  * dead job's id, so nothing starts.
+ *
+ * @param floor see {@link firstTickets}
  */
-export function firstOf(key: Statement): Statement {
+export function firstOf(key: Statement, floor?: Statement): Statement {
   return sql`(
     select case when first.is_dead then coalesce(baton.turn_passer(first.key, first.passed_by), first.job_id) else first.job_id end
-      from baton.job_turn as first where first.key = ${key} order by first.position, first.job_id limit 1)`;
+      from ${firstTickets(key, sql`1`, floor)} as first)`;
 }
 
 /** `block` or `skip`; null if the key's limit is deleted or not ordered. */
@@ -58,12 +61,13 @@ export async function ticketTake(
   jobIds: readonly string[],
   placement: "last" | "created",
 ): Promise<void> {
+  const now = sql`(extract(epoch from baton.clock()) * 1000000)::bigint`;
+  // Only a position after the present matters. The bound keeps the search from reading the dead tickets of an empty key.
+  const last = sql`(select max(position) from baton.job_turn where job_turn.key = line.key and position > ${now})`;
   const position =
     placement === "created"
       ? sql`created`
-      : sql`n + (select greatest((extract(epoch from baton.clock()) * 1000000)::bigint,
-                                 max((select max(position) from baton.job_turn where job_turn.key = line.key)))
-                   from (select distinct key from wanted) as line)`;
+      : sql`n + (select greatest(${now}, max(${last})) from (select distinct key from wanted) as line)`;
   await tx.query(
     sql`
     with given as materialized (

@@ -1,0 +1,118 @@
+/**
+ * Finds the first tickets of a key without reading the dead tickets before them, which stay while a backup holds a snapshot.
+ *
+ * The key's row has a **floor**, where the search begins. A ticket below the floor must never be overlooked, or its job would be overtaken.
+ * Such a ticket can still be written, as for a retry or a redrive, or after the clock was set back. So each ticket records the **mark** at its
+ * insert, and a ticket below its own mark is **early**. Early tickets have an index of their own, which is searched from its start.
+ *
+ * A floor rises only up to the **settled** mark: a mark for which all transactions have ended that may have recorded a lower one. Any later
+ * ticket below the floor is therefore early. dispatch/ticket-marks.ts raises the marks.
+ */
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import { keyRow } from "../../limits/store/key-row.ts";
+
+/** Below every position. */
+const NO_FLOOR = sql`'-9223372036854775808'::bigint`;
+
+/** An expression for the settled mark. It is null unless an old snapshot is open. */
+export const settledMark = sql`(select max(mark) from baton.settled_ticket_mark)`;
+
+/**
+ * A subquery with the first tickets of a key, in their order.
+ *
+ * @param floor the key's `ticket_floor`, if the caller has read the key's row already
+ */
+export function firstTickets(key: Statement, most: Statement, floor?: Statement): Statement {
+  if (floor === undefined)
+    return sql`(select first.*
+                  from (select (select ticket_floor from ${keyRow(key)} as limit_key) as floor offset 0) as known
+                 cross join lateral ${firstTickets(key, most, sql`known.floor`)} as first)`;
+  const columns = sql`turn.job_id, turn.key, turn.position, turn.is_dead, turn.passed_by`;
+  return sql`(
+    select * from (
+      (select ${columns} from baton.job_turn as turn
+        where turn.key = ${key} and turn.position >= coalesce(${floor}, ${NO_FLOOR}) order by turn.position, turn.job_id limit ${most})
+      union all
+      (select ${columns} from baton.job_turn as turn
+        where ${floor} is not null and turn.key || '' = ${key} and turn.position < ${floor} and (turn.position >= turn.mark) is not true
+        order by turn.position, turn.job_id limit ${most})) as either
+     order by position, job_id limit ${most})`;
+}
+
+/** For an outer row named `limit_key`: the key's next floor. It is null unless an old snapshot is open, and the key has had tickets. */
+export const nextTicketFloor = sql`
+  case when ${settledMark} is not null then
+    coalesce((select least(position, ${settledMark}) from baton.job_turn
+               where job_turn.key = limit_key.key and position >= coalesce(limit_key.ticket_floor, 0) order by position, job_id limit 1),
+             case when limit_key.ticket_floor is not null then ${settledMark} end)
+  end`;
+
+/** Raises the mark to the present. The lock keeps two servers from lowering it. @returns the new mark */
+export async function ticketMarkRaise(db: Db): Promise<string | undefined> {
+  const [row] = await db.query<{ readonly mark: string }>(
+    sql`
+    select setval('baton.ticket_mark', greatest(pg_sequence_last_value('baton.ticket_mark') + 1,
+                                                (extract(epoch from baton.clock()) * 1000000)::bigint))::text as mark
+      from pg_advisory_xact_lock(hashtext('baton.ticket_mark'))`,
+    "ticket_mark_raise",
+  );
+  return row?.mark;
+}
+
+/** The open transactions that may have written tickets. A statement takes this lock before it reads the mark. */
+export async function ticketWriters(db: Db): Promise<ReadonlySet<string>> {
+  const rows = await db.query<{ readonly id: string }>(
+    sql`
+    select virtualtransaction as id from pg_locks
+     where database = (select oid from pg_database where datname = current_database())
+       and relation = 'baton.job_turn'::regclass and mode = 'RowExclusiveLock'`,
+    "ticket_writers",
+  );
+  return new Set(rows.map(({ id }) => id));
+}
+
+/** Lets floors rise up to a mark. It does nothing if that mark is no longer the latest, as after a failover that has lost it. */
+export async function ticketMarkSettle(db: Db, mark: string): Promise<void> {
+  await db.query(
+    sql`
+    with added as (
+      insert into baton.settled_ticket_mark (mark)
+      select ${mark}::bigint where pg_sequence_last_value('baton.ticket_mark') = ${mark}::bigint
+      on conflict do nothing
+      returning mark
+    )
+    delete from baton.settled_ticket_mark where mark = ${settledMark} and mark < (select mark from added)`,
+    "ticket_mark_settle",
+  );
+}
+
+/** Ends the use of floors. Each key drops the floor of its tickets at its next change, and the floor of its parked jobs expires. */
+export async function ticketMarkDrop(db: Db): Promise<void> {
+  await db.query(sql`delete from baton.settled_ticket_mark`, "ticket_mark_drop");
+}
+
+export interface Horizon {
+  /** The oldest transaction whose rows somebody may still need, so that PostgreSQL keeps all later dead rows. */
+  readonly oldest: string | null;
+  /** How many transactions have begun since. */
+  readonly age: number;
+  readonly is_settled: boolean;
+}
+
+/** Looks at snapshots, open transactions, the feedback of standbys, and replication slots. @returns one row */
+export function horizonRead(db: Db): Promise<readonly Horizon[]> {
+  return db.query(
+    sql`
+    select oldest.id::text as oldest, coalesce(age(oldest.id), 0) as age, ${settledMark} is not null as is_settled
+      from (select) as one
+      left join (select id
+                   from (select unnest(array[backend_xmin, backend_xid]) as id from pg_stat_activity
+                          where backend_type is distinct from 'autovacuum worker'
+                          union all
+                         select xmin from pg_replication_slots) as held
+                  where id is not null
+                  order by age(id) desc limit 1) as oldest on true`,
+    "horizon_read",
+  );
+}
