@@ -272,6 +272,7 @@ function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
   const { db, logger, now, stopping } = core;
   const sampler = new BacklogSampler();
   const marks = new TicketMarks();
+  stopping.signal.addEventListener("abort", () => marks.stop(), { once: true });
   const vacuumer = new Vacuumer({
     db,
     signal: stopping.signal,
@@ -284,9 +285,15 @@ function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
     vacuum: unlessIdle(VACUUM_INTERVAL_MS, async () => {
       if (await vacuumer.passOnce()) core.counts.vacuums += 1;
     }),
-    mark_tickets: unlessIdle(MARK_INTERVAL_MS, async () => {
-      if (core.lease.isLeader) await marks.passOnce(db);
-    }),
+    watch_snapshots: unlessIdle(
+      MARK_INTERVAL_MS,
+      async () => {
+        await marks.passOnce(db, core.lease.isLeader);
+        // The pass may have ended after the stop.
+        if (stopping.signal.aborted) marks.stop();
+      },
+      SWEEP_REST_TIMES,
+    ),
     sample_backlog: every(
       FLOWS_INTERVAL_MS,
       () => sampler.passOnce(db, core.lease.isLeader),

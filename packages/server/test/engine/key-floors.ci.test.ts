@@ -1,11 +1,12 @@
 /** While a backup holds a snapshot, each job leaves dead rows under its limit key. Later jobs must skip those, and overlook no live row. */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { describe, it } from "node:test";
+import { describe, it, type TestContext } from "node:test";
 
 import fastCheck from "fast-check";
 
 import type { Database, Db } from "../../src/db/db.ts";
+import { noteSnapshot } from "../../src/db/dead-entries.ts";
 import { sql } from "../../src/db/sql.ts";
 import { limitKeyCount, limitKeyGet } from "../../src/engine/limits/store/permit.ts";
 import { waitingWake } from "../../src/engine/limits/store/waiting.ts";
@@ -34,19 +35,21 @@ async function insertTicket(db: Db, key: string, offset: number): Promise<void> 
     insert into baton.job_turn (job_id, key, position) values (${randomUUID()}, ${key}, ${NOW} + ${offset}::bigint)`);
 }
 
-async function settleMarks(db: Database, marks = new TicketMarks()): Promise<void> {
-  await marks.advance(db);
-  await marks.advance(db);
+/** A database whose statements take the form that skips dead rows. */
+function aSkippingDatabase(t: TestContext): Promise<Database> {
+  noteSnapshot(t, true);
+  t.after(() => noteSnapshot(t, false));
+  return aDatabase(t);
 }
 
 describe("the floor of an ordered key", () => {
   it("never hides the first ticket, whatever is inserted, moved or committed late", async (t) => {
-    const db = await aDatabase(t);
+    const db = await aSkippingDatabase(t);
     const [key, marks] = [await aKey(db), new TicketMarks()];
     const inOrder = sql`select job_id from baton.job_turn order by position, job_id`;
     const moves = fastCheck.constantFrom(
       ...["submit", "submit", "end", "end", "end", "mark", "mark", "count", "count"],
-      ...["backdate", "retry", "begin", "commit"],
+      ...["backdate", "retry", "begin", "commit", "forget"],
     );
     let open: { commit: () => void; done: Promise<unknown> } | undefined;
     // A failed assertion must not leave the transaction open, or the database could not be closed.
@@ -61,6 +64,8 @@ describe("the floor of an ordered key", () => {
       if (move === "retry")
         await db.query(sql`
           update baton.job_turn set position = position - (1::bigint << 61) where position > 0 and job_id = (${inOrder} limit 1)`);
+      if (move === "forget") noteSnapshot(t, false);
+      if (move === "mark") noteSnapshot(t, true);
       if (move === "mark") await marks.advance(db);
       if (move === "count") await limitKeyCount(db, [{ key, freed: 0 }]);
       if (move === "begin" && open === undefined) {
@@ -91,7 +96,7 @@ describe("the floor of an ordered key", () => {
 
 describe("the floor of parked jobs", () => {
   it("falls for a job that is parked, and expires for one that an older server has parked", async (t) => {
-    const db = await aDatabase(t);
+    const db = await aSkippingDatabase(t);
     const [key, laneId] = [await aKey(db), await aLane(db)];
     await jobInsert(db, [aNewJob(laneId), aNewJob(laneId), aNewJob(laneId)], false);
     const rows = await db.query<{ at: number }>(
@@ -102,7 +107,6 @@ describe("the floor of parked jobs", () => {
       db.query(sql`
         update baton.job set state = 'waiting', is_in_line = false, waits_for = ${key} where queue_position = ${position}`);
     const wake = async () => (await waitingWake(db, [{ key, wake: 1 }]))[0]?.first;
-    await settleMarks(db);
     await park(third);
     await limitKeyCount(db, [{ key, freed: 0 }], new Map([[key, third]]));
     await limitKeyCount(db, [{ key, freed: 1 }]);
@@ -121,7 +125,7 @@ describe("the row of a key", () => {
   const cleanup = suiteCleanup();
 
   it("gets its permit back while another transaction changes it", async (t) => {
-    const db = await aDatabase(t);
+    const db = await aSkippingDatabase(t);
     const key = await aKey(db);
     await limitKeyCount(db, [{ key, freed: -3 }]);
     const isBlocked = sql`select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`;

@@ -1,36 +1,55 @@
 /**
- * Finds and updates rows of `baton.limit_key` without reading their dead versions.
+ * Finds and updates rows of `baton.limit_key`.
  *
  * Each start and each end of a job updates the row of its key. While a backup holds a snapshot, all those versions stay, and an ordinary
- * lookup reads every one of them. The index lists the versions of a key by their pages, and the newest is normally on the last page. So these
- * statements read the index backwards, and stop at the first version that they can see. ADR 10 has the measurements.
+ * lookup reads every one of them. The index lists the versions of a key by their pages, and the newest is normally on the last page. So behind
+ * a snapshot, these statements read the index backwards, and stop at the first version that they can see. ADR 10 has the measurements.
  */
+import { isBehindSnapshot } from "../../../db/dead-entries.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 
-/**
- * A subquery with the row of one key, and with its `ctid`. Name it `limit_key`.
- *
- * With `key = …`, the planner would drop the order as needless, and read the oldest version first.
- */
-export function keyRow(key: Statement): Statement {
+/** A subquery with the newest version of a key's row. With `key = …`, the planner would drop the order, and read the oldest version first. */
+export function newestKeyRow(key: Statement): Statement {
   return sql`(select own.ctid, own.* from baton.limit_key as own where own.key >= ${key} and own.key <= ${key} order by own.key desc limit 1)`;
 }
 
+/** A subquery with the rows of the keys in an array of distinct keys. Name it `limit_key`. */
+export function keyRows(keys: Statement): Statement {
+  return isBehindSnapshot()
+    ? sql`(select own.* from unnest(${keys}) as given(key) cross join lateral ${newestKeyRow(sql`given.key`)} as own)`
+    : sql`(select * from baton.limit_key where key = any(${keys}))`;
+}
+
+export interface KeyUpdate {
+  readonly assignments: Statement;
+  /** It must include `limit_key.key`. */
+  readonly returned?: Statement;
+  readonly condition?: Statement;
+}
+
 /**
- * The common table expressions that update the rows of keys. They follow an expression named `change`, which has the columns `key` and
- * `ctid` from {@link keyRow}. `updated` then has the returned columns, of which `key` must be one.
- *
- * Some statements change a row without the lock of its key, such as the one that opens a key. The `ctid` is then out of date, so a second
- * update finds that row by its key. Without it, a permit would never be given back.
+ * The common table expressions that update the rows of keys. They follow an expression named `change`, which has the column `key`. The last
+ * of them is named `updated`.
  */
-export function updateKeys(assignments: Statement, returned: Statement): Statement {
-  const update = (condition: Statement): Statement => sql`
-      update baton.limit_key set ${assignments}
-        from change
-       where ${condition} and limit_key.key || '' = change.key
-      returning ${returned}`;
+export function updateKeys({
+  assignments,
+  returned = sql`limit_key.key`,
+  condition = sql`true`,
+}: KeyUpdate): Statement {
+  const update = (isFound: Statement): Statement => sql`
+      update baton.limit_key set ${assignments} from change where ${isFound} and ${condition} returning ${returned}`;
+  const byKey = (keys: Statement): Statement =>
+    update(sql`limit_key.key = any(array(${keys})) and limit_key.key = change.key`);
+  if (!isBehindSnapshot()) return sql`updated as (${byKey(sql`select key from change`)})`;
+  // Some statements change a row without the lock of its key, such as the one that opens a key. The `ctid` is then out of date, so a second
+  // update finds that row by its key. Without it, a permit would never be given back. The `||` keeps the first update off the index.
   return sql`
-    in_place as (${update(sql`limit_key.ctid = any(array(select ctid from change))`)}),
-    by_key as (${update(sql`limit_key.key = any(array(select key from change except select key from in_place))`)}),
+    newest as materialized (
+      select limit_key.ctid as row_id, limit_key.key
+        from change cross join lateral ${newestKeyRow(sql`change.key`)} as limit_key
+       where ${condition}
+    ),
+    in_place as (${update(sql`limit_key.ctid = any(array(select row_id from newest)) and limit_key.key || '' = change.key`)}),
+    by_key as (${byKey(sql`select key from newest except select key from in_place`)}),
     updated as (select * from in_place union all select * from by_key)`;
 }

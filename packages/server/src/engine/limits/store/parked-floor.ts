@@ -5,9 +5,8 @@
  * it. A job can still get below the floor, as when a server of release 0.4 parks it. So a floor expires, and the next search begins at the
  * head of the index. Such a job is woken late, but no limit is exceeded.
  */
-import { REST_MS_MAX } from "../../../db/dead-entries.ts";
+import { isBehindSnapshot, REST_MS_MAX } from "../../../db/dead-entries.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import { settledMark } from "../../ordering/store/ticket-floor.ts";
 
 const isValid = sql`limit_key.parked_floor_until > baton.clock()`;
 
@@ -15,11 +14,10 @@ const isValid = sql`limit_key.parked_floor_until > baton.clock()`;
 export const parkedFloor = sql`case when ${isValid} then limit_key.parked_floor else '-9223372036854775808'::bigint end`;
 
 /**
- * For an outer row named `limit_key`: the lowest position of a job that is parked for the key. It is null if there is none, or if no old
- * snapshot is open. The search skips through the index, with one probe for each lane and priority.
+ * For an outer row named `limit_key`: the lowest position of a job that is parked for the key. It is null if there is none.
+ * The search skips through the index, with one probe for each lane and priority.
  */
-export const lowestParked = sql`
-  case when limit_key.has_waiting and ${settledMark} is not null then (
+const lowestParked = sql`(
     with recursive head as (
       (select lane_id, - priority as urgency, queue_position from baton.job
         where waits_for = limit_key.key and queue_position >= ${parkedFloor}
@@ -30,17 +28,20 @@ export const lowestParked = sql`
          where waits_for = limit_key.key and (lane_id, - priority) > (head.lane_id, head.urgency) and queue_position >= ${parkedFloor}
          order by lane_id, - priority, queue_position limit 1) as next
     )
-    select min(queue_position) from head) end`;
+    select min(queue_position) from head)`;
 
 /**
  * The assignments for the floor, in an update of `baton.limit_key`.
  *
- * @param found from {@link lowestParked}
+ * @param isEnd whether attempts of the key end. Only then is the floor raised, because only then are parked jobs woken.
  * @param parked the lowest position that this transaction parks for the key, or null
  */
-export function parkedFloorAssignments(found: Statement, parked: Statement): Statement {
-  return sql`
-    parked_floor = least(coalesce(${found}, limit_key.parked_floor), ${parked}),
-    parked_floor_until = case when ${isValid} then limit_key.parked_floor_until
-                              when ${found} is not null then baton.clock() + ${REST_MS_MAX}::integer * interval '1 ms' end`;
+export function parkedFloorAssignments(isEnd: Statement, parked: Statement): Statement {
+  // Another server may have set the floor, so every server must lower it.
+  if (!isBehindSnapshot()) return sql`parked_floor = least(limit_key.parked_floor, ${parked})`;
+  return sql`(parked_floor, parked_floor_until) = (
+    select least(coalesce(found.lowest, limit_key.parked_floor), ${parked}),
+           case when ${isValid} then limit_key.parked_floor_until
+                when found.lowest is not null then baton.clock() + ${REST_MS_MAX}::integer * interval '1 ms' end
+      from (select case when limit_key.has_waiting and ${isEnd} then ${lowestParked} end as lowest offset 0) as found)`;
 }

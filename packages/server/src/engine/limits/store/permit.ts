@@ -6,12 +6,13 @@
  */
 import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { isDue, isDueSoon } from "../../../db/due-index.ts";
+import { isBehindSnapshot, nameByForm } from "../../../db/dead-entries.ts";
 import { bigintArray, integerArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { isAnyReserved, keepersOf } from "./reservation.ts";
-import { keyRow, updateKeys } from "./key-row.ts";
-import { lowestParked, parkedFloor, parkedFloorAssignments } from "./parked-floor.ts";
+import { keyRows, updateKeys } from "./key-row.ts";
+import { parkedFloor, parkedFloorAssignments } from "./parked-floor.ts";
 import { firstTickets, nextTicketFloor } from "../../ordering/store/ticket-floor.ts";
 import { firstOf } from "../../ordering/store/ticket.ts";
 
@@ -56,20 +57,16 @@ export async function limitKeyLock(tx: Db, locks: readonly number[]): Promise<vo
 }
 
 /**
- * For an outer row named `limit_key`: whether jobs may be parked until their tickets in this key are first. The index of parked jobs has a dead
- * entry for each earlier follower. So in a key with a floor, the number of tickets answers instead.
+ * For an outer row named `limit_key`: whether jobs may be parked until their tickets in this key are first. Behind a snapshot, the index of
+ * parked jobs has a dead entry for each earlier follower. So in a key with a floor, the number of tickets answers instead.
  *
  * @param ticketsMin the fewest tickets with which the key can have a follower that matters to the caller
  */
 function hasFollowers(ticketsMin: Statement): Statement {
+  const isParked = sql`exists (select from baton.job where job.waits_for = '~' || limit_key.key offset 0)`;
+  if (!isBehindSnapshot()) return isParked;
   const tickets = firstTickets(sql`limit_key.key`, ticketsMin, sql`limit_key.ticket_floor`);
-  return sql`case when limit_key.ticket_floor is null then exists (select from baton.job where job.waits_for = '~' || limit_key.key offset 0)
-                  else (select count(*) = ${ticketsMin} from ${tickets} as first) end`;
-}
-
-/** A `from` list with the rows of these keys, as `limit_key`. A key that has no row is left out. */
-function rowsOf(keys: readonly string[]): Statement {
-  return sql`unnest(${textArray(keys)}::text[]) as given(wanted) cross join lateral ${keyRow(sql`given.wanted`)} as limit_key`;
+  return sql`case when limit_key.ticket_floor is null then ${isParked} else (select count(*) = ${ticketsMin} from ${tickets} as first) end`;
 }
 
 /** Reads the state of keys. A key that has no row is missing from the result. */
@@ -78,12 +75,12 @@ export function limitKeyGet(tx: Db, keys: readonly string[]): Promise<readonly K
     sql`
     select key, limit_id, in_use, has_waiting, is_held, larger, overtaken,
            ${firstOf(sql`limit_key.key`, sql`limit_key.ticket_floor`)} as first_id, ${hasFollowers(sql`2`)} as has_followers,
-           parked_floor_until is not null as has_parked_floor,
+           coalesce(parked_floor_until > baton.clock(), false) as has_parked_floor,
            case when ${isAnyReserved} then array(select job.id::text from ${keepersOf(sql`limit_key.key`)}) end as kept_by,
            date_part('epoch', next_at - baton.clock()) * 1000 as next_in_ms,
            date_part('epoch', closed_until - baton.clock()) * 1000 as closed_for_ms
-      from ${rowsOf(keys)}`,
-    "limit_key_get",
+      from ${keyRows(sql`${textArray(keys)}::text[]`)} as limit_key`,
+    nameByForm("limit_key_get"),
   );
 }
 
@@ -123,26 +120,21 @@ export function limitKeyCount(
 ): Promise<readonly Pick<KeyRow, "key" | "has_waiting" | "has_followers">[]> {
   const assignments = sql`
     in_use = greatest(0, limit_key.in_use - change.freed),
-    has_waiting = limit_key.has_waiting or change.parked is not null,
-    ticket_floor = change.ticket_floor,
-    ${parkedFloorAssignments(sql`change.lowest`, sql`change.parked`)}`;
+    has_waiting = limit_key.has_waiting or change.is_blocked,
+    ${isBehindSnapshot() ? sql`ticket_floor = ${nextTicketFloor},` : sql``}
+    ${parkedFloorAssignments(sql`change.freed > 0`, sql`case when change.is_blocked then change.position end`)}`;
+  const returned = sql`limit_key.key, limit_key.has_waiting, change.freed >= 0 and ${hasFollowers(sql`1`)} as has_followers`;
   return tx.query(
     sql`
-    with given as materialized (
+    with change as materialized (
       select unnest(${textArray(changes.map(({ key }) => key))}::text[]) collate "C" as key,
              unnest(${integerArray(changes.map(({ freed }) => freed))}::integer[]) as freed,
              unnest(${integerArray(changes.map(({ key }) => Number(blockedKeys.has(key))))}::integer[]) = 1 as is_blocked,
              unnest(${bigintArray(changes.map(({ key }) => blockedKeys.get(key) ?? 0))}::bigint[]) as position
     ),
-    change as materialized (
-      select given.key, given.freed, case when given.is_blocked then given.position end as parked, limit_key.ctid,
-             ${nextTicketFloor} as ticket_floor, case when given.freed > 0 then ${lowestParked} end as lowest,
-             given.freed >= 0 and ${hasFollowers(sql`1`)} as has_followers
-        from given cross join lateral ${keyRow(sql`given.key`)} as limit_key
-    ),
-    ${updateKeys(assignments, sql`limit_key.key, limit_key.has_waiting, change.has_followers`)}
+    ${updateKeys({ assignments, returned })}
     select * from updated where has_waiting or has_followers`,
-    "limit_key_count",
+    nameByForm("limit_key_count"),
   );
 }
 
@@ -164,18 +156,16 @@ export async function limitKeyTime(tx: Db, times: readonly KeyTimes[]): Promise<
   await tx.query(
     sql`
     with change as materialized (
-      select given.*, limit_key.ctid
-        from unnest(
+      select * from unnest(
                ${times.map(({ key }) => key)}::text[],
                ${times.map(({ nextInMs }) => nextInMs ?? null)}::float8[],
                ${times.map(({ opensInMs }) => opensInMs ?? null)}::float8[],
                ${times.map(({ opensFor }) => opensFor)}::integer[]
              ) as given(key, next_in_ms, opens_in_ms, opens_for)
-       cross join lateral ${keyRow(sql`given.key`)} as limit_key
     ),
-    ${updateKeys(assignments, sql`limit_key.key`)}
+    ${updateKeys({ assignments })}
     select from updated limit 0`,
-    "limit_key_time",
+    nameByForm("limit_key_time"),
   );
 }
 
@@ -277,17 +267,14 @@ export function limitKeyNextOpening(
 
 /** Clears `has_waiting` of those keys for which no job is parked. The transaction must have locked them. */
 export async function limitKeyClearWaiting(tx: Db, keys: readonly string[]): Promise<void> {
+  // The offset keeps this from becoming a join with all jobs that wait.
+  const condition = sql`not exists (select from baton.job where job.waits_for = limit_key.key and queue_position >= ${parkedFloor} offset 0)`;
   await tx.query(
     sql`
-    with change as materialized (
-      select limit_key.key, limit_key.ctid
-        from ${rowsOf(keys)}
-       -- The offset keeps this from becoming a join with all jobs that wait.
-       where not exists (select from baton.job where job.waits_for = limit_key.key and queue_position >= ${parkedFloor} offset 0)
-    ),
-    ${updateKeys(sql`has_waiting = false`, sql`limit_key.key`)}
+    with change as materialized (select unnest(${textArray(keys)}::text[]) as key),
+    ${updateKeys({ assignments: sql`has_waiting = false`, condition })}
     select from updated limit 0`,
-    "limit_key_look",
+    nameByForm("limit_key_look"),
   );
 }
 

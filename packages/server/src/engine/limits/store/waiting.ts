@@ -10,6 +10,7 @@
  * the keys again.
  */
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
+import { nameByForm } from "../../../db/dead-entries.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { Permits } from "../domain/job-limit.ts";
@@ -19,7 +20,7 @@ import { rangesOf, type LaneRange, type PlacedJob } from "../../jobs/domain/posi
 import { firstReady, nameFor, type LaneQuota } from "../../lease/store/job-lease.ts";
 import { fitsInto, type TimeFit } from "../../lease/store/time-fit.ts";
 import { isAnyReserved, keepersOf } from "./reservation.ts";
-import { keyRow } from "./key-row.ts";
+import { keyRows } from "./key-row.ts";
 import { parkedFloor } from "./parked-floor.ts";
 import type { KeyChange } from "./permit.ts";
 
@@ -75,7 +76,7 @@ export async function waitingWake(
              least(change.wake, (select case when is_held then 0 else job_limit.count - in_use end
                                    from baton.job_limit where job_limit.id = limit_id)) as wake,
              (select definition->>'counts' = 'batches' from baton.job_limit where job_limit.id = limit_id) as counts_batches
-        from change left join lateral ${keyRow(sql`change.key`)} as limit_key on true
+        from change left join ${keyRows(sql`array(select key from change)`)} as limit_key on limit_key.key = change.key
     ),
     returning_job as materialized (
       select next.id
@@ -122,7 +123,7 @@ export async function waitingWake(
     told as (${insertJobEvents(sql`moved`, "queued")}
     )
     select lane_id, priority, queue_position from moved`,
-    fit ? "waiting_return_fit" : "waiting_return",
+    nameByForm(fit ? "waiting_return_fit" : "waiting_return"),
   );
   return rangesOf(rows);
 }

@@ -1,7 +1,8 @@
 /**
- * Keeps a settled mark while an old snapshot is open. The mark turns on the floors of all limit keys, and lets the floors of their tickets
- * rise. store/ticket-floor.ts explains marks and floors.
+ * Watches for an old snapshot. While there is one, this server's statements about limit keys skip dead rows, and the leader keeps raising the
+ * settled mark, so that the floors of tickets can rise. store/ticket-floor.ts explains marks and floors.
  */
+import { noteSnapshot } from "../../../db/dead-entries.ts";
 import type { Db } from "../../../db/db.ts";
 import * as store from "../store/ticket-floor.ts";
 
@@ -13,15 +14,19 @@ export class TicketMarks {
   #oldest: string | null = null;
   #raised: { readonly mark: string; readonly writers: ReadonlySet<string> } | undefined;
 
-  /** One server is enough to call this. Several only delay each other. */
-  async passOnce(db: Db): Promise<void> {
+  /** @param isLeader only the leader raises marks, because several servers would keep each other's marks from settling */
+  async passOnce(db: Db, isLeader: boolean): Promise<void> {
     const [horizon] = await store.horizonRead(db);
     if (horizon === undefined) return;
     const isOld = horizon.age >= SNAPSHOT_AGE_MIN && horizon.oldest === this.#oldest;
     this.#oldest = horizon.oldest;
-    if (isOld) return this.advance(db);
+    noteSnapshot(this, isOld);
+    if (isOld && isLeader) return this.advance(db);
     this.#raised = undefined;
-    if (horizon.is_settled) await store.ticketMarkDrop(db);
+  }
+
+  stop(): void {
+    noteSnapshot(this, false);
   }
 
   /** Settles the last mark and raises the next one, unless a transaction that may have recorded a lower mark is still open. */

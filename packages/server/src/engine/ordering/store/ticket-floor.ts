@@ -8,27 +8,30 @@
  * A floor rises only up to the **settled** mark: a mark for which all transactions have ended that may have recorded a lower one. Any later
  * ticket below the floor is therefore early. dispatch/ticket-marks.ts raises the marks.
  */
+import { isBehindSnapshot } from "../../../db/dead-entries.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import { keyRow } from "../../limits/store/key-row.ts";
+import { newestKeyRow } from "../../limits/store/key-row.ts";
 
 /** Below every position. */
 const NO_FLOOR = sql`'-9223372036854775808'::bigint`;
 
-/** An expression for the settled mark. It is null unless an old snapshot is open. */
-export const settledMark = sql`(select max(mark) from baton.settled_ticket_mark)`;
+/** An expression for the settled mark. It is null until the first old snapshot. */
+const settledMark = sql`(select max(mark) from baton.settled_ticket_mark)`;
 
 /**
- * A subquery with the first tickets of a key, in their order.
+ * A subquery with the first tickets of a key, in their order. Name a statement that uses it with `nameByForm`.
  *
  * @param floor the key's `ticket_floor`, if the caller has read the key's row already
  */
 export function firstTickets(key: Statement, most: Statement, floor?: Statement): Statement {
+  const columns = sql`turn.job_id, turn.key, turn.position, turn.is_dead, turn.passed_by`;
+  if (!isBehindSnapshot())
+    return sql`(select ${columns} from baton.job_turn as turn where turn.key = ${key} order by turn.position, turn.job_id limit ${most})`;
   if (floor === undefined)
     return sql`(select first.*
-                  from (select (select ticket_floor from ${keyRow(key)} as limit_key) as floor offset 0) as known
+                  from (select (select ticket_floor from ${newestKeyRow(key)} as limit_key) as floor offset 0) as known
                  cross join lateral ${firstTickets(key, most, sql`known.floor`)} as first)`;
-  const columns = sql`turn.job_id, turn.key, turn.position, turn.is_dead, turn.passed_by`;
   return sql`(
     select * from (
       (select ${columns} from baton.job_turn as turn
@@ -40,9 +43,9 @@ export function firstTickets(key: Statement, most: Statement, floor?: Statement)
      order by position, job_id limit ${most})`;
 }
 
-/** For an outer row named `limit_key`: the key's next floor. It is null unless an old snapshot is open, and the key has had tickets. */
+/** For an outer row named `limit_key`: the key's next floor. It stays null in a key without tickets. */
 export const nextTicketFloor = sql`
-  case when ${settledMark} is not null then
+  case when ${settledMark} is null then limit_key.ticket_floor else
     coalesce((select least(position, ${settledMark}) from baton.job_turn
                where job_turn.key = limit_key.key and position >= coalesce(limit_key.ticket_floor, 0) order by position, job_id limit 1),
              case when limit_key.ticket_floor is not null then ${settledMark} end)
@@ -87,28 +90,24 @@ export async function ticketMarkSettle(db: Db, mark: string): Promise<void> {
   );
 }
 
-/** Ends the use of floors. Each key drops the floor of its tickets at its next change, and the floor of its parked jobs expires. */
-export async function ticketMarkDrop(db: Db): Promise<void> {
-  await db.query(sql`delete from baton.settled_ticket_mark`, "ticket_mark_drop");
-}
-
 export interface Horizon {
   /** The oldest transaction whose rows somebody may still need, so that PostgreSQL keeps all later dead rows. */
   readonly oldest: string | null;
   /** How many transactions have begun since. */
   readonly age: number;
-  readonly is_settled: boolean;
 }
 
 /** Looks at snapshots, open transactions, the feedback of standbys, and replication slots. @returns one row */
 export function horizonRead(db: Db): Promise<readonly Horizon[]> {
   return db.query(
     sql`
-    select oldest.id::text as oldest, coalesce(age(oldest.id), 0) as age, ${settledMark} is not null as is_settled
+    select oldest.id::text as oldest, coalesce(age(oldest.id), 0) as age
       from (select) as one
       left join (select id
                    from (select unnest(array[backend_xmin, backend_xid]) as id from pg_stat_activity
-                          where backend_type is distinct from 'autovacuum worker'
+                          -- A sender to a standby has no database. A vacuum keeps no rows, although it has a snapshot.
+                          where coalesce(datname = current_database(), true) and backend_type is distinct from 'autovacuum worker'
+                            and pid not in (select pid from pg_stat_progress_vacuum)
                           union all
                          select xmin from pg_replication_slots) as held
                   where id is not null
