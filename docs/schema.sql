@@ -94,19 +94,26 @@ CREATE OR REPLACE FUNCTION baton.failure_hook_drop_ticket()
  LANGUAGE plpgsql
 AS $function$
 begin
-  -- An ordered limit that names the hook's task does apply, and so does its shared order. A job that dies may have moved already.
-  if exists (select from baton.lane
-               join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
-               join baton.job_limit as given on given.id = split_part(new.key, ':', 1)::integer
-              where lane.id = coalesce((select lane_id from baton.job where id = new.job_id),
-                                       (select lane_id from baton.job_dead where id = new.job_id limit 1))
-                and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)')) then
+  -- A job that dies may have moved already.
+  if baton.failure_hook_is_ordered(coalesce((select lane_id from baton.job where id = new.job_id),
+                                            (select lane_id from baton.job_dead where id = new.job_id limit 1)), new.key) then
     return null;
   end if;
   update baton.job set permits = (permits::jsonb - new.key)::json where id = new.job_id;
   delete from baton.job_turn where job_id = new.job_id and key = new.key;
   return null;
 end $function$;
+
+CREATE OR REPLACE FUNCTION baton.failure_hook_is_ordered(hook_lane_id integer, ordered_key text)
+ RETURNS boolean
+ LANGUAGE sql
+ STABLE
+AS $function$
+  select exists (select from baton.lane
+                   join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
+                   join baton.job_limit as given on given.id = split_part(ordered_key, ':', 1)::integer
+                  where lane.id = hook_lane_id and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)'))
+$function$;
 
 CREATE OR REPLACE FUNCTION baton.failure_hook_keep_value()
  RETURNS trigger
@@ -176,14 +183,7 @@ AS $function$
 declare
   hook_lane_id integer := (select lane_id from baton.job where id = new.job_id and options ? 'failure');
 begin
-  if hook_lane_id is null then
-    return new;
-  end if;
-  -- An ordered limit that names the hook's task does apply, and so does its shared order.
-  if exists (select from baton.lane
-               join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
-               join baton.job_limit as given on given.id = split_part(new.key, ':', 1)::integer
-              where lane.id = hook_lane_id and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)')) then
+  if hook_lane_id is null or baton.failure_hook_is_ordered(hook_lane_id, new.key) then
     return new;
   end if;
   update baton.job set permits = (permits::jsonb - new.key)::json where id = new.job_id and state <> 'running';
@@ -770,6 +770,8 @@ begin
      order by position, job_id
      limit 1);
 end $function$;
+
+create sequence baton.ticket_mark as bigint increment 1 minvalue 0 maxvalue 9223372036854775807 start 0 cache 1 no cycle;
 
 create table baton.app_delivery (
   number bigint generated always as identity not null,
@@ -1393,10 +1395,12 @@ create table baton.job_turn (
   holder_id uuid,
   holder_step integer,
   passed_by uuid,
+  mark bigint default pg_sequence_last_value('baton.ticket_mark'::regclass),
   is_lent boolean default false not null,
   constraint job_turn_pkey PRIMARY KEY (job_id, key)
 ) with (autovacuum_vacuum_scale_factor=0.02);
 CREATE INDEX job_turn_dead ON baton.job_turn USING btree (key) WHERE is_dead;
+CREATE INDEX job_turn_early ON baton.job_turn USING btree (((key || ''::text)), "position", job_id) WHERE (("position" >= mark) IS NOT TRUE);
 CREATE INDEX job_turn_holder ON baton.job_turn USING btree (holder_id) WHERE (holder_id IS NOT NULL);
 CREATE INDEX job_turn_order ON baton.job_turn USING btree (key, "position", job_id);
 
@@ -1489,8 +1493,11 @@ create table baton.limit_key (
   is_held boolean default false not null,
   larger integer,
   overtaken integer default 0 not null,
+  ticket_floor bigint,
+  parked_floor bigint,
+  parked_floor_until timestamp with time zone,
   constraint limit_key_pkey PRIMARY KEY (key)
-) with (fillfactor=50);
+) with (fillfactor=25);
 CREATE INDEX limit_key_of_limit ON baton.limit_key USING btree (limit_id);
 CREATE INDEX limit_key_opens ON baton.limit_key USING btree (opens_at) WHERE (opens_at IS NOT NULL);
 
@@ -2197,6 +2204,11 @@ create table baton.setting (
   changed_at timestamp with time zone default baton.clock() not null,
   changed_by text,
   constraint setting_pkey PRIMARY KEY (name)
+);
+
+create table baton.settled_ticket_mark (
+  mark bigint not null,
+  constraint settled_ticket_mark_pkey PRIMARY KEY (mark)
 );
 
 create table baton.share_place (

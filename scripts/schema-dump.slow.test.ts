@@ -71,7 +71,7 @@ describe("describeSchema", () => {
 
   for (const [name, change, expected] of [
     ["a domain", "create domain baton.colour as text", /type baton\.colour/],
-    ["a sequence of its own", "create sequence baton.counter", /sequence baton\.counter/],
+    ["a serial column", "create table baton.counter (id serial)", /sequence baton\.counter_id_seq/],
     [
       "a materialized view",
       "create materialized view baton.m as select 1 as one",

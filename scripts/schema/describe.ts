@@ -28,6 +28,7 @@ async function describe(db: Db): Promise<string> {
     "create schema baton;\n-- Functions come before the tables that they use.\nset check_function_bodies = off;\n",
     ...(await enums(db)),
     ...(await functions(db)),
+    ...(await sequences(db)),
     ...(await tables(db)),
     ...(await views(db)),
     ...(await triggers(db)),
@@ -62,6 +63,20 @@ async function functions(db: Db): Promise<readonly string[]> {
   return rows.map(({ text }) => `${text.trim()};\n`);
 }
 
+/** The sequences that belong to no column. */
+async function sequences(db: Db): Promise<readonly string[]> {
+  const rows = await db.query<Named>(sql`
+    select seqrelid::regclass::text as name,
+           format('as %s increment %s minvalue %s maxvalue %s start %s cache %s %scycle', seqtypid::regtype, seqincrement, seqmin, seqmax,
+                  seqstart, seqcache, case when not seqcycle then 'no ' end) as text
+      from pg_sequence
+      join pg_class on pg_class.oid = seqrelid
+     where relnamespace = 'baton'::regnamespace
+       and not exists (select from pg_depend where objid = seqrelid and deptype in ('i', 'a'))
+     order by 1`);
+  return rows.map(({ name, text }) => `create sequence ${name} ${text};\n`);
+}
+
 async function views(db: Db): Promise<readonly string[]> {
   const rows = await db.query<Named>(sql`
     select oid::regclass::text as name, pg_get_viewdef(oid, true) as text
@@ -92,12 +107,12 @@ async function refuseUnknown(db: Db): Promise<void> {
      where relnamespace = 'baton'::regnamespace
        and relkind not in ('r', 'p', 'i', 'I', 'v', 'S', 't')
      union all
-    -- A sequence that belongs to no identity column.
+    -- A sequence that a column owns, as for the type serial.
     select 'sequence ' || oid::regclass
       from pg_class
      where relnamespace = 'baton'::regnamespace
        and relkind = 'S'
-       and not exists (select from pg_depend where objid = pg_class.oid and deptype = 'i')
+       and exists (select from pg_depend where objid = pg_class.oid and deptype = 'a')
      union all
     select 'type ' || oid::regtype
       from pg_type

@@ -18,7 +18,7 @@ alter index baton.limit_key_pkey set (deduplicate_items = off);
 create sequence baton.ticket_mark minvalue 0;
 select setval('baton.ticket_mark', 0);
 
--- At most one row: a value of ticket_mark, once all tickets that were written under lower values have committed. Floors rise up to it.
+-- Its highest row is a value of ticket_mark, once all tickets that were written under lower values have committed. Floors rise up to it.
 create table baton.settled_ticket_mark (mark bigint primary key);
 
 -- A ticket is early if its position is below the mark at its insert, as for a redriven job. A default, so that it also binds a server of

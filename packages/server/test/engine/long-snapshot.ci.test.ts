@@ -103,3 +103,30 @@ describe("a lane with limits behind a snapshot", () => {
     assert.ok(present(pagesPerJob.at(-1)) <= PAGES_MAX, pagesPerJob.join());
   });
 });
+
+describe("a lane of a batch task behind a snapshot", () => {
+  const cleanup = suiteCleanup();
+
+  it("comes to read few pages for each batch", async () => {
+    const db = await aDatabase(cleanup, { connectionsMax: 1 });
+    const laneId = await aLane(db);
+    await using _ = await holdSnapshot(db);
+    await leaveDeadEntries(db, laneId);
+    const engine = await anEngine(db, cleanup);
+    const played = await aPlayedWorker(engine, {
+      tasks: [{ name: "noop", batch: { size: 2, waitMs: 60_000, key: "${input}" } }],
+    });
+    const spec = { task: "noop", input: "1" };
+
+    const pagesPerBatch: number[] = [];
+    while (pagesPerBatch.length < 2_000 && pagesPerBatch.every((count) => count > PAGES_MAX)) {
+      const before = await pagesRead(db, "job");
+      await engine.operations.submit([spec, spec]);
+      for (const job of [await played.job(), await played.job()]) await played.succeed(job);
+      pagesPerBatch.push((await pagesRead(db, "job")) - before);
+    }
+
+    assert.ok(present(pagesPerBatch[0]) > PAGES_MAX, "the first search has met no dead entries");
+    assert.ok(present(pagesPerBatch.at(-1)) <= PAGES_MAX, `${pagesPerBatch.at(-1)} pages`);
+  });
+});

@@ -177,6 +177,7 @@ export class BatchBuffer {
     const all = await itemsReady(this.#db, {
       laneId,
       from: LANE_HEAD,
+      ranges: await this.#lane.readyRanges.next(this.#db, this.#now),
       most: this.#window,
       ...choice,
     });

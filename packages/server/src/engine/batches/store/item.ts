@@ -8,7 +8,7 @@ import { uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { Item } from "../domain/form-batches.ts";
-import { isReadyIn, nameFor, openLane, type LaneQuota } from "../../lease/store/job-lease.ts";
+import { firstReady, nameFor, type LaneQuota } from "../../lease/store/job-lease.ts";
 import type { ReadyJob } from "../../limits/store/waiting.ts";
 import { batchedTicket } from "../../ordering/store/batched-ticket.ts";
 
@@ -24,18 +24,7 @@ const headColumns = sql`job.id, job.xmin::text as version, octet_length(job.inpu
 /** The first ready jobs of a lane, in their order. Locks nothing. */
 export function itemsReady(db: Db, quota: LaneQuota): Promise<readonly ItemHead[]> {
   return db.query(
-    sql`
-    with ${openLane([quota])}
-    select ready.id, ready.version, ready.input_bytes
-      from open_lane
-     cross join lateral (
-             select ${headColumns}, job.priority, job.queue_position
-               from baton.job
-              where ${isReadyIn([quota])}
-              order by - job.priority, job.queue_position
-              limit open_lane.most
-           ) as ready
-     order by - ready.priority, ready.queue_position`,
+    firstReady([quota], quota.most, { columns: headColumns, lock: sql`` }),
     nameFor([quota], "items_ready"),
   );
 }

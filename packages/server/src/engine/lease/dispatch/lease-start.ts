@@ -9,7 +9,7 @@
  * While searches from the head are slow, a look-back decides whether the lane is empty. It starts where leases ended a few seconds ago,
  * because a job can commit after jobs with later positions have been leased.
  *
- * Lanes with limits use ready-ranges.ts instead. Poison jobs have their own index, and are always searched from the head.
+ * Lanes with limits, and the buffers of batch tasks, use ready-ranges.ts instead. Poison jobs have their own index, and are always searched from the head.
  */
 import { REST_MS_MAX, WRITE_MS_MAX } from "../../../db/dead-entries.ts";
 import { LANE_HEAD, type LanePosition } from "../store/job-lease.ts";

@@ -1,5 +1,5 @@
 /**
- * Lets the leases of a lane with limits skip dead entries of the ready index. While a backup holds a snapshot, every job leaves such
+ * Lets the leases of a lane with limits or batches skip dead entries of the ready index. While a backup holds a snapshot, every job leaves such
  * entries, and a search from the head of the lane would read them all, again for each lease. ADR 10 has the measurements.
  *
  * One remembered position, as in lease-start.ts, is not enough here. A parked job returns to its old position when it is woken, and a
