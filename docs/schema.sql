@@ -231,6 +231,15 @@ begin
 end
 $function$;
 
+CREATE OR REPLACE FUNCTION baton.job_turn_renew_mark()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  new.mark := pg_sequence_last_value('baton.ticket_mark');
+  return new;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.lane_id_set()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -2605,6 +2614,8 @@ CREATE TRIGGER job_expiry_note AFTER INSERT ON baton.job_finished FOR EACH ROW W
 CREATE TRIGGER note_failure_hooks AFTER INSERT ON baton.job_finished REFERENCING NEW TABLE AS ended FOR EACH STATEMENT EXECUTE FUNCTION baton.failure_hook_note();
 
 CREATE TRIGGER drop_failure_hooks AFTER UPDATE OF is_dead ON baton.job_turn FOR EACH ROW WHEN ((new."position" < (- ((1)::bigint << 61)))) EXECUTE FUNCTION baton.failure_hook_drop_ticket();
+
+CREATE TRIGGER renew_mark BEFORE UPDATE OF "position" ON baton.job_turn FOR EACH ROW WHEN (((new."position" >= 0) AND (new."position" < old."position"))) EXECUTE FUNCTION baton.job_turn_renew_mark();
 
 CREATE TRIGGER skip_failure_hooks BEFORE INSERT ON baton.job_turn FOR EACH ROW EXECUTE FUNCTION baton.failure_hook_skip_ticket();
 

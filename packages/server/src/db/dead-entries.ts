@@ -38,8 +38,8 @@ export function noteSnapshot(watcher: object, isOld: boolean): void {
 }
 
 /**
- * Whether the statements about limit keys should take the form that skips dead rows. That form costs a tenth of the throughput where there
- * are none. Both forms give the same results at any time, so one answer serves all databases of this process.
+ * Whether the statements about limit keys and batches should take the form that skips dead rows. That form costs a tenth of the throughput
+ * where there are none. Both forms are correct at any time, so one answer serves all databases of this process.
  */
 export function isBehindSnapshot(): boolean {
   return watchers.size > 0;

@@ -8,7 +8,11 @@ import fastCheck from "fast-check";
 import type { Database, Db } from "../../src/db/db.ts";
 import { noteSnapshot } from "../../src/db/dead-entries.ts";
 import { sql } from "../../src/db/sql.ts";
-import { limitKeyCount, limitKeyGet } from "../../src/engine/limits/store/permit.ts";
+import {
+  limitKeyClearWaiting,
+  limitKeyCount,
+  limitKeyGet,
+} from "../../src/engine/limits/store/permit.ts";
 import { waitingWake } from "../../src/engine/limits/store/waiting.ts";
 import { TicketMarks } from "../../src/engine/ordering/dispatch/ticket-marks.ts";
 import { jobInsert } from "../../src/engine/submit/store/job-insert.ts";
@@ -92,6 +96,20 @@ describe("the floor of an ordered key", () => {
     }
     assert.ok(skippingCount > 10, "few tickets have been below the floor");
   });
+
+  it("does not hide an old ticket that is moved below it", async (t) => {
+    const db = await aSkippingDatabase(t);
+    const [key, marks] = [await aKey(db), new TicketMarks()];
+    await insertTicket(db, key, -1_000);
+    await marks.advance(db);
+    await marks.advance(db);
+    await limitKeyCount(db, [{ key, freed: 0 }]);
+
+    const [moved] = await db.query<{ job_id: string }>(sql`
+      update baton.job_turn set position = (select ticket_floor - 1 from baton.limit_key) returning job_id`);
+
+    assert.equal((await limitKeyGet(db, [key]))[0]?.first_id, present(moved).job_id);
+  });
 });
 
 describe("the floor of parked jobs", () => {
@@ -116,6 +134,9 @@ describe("the floor of parked jobs", () => {
     await park(first);
 
     assert.equal(await wake(), second);
+    assert.equal(await wake(), third);
+    await limitKeyClearWaiting(db, [key]);
+    assert.equal((await limitKeyGet(db, [key]))[0]?.has_waiting, true);
     await db.query(sql`update baton.limit_key set parked_floor_until = now()`);
     assert.equal(await wake(), first);
   });

@@ -13,6 +13,7 @@ import { storedBytesOf } from "@baton/sdk/internal";
 import { namesIn } from "../../../base/expression/template-input.ts";
 import { BATCH_BYTES_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
+import { isBehindSnapshot } from "../../../db/dead-entries.ts";
 import { formBatches, keyOf, type FormedBatch, type Item } from "../domain/form-batches.ts";
 import { templateContext } from "../../limits/domain/job-limit.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
@@ -177,7 +178,10 @@ export class BatchBuffer {
     const all = await itemsReady(this.#db, {
       laneId,
       from: LANE_HEAD,
-      ranges: await this.#lane.readyRanges.next(this.#db, this.#now),
+      // Ranges can miss a job for some seconds, such as one that a server of release 0.4 has requeued. So they are used only when needed.
+      ranges: isBehindSnapshot()
+        ? await this.#lane.readyRanges.next(this.#db, this.#now)
+        : undefined,
       most: this.#window,
       ...choice,
     });

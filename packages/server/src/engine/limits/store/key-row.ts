@@ -8,7 +8,11 @@
 import { isBehindSnapshot } from "../../../db/dead-entries.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 
-/** A subquery with the newest version of a key's row. With `key = …`, the planner would drop the order, and read the oldest version first. */
+/**
+ * A subquery with the newest version of a key's row.
+ *
+ * The condition is a range on purpose. With `key = …`, PostgreSQL would ignore `order by key desc` as needless, and read the oldest version first.
+ */
 export function newestKeyRow(key: Statement): Statement {
   return sql`(select own.ctid, own.* from baton.limit_key as own where own.key >= ${key} and own.key <= ${key} order by own.key desc limit 1)`;
 }
@@ -42,7 +46,8 @@ export function updateKeys({
     update(sql`limit_key.key = any(array(${keys})) and limit_key.key = change.key`);
   if (!isBehindSnapshot()) return sql`updated as (${byKey(sql`select key from change`)})`;
   // Some statements change a row without the lock of its key, such as the one that opens a key. The `ctid` is then out of date, so a second
-  // update finds that row by its key. Without it, a permit would never be given back. The `||` keeps the first update off the index.
+  // update finds that row by its key. Without it, a permit would never be given back. The first update compares `key || ''`, because PostgreSQL could
+  // otherwise look the row up by its key after all.
   return sql`
     newest as materialized (
       select limit_key.ctid as row_id, limit_key.key

@@ -8,10 +8,11 @@
 import { isBehindSnapshot, REST_MS_MAX } from "../../../db/dead-entries.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 
-const isValid = sql`limit_key.parked_floor_until > baton.clock()`;
+/** For an outer row named `limit_key`: whether it has a floor that has not expired. */
+export const hasParkedFloor = sql`limit_key.parked_floor_until > baton.clock()`;
 
 /** For an outer row named `limit_key`, which may be all nulls: where the search for the key's parked jobs begins. */
-export const parkedFloor = sql`case when ${isValid} then limit_key.parked_floor else '-9223372036854775808'::bigint end`;
+export const parkedFloor = sql`case when ${hasParkedFloor} then limit_key.parked_floor else '-9223372036854775808'::bigint end`;
 
 /**
  * For an outer row named `limit_key`: the lowest position of a job that is parked for the key. It is null if there is none.
@@ -38,10 +39,12 @@ const lowestParked = sql`(
  */
 export function parkedFloorAssignments(isEnd: Statement, parked: Statement): Statement {
   // Another server may have set the floor, so every server must lower it.
-  if (!isBehindSnapshot()) return sql`parked_floor = least(limit_key.parked_floor, ${parked})`;
+  if (!isBehindSnapshot())
+    return sql`parked_floor = least(limit_key.parked_floor, ${parked}),
+               parked_floor_until = case when ${hasParkedFloor} then limit_key.parked_floor_until end`;
   return sql`(parked_floor, parked_floor_until) = (
     select least(coalesce(found.lowest, limit_key.parked_floor), ${parked}),
-           case when ${isValid} then limit_key.parked_floor_until
+           case when ${hasParkedFloor} then limit_key.parked_floor_until
                 when found.lowest is not null then baton.clock() + ${REST_MS_MAX}::integer * interval '1 ms' end
       from (select case when limit_key.has_waiting and ${isEnd} then ${lowestParked} end as lowest offset 0) as found)`;
 }

@@ -12,7 +12,7 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { isAnyReserved, keepersOf } from "./reservation.ts";
 import { keyRows, updateKeys } from "./key-row.ts";
-import { parkedFloor, parkedFloorAssignments } from "./parked-floor.ts";
+import { hasParkedFloor, parkedFloorAssignments } from "./parked-floor.ts";
 import { firstTickets, nextTicketFloor } from "../../ordering/store/ticket-floor.ts";
 import { firstOf } from "../../ordering/store/ticket.ts";
 
@@ -75,7 +75,7 @@ export function limitKeyGet(tx: Db, keys: readonly string[]): Promise<readonly K
     sql`
     select key, limit_id, in_use, has_waiting, is_held, larger, overtaken,
            ${firstOf(sql`limit_key.key`, sql`limit_key.ticket_floor`)} as first_id, ${hasFollowers(sql`2`)} as has_followers,
-           coalesce(parked_floor_until > baton.clock(), false) as has_parked_floor,
+           parked_floor_until is not null as has_parked_floor,
            case when ${isAnyReserved} then array(select job.id::text from ${keepersOf(sql`limit_key.key`)}) end as kept_by,
            date_part('epoch', next_at - baton.clock()) * 1000 as next_in_ms,
            date_part('epoch', closed_until - baton.clock()) * 1000 as closed_for_ms
@@ -267,8 +267,9 @@ export function limitKeyNextOpening(
 
 /** Clears `has_waiting` of those keys for which no job is parked. The transaction must have locked them. */
 export async function limitKeyClearWaiting(tx: Db, keys: readonly string[]): Promise<void> {
-  // The offset keeps this from becoming a join with all jobs that wait.
-  const condition = sql`not exists (select from baton.job where job.waits_for = limit_key.key and queue_position >= ${parkedFloor} offset 0)`;
+  // While the key has a floor, the flag stays. A search from the head would be slow, and one from the floor could overlook a job. The offset
+  // keeps the search from becoming a join with all jobs that wait.
+  const condition = sql`case when ${hasParkedFloor} then false else not exists (select from baton.job where job.waits_for = limit_key.key offset 0) end`;
   await tx.query(
     sql`
     with change as materialized (select unnest(${textArray(keys)}::text[]) as key),

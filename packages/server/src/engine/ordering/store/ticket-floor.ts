@@ -1,12 +1,15 @@
 /**
  * Finds the first tickets of a key without reading the dead tickets before them, which stay while a backup holds a snapshot.
  *
- * The key's row has a **floor**, where the search begins. A ticket below the floor must never be overlooked, or its job would be overtaken.
- * Such a ticket can still be written, as for a retry or a redrive, or after the clock was set back. So each ticket records the **mark** at its
- * insert, and a ticket below its own mark is **early**. Early tickets have an index of their own, which is searched from its start.
+ * The key's row has a **floor**: the position at which the search begins. A ticket below the floor must never be overlooked, or its job would
+ * be overtaken. But such a ticket can still be written: for a retry or a redrive, by a slow transaction, or after the clock was set back.
  *
- * A floor rises only up to the **settled** mark: a mark for which all transactions have ended that may have recorded a lower one. Any later
- * ticket below the floor is therefore early. dispatch/ticket-marks.ts raises the marks.
+ * So the database has a **mark**, a position that only rises, and that the leader keeps near the present. Each ticket records the mark when
+ * it is written. A ticket whose position is below its recorded mark is **early**. Early tickets have an index of their own, which is searched
+ * from its start.
+ *
+ * A mark is **settled** when all transactions have ended that may have recorded a lower mark. A floor never rises above the settled mark. So
+ * any ticket that appears below the floor afterwards is early, and is found. dispatch/ticket-marks.ts raises and settles marks.
  */
 import { isBehindSnapshot } from "../../../db/dead-entries.ts";
 import type { Db } from "../../../db/db.ts";
@@ -43,7 +46,7 @@ export function firstTickets(key: Statement, most: Statement, floor?: Statement)
      order by position, job_id limit ${most})`;
 }
 
-/** For an outer row named `limit_key`: the key's next floor. It stays null in a key without tickets. */
+/** For an outer row named `limit_key`: the key's next floor. It stays null in a key that has never had a ticket, as an unordered key. */
 export const nextTicketFloor = sql`
   case when ${settledMark} is null then limit_key.ticket_floor else
     coalesce((select least(position, ${settledMark}) from baton.job_turn
@@ -63,7 +66,7 @@ export async function ticketMarkRaise(db: Db): Promise<string | undefined> {
   return row?.mark;
 }
 
-/** The open transactions that may have written tickets. A statement takes this lock before it reads the mark. */
+/** The open transactions that may have written tickets. A statement locks the table of tickets before it reads the mark. */
 export async function ticketWriters(db: Db): Promise<ReadonlySet<string>> {
   const rows = await db.query<{ readonly id: string }>(
     sql`

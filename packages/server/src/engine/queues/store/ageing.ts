@@ -167,6 +167,11 @@ export function jobLift(
         from old
        order by created_at, id
        limit greatest(1, (select count(*) from spot))
+    ),
+    -- A lifted job can get a position below the floor of its key, where no search for parked jobs would find it.
+    unfloored as (
+      update baton.limit_key set parked_floor_until = null
+       where key = ${key}::text and parked_floor_until is not null and exists (select from lifted)
     )
     update baton.job
        set priority = ${levels.top_priority},

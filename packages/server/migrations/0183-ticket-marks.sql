@@ -1,18 +1,6 @@
--- While a snapshot is held, each job leaves dead rows and index entries under its limit key. These columns and settings let the next job of
--- that key skip them. See engine/limits/store/key-row.ts, and docs/adr/0010-dead-rows-and-long-snapshots.md.
--- This file has a free number below 0200, because a new hundred would end rolling upgrades from schema 0075.
-
-alter table baton.limit_key
-  -- No ticket of the key has a lower position, except early tickets.
-  add column ticket_floor bigint,
-  -- Until parked_floor_until, no job that is parked for the key's permits has a lower queue position.
-  add column parked_floor bigint,
-  add column parked_floor_until timestamptz,
-  -- Each move of a row to another page checks the key's uniqueness against all pages with its dead versions. More room means fewer of both.
-  set (fillfactor = 25);
-
--- PostgreSQL returns the rows of one merged index entry with the oldest first, even in a backward scan.
-alter index baton.limit_key_pkey set (deduplicate_items = off);
+-- The marks that keep the floor of an ordered key from hiding a ticket. See engine/ordering/store/ticket-floor.ts.
+-- This is a file apart from 0181-key-floors.sql, because running servers lock limit_key and job_turn in either order. One transaction that
+-- locked both would deadlock with them.
 
 -- The position up to which floors may come to rise. It never falls.
 create sequence baton.ticket_mark minvalue 0;
@@ -28,3 +16,14 @@ alter table baton.job_turn alter column mark set default pg_sequence_last_value(
 
 -- The expression on the key keeps the planner from searching job_turn_order instead, which would read all tickets of the key.
 create index job_turn_early on baton.job_turn ((key || ''), position, job_id) where (position >= mark) is not true;
+
+-- A ticket can get a lower position later, as when it takes the place of a quarantined event. With its old mark, it could then be below the
+-- floor without being early. A negative position is early in any case.
+create function baton.job_turn_renew_mark() returns trigger language plpgsql as $$
+begin
+  new.mark := pg_sequence_last_value('baton.ticket_mark');
+  return new;
+end $$;
+
+create trigger renew_mark before update of position on baton.job_turn
+   for each row when (new.position >= 0 and new.position < old.position) execute function baton.job_turn_renew_mark();
