@@ -7,15 +7,7 @@
  */
 import { isBehindSnapshot } from "../../../db/dead-entries.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-
-/**
- * A subquery with the newest version of a key's row.
- *
- * The condition is a range on purpose. With `key = …`, PostgreSQL would ignore `order by key desc` as needless, and read the oldest version first.
- */
-export function newestKeyRow(key: Statement): Statement {
-  return sql`(select own.ctid, own.* from baton.limit_key as own where own.key >= ${key} and own.key <= ${key} order by own.key desc limit 1)`;
-}
+import { newestKeyRow } from "../../ordering/store/newest-key-row.ts";
 
 /** A subquery with the rows of the keys in an array of distinct keys. Name it `limit_key`. */
 export function keyRows(keys: Statement): Statement {

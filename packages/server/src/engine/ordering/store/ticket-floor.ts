@@ -14,7 +14,7 @@
 import { isBehindSnapshot } from "../../../db/dead-entries.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
-import { newestKeyRow } from "../../limits/store/key-row.ts";
+import { newestKeyRow } from "./newest-key-row.ts";
 
 /** Below every position. */
 const NO_FLOOR = sql`'-9223372036854775808'::bigint`;
