@@ -4,6 +4,7 @@
  * Every decision writes the run's whole state. So only small values are kept there, and the others in rows of `baton.run_value`. A decision
  * has no I/O: when it needs a row that it was not given, it throws `UnknownValue`, and its caller reads the row and decides again.
  */
+import { lazyMember } from "../../../base/lazy-member.ts";
 import {
   evaluateExpression,
   type ExpressionContext,
@@ -39,6 +40,11 @@ export const INLINE_CHARACTERS_MAX = 1_024;
 const INLINE_STEPS_MAX = 64;
 /** What reading a row counts for in the budget besides its size, because the decision starts over for each row. */
 const ROW_CHARACTERS = 50_000;
+
+const defineLinks = lazyMember("links");
+const defineInput = lazyMember("input");
+const defineRun = lazyMember("run");
+const defineOutput = lazyMember("output");
 
 /** The decision needs rows that were not read yet. */
 export class UnknownValue extends Error {
@@ -87,30 +93,17 @@ export class RunValues {
    */
   context(reads: readonly number[]): ExpressionContext {
     const { program, facts, state } = this.#run;
-    const input = (): unknown => this.#input();
-    const links = (): object => this.#links();
     // The run of an item sees the names of its parent, which has passed them as the item's input.
-    const outer = program.isPart === true ? asRecord(input()) : undefined;
-    const context = outer
-      ? {
-          ...outer,
-          get links() {
-            return { ...asRecord(outer["links"]), ...links() };
-          },
-        }
-      : {
-          variables: state.variables,
-          get links() {
-            return links();
-          },
-          get input() {
-            return input();
-          },
-          get run() {
-            const { id, startedMs, correlationId = null } = facts;
-            return { id, startedAt: new Date(startedMs).toISOString(), correlationId };
-          },
-        };
+    const outer = program.isPart === true ? asRecord(this.#input()) : undefined;
+    const context = outer ? { ...outer } : { variables: state.variables };
+    defineLinks(context, () => ({ ...asRecord(outer?.["links"]), ...this.#links() }));
+    if (outer === undefined) {
+      defineInput(context, () => this.#input());
+      defineRun(context, () => {
+        const { id, startedMs, correlationId = null } = facts;
+        return { id, startedAt: new Date(startedMs).toISOString(), correlationId };
+      });
+    }
     for (const read of reads) {
       const value = this.#view(read, reads);
       // An assignment would treat a step called `__proto__` differently.
@@ -335,13 +328,9 @@ export class RunValues {
         (_, at) => outputs[at] ?? null,
       ));
     };
-    return {
-      state,
-      get output() {
-        return output();
-      },
-      error,
-    };
+    const view = { state };
+    defineOutput(view, output);
+    return Object.assign(view, { error });
   }
 }
 
