@@ -94,26 +94,19 @@ CREATE OR REPLACE FUNCTION baton.failure_hook_drop_ticket()
  LANGUAGE plpgsql
 AS $function$
 begin
-  -- A job that dies may have moved already.
-  if baton.failure_hook_is_ordered(coalesce((select lane_id from baton.job where id = new.job_id),
-                                            (select lane_id from baton.job_dead where id = new.job_id limit 1)), new.key) then
+  -- An ordered limit that names the hook's task does apply, and so does its shared order. A job that dies may have moved already.
+  if exists (select from baton.lane
+               join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
+               join baton.job_limit as given on given.id = split_part(new.key, ':', 1)::integer
+              where lane.id = coalesce((select lane_id from baton.job where id = new.job_id),
+                                       (select lane_id from baton.job_dead where id = new.job_id limit 1))
+                and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)')) then
     return null;
   end if;
   update baton.job set permits = (permits::jsonb - new.key)::json where id = new.job_id;
   delete from baton.job_turn where job_id = new.job_id and key = new.key;
   return null;
 end $function$;
-
-CREATE OR REPLACE FUNCTION baton.failure_hook_is_ordered(hook_lane_id integer, ordered_key text)
- RETURNS boolean
- LANGUAGE sql
- STABLE
-AS $function$
-  select exists (select from baton.lane
-                   join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
-                   join baton.job_limit as given on given.id = split_part(ordered_key, ':', 1)::integer
-                  where lane.id = hook_lane_id and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)'))
-$function$;
 
 CREATE OR REPLACE FUNCTION baton.failure_hook_keep_value()
  RETURNS trigger
@@ -183,7 +176,14 @@ AS $function$
 declare
   hook_lane_id integer := (select lane_id from baton.job where id = new.job_id and options ? 'failure');
 begin
-  if hook_lane_id is null or baton.failure_hook_is_ordered(hook_lane_id, new.key) then
+  if hook_lane_id is null then
+    return new;
+  end if;
+  -- An ordered limit that names the hook's task does apply, and so does its shared order.
+  if exists (select from baton.lane
+               join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
+               join baton.job_limit as given on given.id = split_part(new.key, ':', 1)::integer
+              where lane.id = hook_lane_id and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)')) then
     return new;
   end if;
   update baton.job set permits = (permits::jsonb - new.key)::json where id = new.job_id and state <> 'running';

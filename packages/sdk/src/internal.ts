@@ -168,3 +168,4 @@ export { withCredential } from "./base/gateway.ts";
 export { SDK } from "./base/version.ts";
 export { readGatewayHeaders } from "./transport/gateway-headers.ts";
 export { httpRouteTo } from "./transport/http-route.ts";
+export { sharedGetter } from "./base/shared-getter.ts";

@@ -19,23 +19,19 @@ end $$;
 create trigger keep_for_failure_hooks before update of is_abandoned on baton.stored_value
    for each row when (new.is_abandoned and not old.is_abandoned) execute function baton.failure_hook_keep_value();
 
--- Whether an ordered key applies to the hooks of a lane: its limit names the hook's task, or is the shared order of such a limit.
-create function baton.failure_hook_is_ordered(hook_lane_id integer, ordered_key text) returns boolean language sql stable as $$
-  select exists (select from baton.lane
-                   join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
-                   join baton.job_limit as given on given.id = split_part(ordered_key, ':', 1)::integer
-                  where lane.id = hook_lane_id and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)'))
-$$;
-
 -- If a server of release 0.4 changes a limit while a hook runs, the hook's job gets a ticket before all others of its key: see
 -- failure_hook_skip_ticket. This trigger takes the ticket and the key back when that attempt ends. Otherwise the key's jobs would wait for all
 -- retries of the hook, and would stay blocked if it died. The server has read the job's permits by then, so it still gives them back, and
 -- wakes the next job.
 create function baton.failure_hook_drop_ticket() returns trigger language plpgsql as $$
 begin
-  -- A job that dies may have moved already.
-  if baton.failure_hook_is_ordered(coalesce((select lane_id from baton.job where id = new.job_id),
-                                            (select lane_id from baton.job_dead where id = new.job_id limit 1)), new.key) then
+  -- An ordered limit that names the hook's task does apply, and so does its shared order. A job that dies may have moved already.
+  if exists (select from baton.lane
+               join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
+               join baton.job_limit as given on given.id = split_part(new.key, ':', 1)::integer
+              where lane.id = coalesce((select lane_id from baton.job where id = new.job_id),
+                                       (select lane_id from baton.job_dead where id = new.job_id limit 1))
+                and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)')) then
     return null;
   end if;
   update baton.job set permits = (permits::jsonb - new.key)::json where id = new.job_id;

@@ -77,7 +77,14 @@ create function baton.failure_hook_skip_ticket() returns trigger language plpgsq
 declare
   hook_lane_id integer := (select lane_id from baton.job where id = new.job_id and options ? 'failure');
 begin
-  if hook_lane_id is null or baton.failure_hook_is_ordered(hook_lane_id, new.key) then
+  if hook_lane_id is null then
+    return new;
+  end if;
+  -- An ordered limit that names the hook's task does apply, and so does its shared order.
+  if exists (select from baton.lane
+               join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
+               join baton.job_limit as given on given.id = split_part(new.key, ':', 1)::integer
+              where lane.id = hook_lane_id and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)')) then
     return new;
   end if;
   update baton.job set permits = (permits::jsonb - new.key)::json where id = new.job_id and state <> 'running';

@@ -4,7 +4,8 @@
  * Every decision writes the run's whole state. So only small values are kept there, and the others in rows of `baton.run_value`. A decision
  * has no I/O: when it needs a row that it was not given, it throws `UnknownValue`, and its caller reads the row and decides again.
  */
-import { lazyMember } from "../../../base/lazy-member.ts";
+import { sharedGetter } from "@baton/sdk/internal";
+
 import {
   evaluateExpression,
   type ExpressionContext,
@@ -41,10 +42,10 @@ const INLINE_STEPS_MAX = 64;
 /** What reading a row counts for in the budget besides its size, because the decision starts over for each row. */
 const ROW_CHARACTERS = 50_000;
 
-const defineLinks = lazyMember("links");
-const defineInput = lazyMember("input");
-const defineRun = lazyMember("run");
-const defineOutput = lazyMember("output");
+const defineLinks = sharedGetter("links");
+const defineInput = sharedGetter("input");
+const defineRun = sharedGetter("run");
+const defineOutput = sharedGetter("output");
 
 /** The decision needs rows that were not read yet. */
 export class UnknownValue extends Error {
@@ -328,9 +329,7 @@ export class RunValues {
         (_, at) => outputs[at] ?? null,
       ));
     };
-    const view = { state };
-    defineOutput(view, output);
-    return Object.assign(view, { error });
+    return Object.assign(defineOutput({ state }, output), { error });
   }
 }
 
