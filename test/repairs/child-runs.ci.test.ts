@@ -330,6 +330,7 @@ describe("a child run that has refunded", () => {
     await stateOf(id);
 
     await assert.rejects(runs.retry(id, paidAgain), /parcels: /);
+    await assert.rejects(runs.retry(id, deciding({ "*": "not_happened" })), /parcels: /);
     await runs.retry(id, deciding({ charge: "not_happened", parcels: "not_happened" }));
 
     assert.equal(await stateOf(id), "succeeded");
@@ -364,6 +365,19 @@ describe("a child run that has refunded", () => {
 
     assert.equal(await stateOf(id), "succeeded");
     assert.deepEqual(calls, ["book", "mail", "pay", "unbook", "book", "pay"]);
+  });
+
+  it("refuses an item of an item if the outermost run has refunded", async (t) => {
+    const { step, start, stateOf, runs } = await aShop(t, ["ship"]);
+    const parcels = { each: [1], steps: { ship: step("ship") } };
+    const orders = { each: [1], needs: ["charge"], steps: { parcels } };
+    const refund = step("refund", { needs: ["orders"], when: "failed" });
+    const id = await start({ steps: { charge: step("charge"), orders, refund } });
+    await stateOf(id);
+    const childOf = async (parentId: string) =>
+      (await Array.fromAsync(runs.list({ parentId })))[0]?.id ?? "";
+
+    await assert.rejects(runs.retry(await childOf(await childOf(id))), /Retry the parent instead/);
   });
 
   describe("and a script for release 0.4", () => {
@@ -409,6 +423,17 @@ describe("a child run that has refunded", () => {
 
       assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
       assert.match((await runs.get(id)).warnings.join(), /Step alert had reacted/);
+    });
+
+    it("gives a pattern to the child function of a graph with an alert", async (t) => {
+      const { step, start, stateOf, workflow, effects } = await aRefundingFunction(t, ["ship"]);
+      const alert = step("alert", { needs: ["order"], when: "failed" });
+      const id = await start({ steps: { order: { workflow }, alert } });
+      await stateOf(id);
+
+      await baton.client.runs.retry(id, deciding({ "*": "not_happened" }));
+
+      assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
     });
 
     it("does not repeat the step of a graph by a pattern for its child function", async (t) => {

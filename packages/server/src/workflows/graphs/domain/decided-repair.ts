@@ -82,7 +82,12 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
     // The operator has asked for the repetition of the steps after a rerun step, so those are no questions.
     if (danger === undefined || effect.isRerun) return [];
     const [name, { hasSucceeded }] = [nameOf(effect), effect];
-    const decision = decisionFor({ name, isAsked: true, hasSucceeded });
+    const found = decisionFor({ name, isAsked: true, hasSucceeded });
+    // `fatesOf` cannot know of a reaction in another run, so it does not apply a pattern to an unfinished step that only such a reaction puts
+    // in question. If the pattern restarted the step here, the answers about its failed items would be ignored.
+    const isUnforeseen = effect.isPartial && dangerOf(effect, reaction !== undefined) === undefined;
+    const isIgnored = isUnforeseen && found?.step !== name && found?.answer !== "happened";
+    const decision = isIgnored ? undefined : found;
     return [{ ...effect, name, danger, decision }];
   });
   const isPlain = !canAnswer(command);

@@ -120,6 +120,7 @@ function answeredSteps(
   repair: Repair,
   childId: string | undefined,
 ): Readonly<Record<"repeated" | "renewed", readonly number[]>> {
+  if (!canAnswer(repair)) return { repeated: [], renewed: [] };
   const decisionFor = decisionsOf(repair, childId);
   const effects = effectsOf(run, repair);
   const hasReaction = effects.some(({ isReaction }) => isReaction);
@@ -132,7 +133,7 @@ function answeredSteps(
     const danger = known ?? (effect.hasItemsDone ? "maybe_reversed" : undefined);
     const name = run.stepAt(step).name;
     // An unfinished reaction cannot be kept, so its answer is known already. A dry run then lists no questions of a child that is replaced.
-    const foreseen = isPartial && isReaction && canAnswer(repair) ? "again" : undefined;
+    const foreseen = isPartial && isReaction ? "again" : undefined;
     const answer =
       (danger && decisionFor({ name, isAsked: known !== undefined, hasSucceeded })?.answer) ??
       foreseen;

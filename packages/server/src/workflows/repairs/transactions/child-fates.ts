@@ -36,6 +36,12 @@ interface Parent {
   readonly isFunction: boolean;
 }
 
+/** A repair, and the form in which graphs get it. The two differ if its decisions are only for functions. */
+export interface Repairs {
+  readonly repair: Repair;
+  readonly ofGraphs: Repair;
+}
+
 const UNREAD: Parent = { fateOf: () => "continued", isFunction: false };
 
 /** The failed and cancelled runs below `top` that the repair continues, resets or replaces. Each comes before its own children. */
@@ -43,7 +49,7 @@ export async function failedChildrenOf(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  repair: Repair,
+  repairs: Repairs,
 ): Promise<readonly FailedChild[]> {
   const byParent = Map.groupBy(await runsFailedBelow(tx, top.id), (child) => child.parent_id);
   if (byParent.size === 0) return [];
@@ -58,7 +64,7 @@ export async function failedChildrenOf(
       found.push({ ...child, fate, callerIds, topStep, isCalled: isFunction });
     }
   };
-  addChildren(top.id, await readTop(tx, dependencies, top, repair));
+  addChildren(top.id, await readTop(tx, dependencies, top, repairs));
   let readCount = 0;
   // The loop also visits the runs that it adds.
   for (const child of found) {
@@ -67,7 +73,7 @@ export async function failedChildrenOf(
     const parent =
       readCount > PARENTS_MAX
         ? UNREAD
-        : await readBetween(tx, dependencies, top, { child, repair });
+        : await readBetween(tx, dependencies, top, { child, ...repairs });
     if (parent !== undefined) addChildren(child.id, parent, child);
   }
   return found;
@@ -92,12 +98,12 @@ async function readTop(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  repair: Repair,
+  { repair, ofGraphs }: Repairs,
 ): Promise<Parent> {
   if (top.state.function !== undefined) return functionParent(await summaryOf(tx, top, repair));
   const graph = await readGraph(tx, dependencies, top);
   if (graph !== undefined && !graph.facts.dialect.isRepairPlain)
-    return graphParent(fatesOf(graph, repair, undefined));
+    return graphParent(fatesOf(graph, ofGraphs, undefined));
   // A run under Conductor's rules has no questions of its own. Only its retry plans its children.
   const states = storedStepStates(top.state);
   return graphParent((step) =>
@@ -112,7 +118,7 @@ async function readBetween(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { child, repair }: { readonly child: FailedChild; readonly repair: Repair },
+  { child, repair, ofGraphs }: Repairs & { readonly child: FailedChild },
 ): Promise<Parent | undefined> {
   const row = await readChild(tx, top, child);
   if (row === undefined) return undefined;
@@ -120,7 +126,7 @@ async function readBetween(
     return functionParent(await summaryBelow(tx, row, repair, child.fate));
   const graph = await readGraph(tx, dependencies, row);
   if (graph === undefined || graph.facts.dialect.isRepairPlain) return UNREAD;
-  return graphParent(fatesOf(graph, retryBelow(repair, child.fate, row.state), row.id));
+  return graphParent(fatesOf(graph, retryBelow(ofGraphs, child.fate, row.state), row.id));
 }
 
 function functionParent({ calls }: Summary): Parent {

@@ -15,6 +15,9 @@ import { effectsOf } from "../../graphs/domain/graph-effects.ts";
 import { readGraph } from "./stored-graph.ts";
 import { summaryOf } from "./function-summary.ts";
 
+/** Refuses the repair of an item. An owner's other refusals only roll its savepoint back, and the item then goes on alone. */
+export class RefusedForOwner extends RefusedChange {}
+
 /**
  * A child is repaired by itself, although its parent, a graph, has reacted to its failure. The parent may have refunded its own steps or
  * the child's, and only a retry of the parent can ask about both.
@@ -37,7 +40,7 @@ export async function guardGraphAbove(
   const text = `Its parent ${parentId} has reacted to the failure with the step ${reaction}, which may have reversed earlier effects.`;
   // The repair of an item continues its parent too.
   if (canAnswer(repair) && isItem(top))
-    throw new RefusedChange(`${text} Retry the parent instead.`);
+    throw new RefusedForOwner(`${text} Retry the parent instead.`);
   warnOfRepair(top.state, text);
 }
 
@@ -56,7 +59,13 @@ export async function hasItemReacted(
 }
 
 /** Whether a function above the child has reacted to its failure. It warns the child if it goes on alone. */
-export async function hasReactionAbove(tx: Transaction, top: RunRow): Promise<boolean> {
+export async function hasReactionAbove(
+  tx: Transaction,
+  top: RunRow,
+  repair: Repair,
+): Promise<boolean> {
+  // Release 0.4 has not looked above an item, so the questions would refuse its scripts.
+  if (isItem(top) && repair.requiresDecisions !== true) return false;
   for (let id = top.is_parent_told ? top.parent_id : null; id !== null;) {
     const row = await runFull(tx, top.namespace_id, id);
     // Until the owner of an item has ended, no run above that owner knows of the item's failure.

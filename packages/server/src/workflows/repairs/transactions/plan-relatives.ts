@@ -17,7 +17,7 @@ import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { areEffectsGuarded } from "../../functions/store/function-record.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
-import { failedChildrenOf, type FailedChild } from "./child-fates.ts";
+import { failedChildrenOf, type FailedChild, type Repairs } from "./child-fates.ts";
 import { askedFunctions, isListForFunctions, skipsFunctions } from "./released-callers.ts";
 import { planChildGraphs } from "./plan-child-graphs.ts";
 import { historyOf, type Summary } from "./function-summary.ts";
@@ -57,7 +57,7 @@ export async function planRelatives(
       ? { ...given, canPause: await areEffectsGuarded(tx, top.namespace_id, top.workflow) }
       : given;
   const family = await readFamily(tx, dependencies, top, repair);
-  const ofGraphs = family.isListForFunctions ? { ...repair, isPlain: true } : repair;
+  const { ofGraphs } = family;
   const asksGraphs = canAnswer(ofGraphs);
   const graphs = await planChildGraphs(tx, dependencies, top, {
     repair: ofGraphs,
@@ -105,7 +105,8 @@ interface Family {
   readonly reactedId: string | undefined;
   /** The runs above those child functions. */
   readonly aboveReaction: ReadonlySet<string>;
-  readonly isListForFunctions: boolean;
+  /** The repair as the graphs get it. */
+  readonly ofGraphs: Repair;
 }
 
 async function readFamily(
@@ -114,12 +115,16 @@ async function readFamily(
   top: RunRow,
   repair: Repair,
 ): Promise<Family> {
-  const isBelowReaction = await hasReactionAbove(tx, top);
-  const [called, graphs] = [new Array<FailedChild>(), new Array<FailedChild>()];
-  for (const child of await failedChildrenOf(tx, dependencies, top, repair)) {
-    const { isFunction } = await dependencies.programs.get(tx, child.program_id);
-    (isFunction === true ? called : graphs).push(child);
-  }
+  const isBelowReaction = await hasReactionAbove(tx, top, repair);
+  const asked = await childrenByKind(tx, dependencies, top, { repair, ofGraphs: repair });
+  const functionIds = new Set(asked.called.map(({ id }) => id));
+  if (top.state.function !== undefined) functionIds.add(top.id);
+  // Graphs that are repaired plainly ignore the answers, so those answers must not decide the fates of their children either.
+  const isForFunctions = isListForFunctions(top, repair, functionIds);
+  const ofGraphs = isForFunctions ? { ...repair, isPlain: true } : repair;
+  const { called, graphs } = isForFunctions
+    ? await childrenByKind(tx, dependencies, top, { repair, ofGraphs })
+    : asked;
   const functions =
     called.length + graphs.length === 0
       ? new Map<string, Relative>()
@@ -127,12 +132,21 @@ async function readFamily(
   const reacted = [...functions.values()].filter((one) => one.hasReaction && one.row !== top);
   const aboveReaction = new Set(reacted.flatMap((one) => one.callerIds));
   const reactedId = reacted[0]?.row.id;
-  const functionIds = new Set(called.map(({ id }) => id));
-  if (top.state.function !== undefined) functionIds.add(top.id);
-  return {
-    ...{ functions, graphs, isBelowReaction, reactedId, aboveReaction },
-    isListForFunctions: isListForFunctions(top, repair, functionIds),
-  };
+  return { functions, graphs, isBelowReaction, reactedId, aboveReaction, ofGraphs };
+}
+
+async function childrenByKind(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RunRow,
+  repairs: Repairs,
+): Promise<Readonly<Record<"called" | "graphs", readonly FailedChild[]>>> {
+  const [called, graphs] = [new Array<FailedChild>(), new Array<FailedChild>()];
+  for (const child of await failedChildrenOf(tx, dependencies, top, repairs)) {
+    const { isFunction } = await dependencies.programs.get(tx, child.program_id);
+    (isFunction === true ? called : graphs).push(child);
+  }
+  return { called, graphs };
 }
 
 /** Whether a function above or below a child graph has a reaction. */

@@ -57,6 +57,7 @@ import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.
 import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
 import { readmitTick } from "../../decisions/transactions/awaited-tick.ts";
 import { guardRepair, guardRestart } from "./guard-repair.ts";
+import { RefusedForOwner } from "./plan-parents.ts";
 import { planRelatives, type Relatives } from "./plan-relatives.ts";
 import { requireRoom } from "../../limits/transactions/run-limits.ts";
 import type { DecidedRun, RunDependencies } from "../../runs/transactions/run-dependencies.ts";
@@ -327,9 +328,6 @@ async function requireChildrenUndone(tx: Db, { id, state }: store.RunRow): Promi
   throw new AppError("change_refused", message, { runId: id });
 }
 
-/** Refuses the repair of an item, also through the savepoints of several owners. */
-class OwnerUndecided extends RefusedChange {}
-
 /**
  * Continues the parent's step that had failed because of this run. That applies to an item of an `each`, and to children under Conductor's
  * rules. If the parent refuses, only the savepoint is rolled back, and the child goes on alone.
@@ -369,11 +367,11 @@ export async function reopenParent(
       repairIn(part, { ...run, runId: parentId }, () => redriven, by),
     );
   } catch (error) {
-    if (error instanceof UndecidedRepair) {
+    if (error instanceof UndecidedRepair && redriven.requiresDecisions === true) {
       const advice = `This repair also continues the run ${parentId}. Retry that run instead.`;
-      throw new OwnerUndecided(undecidedText(error.steps, advice));
+      throw new RefusedForOwner(undecidedText(error.steps, advice));
     }
-    if (error instanceof OwnerUndecided) throw error;
+    if (error instanceof RefusedForOwner) throw error;
     const isGoneOrFull =
       error instanceof AppError &&
       ["run_not_found", "run_limit_reached", "unique_conflict"].includes(error.code);
