@@ -18,7 +18,7 @@ export function keyRows(keys: Statement): Statement {
 
 export interface KeyUpdate {
   readonly assignments: Statement;
-  /** It must include `limit_key.key`. */
+  /** The columns that the update returns. They must include `limit_key.key`, which shows the rows that were updated. */
   readonly returned?: Statement;
   readonly condition?: Statement;
 }

@@ -94,7 +94,7 @@ export async function ticketMarkSettle(db: Db, mark: string): Promise<void> {
 }
 
 export interface Horizon {
-  /** The oldest transaction whose rows somebody may still need, so that PostgreSQL keeps all later dead rows. */
+  /** The oldest transaction id that a snapshot, a standby or a replication slot holds. PostgreSQL keeps all rows that died after it. */
   readonly oldest: string | null;
   /** How many transactions have begun since. */
   readonly age: number;

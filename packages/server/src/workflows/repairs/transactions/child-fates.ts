@@ -20,11 +20,11 @@ const PARENTS_MAX = 1_000;
 
 export interface FailedChild extends FailedBelow {
   readonly fate: Fate;
-  /** The runs above it, up to the repaired one. */
+  /** The runs above the child, up to the repaired one. */
   readonly callerIds: readonly string[];
-  /** The step of the repaired run under which it lies. */
+  /** The step of the repaired run under which the child lies. */
   readonly topStep: number;
-  /** Its parent is a function, whose history names it as the present child of a call. */
+  /** Whether the child's parent is a function. That function's history names the current child of each call, so the child is not superseded. */
   readonly isCalled: boolean;
 }
 

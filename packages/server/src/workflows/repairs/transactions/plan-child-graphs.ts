@@ -22,7 +22,7 @@ import { readGraph, type GraphRow } from "./stored-graph.ts";
 const CHILDREN_MAX = 1_000;
 
 export interface ChildGraphs {
-  /** One of the child graphs that have a reaction. */
+  /** The id of a child graph that has reacted to its failure, which a warning names as an example. Undefined if no child graph has. */
   readonly reactedId: string | undefined;
   /** The runs above those graphs. */
   readonly aboveReaction: ReadonlySet<string>;

@@ -101,7 +101,7 @@ interface Family {
   readonly graphs: readonly FailedChild[];
   /** A function above the repaired run has a reaction. */
   readonly isBelowReaction: boolean;
-  /** One of the child functions that have a reaction. */
+  /** The id of a child function that has reacted to its failure, which a warning names as an example. Undefined if no child function has. */
   readonly reactedId: string | undefined;
   /** The runs above those child functions. */
   readonly aboveReaction: ReadonlySet<string>;

@@ -240,7 +240,7 @@ export interface StartedChild {
   readonly keyed?: Pick<RunState, "key" | "placeId"> | undefined;
   /** A child with the same `keyed` may exist. Without `earlier`, it is repeated. */
   readonly mayExist?: boolean | undefined;
-  /** It is an item of an `each`, or belongs to one iteration of a loop. */
+  /** Whether the child run is an item of an `each`, or belongs to one iteration of a loop. */
   readonly isOneOfMany?: boolean;
 }
 

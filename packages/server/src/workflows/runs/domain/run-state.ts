@@ -306,7 +306,7 @@ export interface RunState extends Inherited, RunNotices {
   keptWaiting?: number[];
   /** The run's latest repair, or the repair of the parent that has continued it, had `requiresDecisions`. The run passes that on to its children. */
   requiresDecisions?: true;
-  /** Of a child graph: the decisions from the repair of a run above it, until that repair continues it. */
+  /** In a child graph, the decisions that an operator gave when repairing a run above it. They are deleted when the child goes on. */
   fromParent?: {
     readonly decisions: readonly RetryDecision[];
     /** See `RepairOptions.hasOuterReaction`. */
