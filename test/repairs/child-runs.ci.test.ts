@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { describe, it, type TestContext } from "node:test";
 
-import { createClient, durable, Fatal, task, type RetryDecision } from "@baton/sdk/v2";
+import { createClient, durable, Fatal, task, type RetryDecision, type Task } from "@baton/sdk/v2";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";
@@ -47,6 +47,23 @@ describe("a child run that has refunded", () => {
     };
     const stateOf = async (id: string) => (await client.runs.wait(id)).state;
     return { name, act, step, start, stateOf, calls, effects, gates, runs: client.runs };
+  }
+
+  const childOf = async (parentId: string) =>
+    (await Array.fromAsync(baton.client.runs.list({ parentId })))[0]?.id ?? "";
+
+  /** Starts a function that calls a workflow, and sends an alert if that fails. */
+  async function startAlerting(name: string, workflow: string, act: Task<string, number>) {
+    const parent = durable({
+      name,
+      run: (_: null, ctx) =>
+        ctx.call("order", { workflow }, null).catch(async (error: unknown) => {
+          await ctx.call("alert", act, "alert");
+          throw error;
+        }),
+    });
+    await baton.worker({ workflows: [parent] });
+    return (await baton.client.runs.start(name, null)).id;
   }
 
   const deciding = (answers: Record<string, RetryDecision["answer"]>) => ({
@@ -315,8 +332,6 @@ describe("a child run that has refunded", () => {
     await baton.worker({ workflows: [parent] });
     const { id } = await runs.start(parent.name, null);
     await stateOf(id);
-    const childOf = async (parentId: string) =>
-      (await Array.fromAsync(runs.list({ parentId })))[0]?.id ?? "";
 
     await assert.rejects(runs.retry(await childOf(await childOf(id))), /charge: /);
   });
@@ -374,10 +389,45 @@ describe("a child run that has refunded", () => {
     const refund = step("refund", { needs: ["orders"], when: "failed" });
     const id = await start({ steps: { charge: step("charge"), orders, refund } });
     await stateOf(id);
-    const childOf = async (parentId: string) =>
-      (await Array.fromAsync(runs.list({ parentId })))[0]?.id ?? "";
 
     await assert.rejects(runs.retry(await childOf(await childOf(id))), /Retry the parent instead/);
+  });
+
+  it("warns if it is retried alone, and a graph two levels above it has refunded", async (t) => {
+    const { name, step, start, stateOf, runs } = await aShop(t, ["ship"]);
+    const { workflows } = baton.client;
+    await workflows.put({ name: `${name}-ship`, steps: { ship: step("ship") } });
+    await workflows.put({ name, steps: { delivery: { workflow: `${name}-ship` } } });
+    const refund = step("refund", { needs: ["order"], when: "failed" });
+    const id = await start({ steps: { order: { workflow: name }, refund } });
+    await stateOf(id);
+    const shipId = await childOf(await childOf(id));
+
+    await runs.retry(shipId);
+
+    assert.match((await runs.wait(shipId)).warnings.join(), /goes on alone/);
+  });
+
+  it("cannot be retried as an item while a child of its owner is still refunding", async (t) => {
+    const { name, step, start, stateOf, calls, gates, runs } = await aShop(t, ["pack"], ["ship"]);
+    const steps = { ship: step("ship") };
+    await baton.client.workflows.put({ name, steps, finally: { refund: step("refund") } });
+    const refund = Promise.withResolvers<void>();
+    t.after(() => refund.resolve());
+    gates.set("refund", refund.promise);
+    gates.set(
+      "pack",
+      until(() => calls.includes("ship")),
+    );
+    const parcels = { each: [1], steps: { pack: step("pack") } };
+    const id = await start({ failFast: true, steps: { order: { workflow: name }, parcels } });
+    await until(() => calls.includes("refund"));
+    const [item] = await Array.fromAsync(runs.list({ parentId: id, states: ["failed"] }));
+
+    await assert.rejects(runs.retry(item?.id ?? ""), /still stopping/);
+
+    refund.resolve();
+    assert.equal(await stateOf(id), "failed");
   });
 
   describe("and a script for release 0.4", () => {
@@ -434,6 +484,48 @@ describe("a child run that has refunded", () => {
       await baton.client.runs.retry(id, deciding({ "*": "not_happened" }));
 
       assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
+    });
+
+    it("retries an item by answering for its child function, although its owner has an alert", async (t) => {
+      const { step, start, stateOf, workflow, effects } = await aRefundingFunction(t, ["ship"]);
+      const orders = { each: [1], steps: { order: { workflow } } };
+      const alert = step("alert", { needs: ["orders"], when: "failed" });
+      const id = await start({ steps: { orders, alert } });
+      await stateOf(id);
+
+      await baton.client.runs.retry(await childOf(id), paidAgain);
+
+      assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
+    });
+
+    it("retries an item plainly, although a function above its owner has sent an alert", async (t) => {
+      const { name, act, step, stateOf, effects, runs } = await aShop(t, ["ship"]);
+      const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
+      await baton.client.workflows.put({ name, steps: { orders: { each: [1], steps } } });
+      const id = await startAlerting(`${name}-function`, name, act);
+      await stateOf(id);
+      const ownerId = await childOf(id);
+
+      await baton.client.runs.retry(await childOf(ownerId));
+
+      assert.deepEqual(
+        [await stateOf(ownerId), ofOrder(effects)],
+        ["succeeded", ["charge", "ship"]],
+      );
+      assert.match((await runs.get(ownerId)).warnings.join(), /goes on alone/);
+    });
+
+    it("retries a Conductor workflow plainly, although the function above it has sent an alert", async (t) => {
+      const { name, act, step, stateOf, effects } = await aShop(t, ["ship"]);
+      const definition = { name, dialect: "conductor", steps: { ship: step("ship") } };
+      await baton.client.workflows.put(definition);
+      const id = await startAlerting(`${name}-function`, name, act);
+      await stateOf(id);
+      const childId = await childOf(id);
+
+      await baton.client.runs.retry(childId);
+
+      assert.deepEqual([await stateOf(childId), effects], ["succeeded", ["alert", "ship"]]);
     });
 
     it("does not repeat the step of a graph by a pattern for its child function", async (t) => {

@@ -4,6 +4,7 @@ import { canonicalJson } from "../../../base/json/exact-json.ts";
 import type { BlockAction } from "../../definitions/domain/program.ts";
 import { isDone } from "../../runs/domain/run-state.ts";
 import { succeed } from "./compensate.ts";
+import type { GraphRun } from "./graph-run.ts";
 import { endIteration, startLoop } from "./loop.ts";
 import { isOver, passedState } from "./readiness.ts";
 import type { RunDraft } from "./run-draft.ts";
@@ -50,7 +51,7 @@ export function endBlock(run: RunDraft, step: number, action: BlockAction): void
 }
 
 /** Whether a block has progress from which a retry can continue, such as its case or its iteration. */
-export function hasBegun(run: RunDraft, block: number): boolean {
+export function hasBegun(run: GraphRun, block: number): boolean {
   if (run.stepAt(block).action.kind === "loop") return run.state.loops[block] !== undefined;
   if (run.state.entered?.[block] === true) return true;
   return run.childrenOf(block).some((inner) => run.steps.get(inner) !== "pending");

@@ -15,6 +15,7 @@ import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import type { RunNotices } from "../../runs/domain/unresolved.ts";
 import { errorOf } from "./attempts.ts";
 import { doubtChild } from "./doubts.ts";
+import type { GraphRun } from "./graph-run.ts";
 import { compensationKey, keyOf, stepAddressOf, renew } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { withNames } from "./run-values.ts";
@@ -335,7 +336,7 @@ export function stopForLeftovers(
 }
 
 /** A step whose child workflow has unfinished compensations. */
-export function stepWithLeftovers({ state, steps }: RunDraft): number | undefined {
+export function stepWithLeftovers({ state, steps }: GraphRun): number | undefined {
   return Object.keys(state.errors)
     .map(Number)
     .find(

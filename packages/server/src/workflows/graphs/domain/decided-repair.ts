@@ -1,114 +1,40 @@
 /**
- * Applies the rule of repairs to a graph. `planGraphRepair` finds the steps that need an operator's decision, and `repairGraph` carries out
- * the repair and then the answers. Without them, a retry after a refund would keep the refunded charge and ship unpaid.
- * repair-rules/README.md has the rule and its terms.
+ * Carries out the repair of a graph, and then the operator's answers to the questions of graph-questions.ts. repair-rules/README.md has the
+ * rule and its terms.
  */
-import type { Answer, Danger } from "@baton/sdk/internal";
-
 import { RefusedChange, UnchangedRun } from "../../runs/domain/decision.ts";
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
-import {
-  dangerOf,
-  needsNewKey,
-  repetitionText,
-  requireReversible,
-  reversalText,
-  warnOfRepair,
-} from "../../repair-rules/domain/dangers.ts";
+import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import {
   warnOfRefusal,
   withdrawNewerServerWarning,
 } from "../../repair-rules/domain/decided-child.ts";
 import {
-  canAnswer,
-  decisionsOf,
-  namesOwnStep,
   UndecidedRepair,
   undecidedText,
+  UnsafeRepair,
 } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";
-import { hasLeftovers } from "./compensate.ts";
-import { effectsOf, type GraphEffect } from "./graph-effects.ts";
-import { NO_INTERRUPTION } from "../../repair-rules/domain/interruptions.ts";
-import { interruptionOf } from "./interrupted-steps.ts";
-import { keyOf, stepAddressOf, renew } from "./keys.ts";
+import {
+  answerOf,
+  isRenewed,
+  planGraphRepair,
+  restartedSteps,
+  runsAgain,
+  sparedSteps,
+  type GraphPlan,
+  type Question,
+} from "./graph-questions.ts";
+import { renew } from "./keys.ts";
 import { planRetry } from "./plan-retry.ts";
 import { refusalOf, willSucceed } from "./refusals.ts";
 import { resetSteps } from "./reset-steps.ts";
-import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { freeKey } from "./spent-keys.ts";
 
 export const STILL_STOPPING = "The run is still stopping. Wait for its end, and decide then.";
-
-/** An effect that needs a decision, with the decision if the caller has sent one. */
-interface Question extends GraphEffect {
-  readonly name: string;
-  readonly danger: Danger;
-  readonly decision: RetryDecision | undefined;
-}
-
-export interface GraphPlan {
-  /** The name of a step that may have reversed others. */
-  readonly reaction: string | undefined;
-  /** The effects that need decisions, answered or not. Empty for a plain repair, which gets warnings instead. */
-  readonly questions: readonly Question[];
-  /** The questions without a decision, including those about running steps, as a dry run lists them. */
-  readonly undecided: readonly PlannedStep[];
-  readonly warnings: readonly string[];
-}
-
-/**
- * Finds the questions and warnings of a repair. It changes nothing.
- *
- * @param childId set if this run is below the repaired one, whose decisions name its steps as `STEP@RUN`
- * @throws RefusedChange if the decisions contradict each other or cannot be carried out
- */
-export function planGraphRepair(run: GraphRun, command: Repair, childId?: string): GraphPlan {
-  // Executions of Conductor keep Conductor's rules, and a run with unfinished compensations only finishes those.
-  const isExempt = run.facts.dialect.isRepairPlain || hasLeftovers(run.state);
-  const effects = isExempt ? [] : effectsOf(run, command);
-  const nameOf = ({ step }: GraphEffect): string => run.stepAt(step).name;
-  const reaction = effects.find(({ isReaction }) => isReaction);
-  const decisionFor = decisionsOf(command, childId);
-  const all = effects.flatMap((effect): Question[] => {
-    // A reaction in a parent or child run may have reversed this effect. An unfinished step without finished items is exempt, because the
-    // plan asks about the steps of its failed child runs.
-    const isExposed =
-      command.hasOuterReaction === true && (!effect.isPartial || effect.hasItemsDone);
-    const danger = dangerOf(effect, reaction !== undefined || isExposed);
-    // The operator has asked for the repetition of the steps after a rerun step, so those are no questions.
-    if (danger === undefined || effect.isRerun) return [];
-    const [name, { hasSucceeded }] = [nameOf(effect), effect];
-    const found = decisionFor({ name, isAsked: true, hasSucceeded });
-    // `fatesOf` cannot know of a reaction in another run, so it does not apply a pattern to an unfinished step that only such a reaction puts
-    // in question. If the pattern restarted the step here, the answers about its failed items would be ignored.
-    const isUnforeseen = effect.isPartial && dangerOf(effect, reaction !== undefined) === undefined;
-    const isIgnored = isUnforeseen && found?.step !== name && found?.answer !== "happened";
-    const decision = isIgnored ? undefined : found;
-    return [{ ...effect, name, danger, decision }];
-  });
-  const isPlain = !canAnswer(command);
-  const questions = isPlain ? [] : all;
-  const interruption = isExempt ? NO_INTERRUPTION : interruptionOf(run, command);
-  if (childId === undefined)
-    requireAsked(command, [...questions.map(({ name }) => name), ...interruption.askedNames]);
-  requireConsistent(run, questions, command.kind === "retried" && command.isAll === true);
-  return {
-    reaction: reaction && nameOf(reaction),
-    questions,
-    undecided: [
-      ...interruption.undecided,
-      ...questions.flatMap((one) => (one.decision ? [] : plannedQuestion(run, one))),
-    ],
-    warnings: [
-      ...interruption.warnings,
-      ...(isPlain ? warningsOf(all, reaction && nameOf(reaction)) : []),
-    ],
-  };
-}
 
 /**
  * Carries out a repair and its decisions. It can change the run before it throws, so the caller must then discard the run.
@@ -133,15 +59,12 @@ export function repairGraph(
   state.kept = [...kept.difference(repeated).difference(new Set(state.undo?.undone))];
   const deferredCount = state.deferred?.length ?? 0;
   const steps = planRetry(run, new Set([...renewed, ...rerun]), () => {
-    // A retry is normally refused for a step that is in doubt and not idempotent. A decision lifts that refusal, and so does a dry run,
-    // which must list the step as a question.
-    const asked = questions.filter((one) => one.decision ?? command.isDryRun);
-    repair(run, command, new Set(asked.map(({ step }) => step)));
+    repair(run, command, plan.permitted);
     // This comes after `repair`, so that the operator is not asked questions about a repair that would be refused anyway.
     if (undecided.length > 0 && command.isDryRun !== true) throw new UndecidedRepair(undecided);
     // A deferred repair is applied later without its answers, which would lose them.
     const isDeferred = (state.deferred?.length ?? 0) > deferredCount;
-    if (isDeferred && questions.length > 0) throw new RefusedChange(STILL_STOPPING);
+    if (isDeferred && questions.length > 0) throw new UnsafeRepair(STILL_STOPPING);
     carryOut(run, questions);
   });
   for (const text of warnings) warnOfRepair(state, text);
@@ -176,11 +99,10 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   try {
     const plan = planGraphRepair(run, command, run.facts.id);
     if (plan.undecided.length > 0) throw new UndecidedRepair(plan.undecided);
-    const asked = new Set(plan.questions.map(({ step }) => step));
-    if (refusalOf(run, command, asked) === undefined) {
-      delete state.repeat;
-      return void repairGraph(run, command, plan);
-    }
+    const refusal = refusalOf(run, command, plan.permitted);
+    if (refusal !== undefined) throw new RefusedChange(refusal);
+    delete state.repeat;
+    return void repairGraph(run, command, plan);
   } catch (error) {
     if (error instanceof RefusedChange) warnOfRefusal(state, error);
     else if (!(error instanceof UnchangedRun)) throw error;
@@ -218,129 +140,24 @@ function takeParentDecisions({ state }: RunDraft): readonly RetryDecision[] | un
   return fromParent.executions === executions ? fromParent.decisions : [];
 }
 
-function answerOf({ decision }: Question): Answer | undefined {
-  return decision?.answer;
-}
-
-/** A question without an answer counts as `happened`, so that a dry run repeats nothing that the operator has not asked for. */
-function runsAgain(question: Question): boolean {
-  return (answerOf(question) ?? "happened") !== "happened";
-}
-
-function isRenewed(question: Question): boolean {
-  return needsNewKey(question, answerOf(question));
-}
-
-/** The steps that an answer makes start from their beginning. The repair alone would keep them, or continue them where they stopped. */
-function restartedSteps(questions: readonly Question[]): readonly number[] {
-  return questions
-    .filter((one) => runsAgain(one) && (one.hasSucceeded || one.isPartial))
-    .map(({ step }) => step);
-}
-
-/** The succeeded steps that an operator keeps, although the repair resets them or a step before them. */
-function sparedSteps(run: GraphRun, questions: readonly Question[]): readonly number[] {
-  const behind = stepsFrom(run.program, restartedSteps(questions));
-  return questions
-    .filter((one) => answerOf(one) === "happened" && one.hasSucceeded)
-    .filter(({ step, isDiscarded }) => isDiscarded || behind.has(step))
-    .map(({ step }) => step);
-}
-
 /** Applies the answers, after the repair itself has reset its steps. */
 function carryOut(run: RunDraft, questions: readonly Question[]): void {
   // A step in doubt that has happened must not run again. It has no result, so it is skipped.
+  // A step in `finally` that was skipped before has lost that skip in the repair's reset.
   const confirmed = questions.filter(
-    (one) => answerOf(one) === "happened" && !one.hasSucceeded && !one.isPartial,
+    (one) =>
+      answerOf(one) === "happened" &&
+      (one.isSkipped ? !run.isSkippedByHand(one.step) : !one.hasSucceeded && !one.isPartial),
   );
-  const reset = [...restartedSteps(questions), ...confirmed.map(({ step }) => step)];
+  const restarted = restartedSteps(questions);
+  run.state.skips &&= run.state.skips.filter((step) => !restarted.includes(step));
+  const reset = [...restarted, ...confirmed.map(({ step }) => step)];
   if (reset.length > 0) resetSteps(run, { reset });
   for (const { step } of confirmed) skipStep(run, step);
   for (const question of questions.filter(runsAgain)) {
-    const address = stepAddressOf(run, question.step);
+    const { address } = question;
     // A step that keeps its key must have that key freed. A job with `idempotent: false` could not start under it otherwise.
     if (isRenewed(question)) renew(run, "rerun", address);
     else freeKey(run, address);
   }
-}
-
-/**
- * Refuses a decision about a step that this repair does not ask about. Its name is misspelt, or the command is a repetition whose
- * decisions were carried out already. A bulk retry is exempt, because it gives the same decisions to many different runs.
- *
- * @throws RefusedChange
- */
-function requireAsked({ decisions = [], isBulk }: Repair, askedNames: readonly string[]): void {
-  const unasked = decisions.find(({ step }) => namesOwnStep(step) && !askedNames.includes(step));
-  if (unasked !== undefined && isBulk !== true)
-    throw new RefusedChange(
-      `This repair needs no decision about ${JSON.stringify(unasked.step)}. An earlier repair may have carried it out already. Read the run's history, and make a new dry run.`,
-    );
-}
-
-/** Refuses answers that a graph cannot carry out, or that contradict each other. @throws RefusedChange */
-function requireConsistent(run: GraphRun, questions: readonly Question[], isAll: boolean): void {
-  // While an answer is missing, the repair is refused for that reason, and the other answers cannot be judged yet.
-  if (questions.some(({ decision }) => decision === undefined)) return;
-  const spared = sparedSteps(run, questions);
-  const behind = stepsFrom(run.program, restartedSteps(questions));
-  for (const question of questions) {
-    const { step, name, isPartial, decision } = question;
-    if (decision?.result !== undefined)
-      throw new RefusedChange(`Step ${name} is in a graph, and takes no result. Leave it out.`);
-    // The key of each item that has run is spent, so those items would fail without running.
-    if (
-      question.hasItemsDone &&
-      question.isIdempotent === false &&
-      decision?.answer === "again" &&
-      !isRenewed(question)
-    )
-      throw new RefusedChange(
-        `The items of step ${name} are not idempotent, so they cannot run again under their old keys. Answer "not happened" to run all of them under new keys, or start a run for the work that is left.`,
-      );
-    // The reset of an earlier step also resets an unfinished `each`, loop or child run, or a whole block. Work that the operator wants to
-    // keep would then run a second time.
-    const losesProgress =
-      isPartial &&
-      !runsAgain(question) &&
-      (isAll || behind.has(step) || question.isReaction || question.repeatsItems === true);
-    if (losesProgress || (spared.includes(step) && run.blocksAround(step).length > 0))
-      throw new RefusedChange(
-        `Step ${name} cannot be kept: it is unfinished or inside a block, and a step before it runs again. Run it again too, or start a run for the work that is left.`,
-      );
-  }
-  requireReversible(
-    questions.find((one) => one.danger === "maybe_reversed" && one.hasSucceeded && isRenewed(one))
-      ?.name,
-    questions
-      .filter(({ danger }) => danger === "reaction")
-      .map((one) => ({ name: one.name, isKept: !runsAgain(one) })),
-  );
-}
-
-function plannedQuestion(run: GraphRun, question: Question): PlannedStep {
-  const { step, name, danger, hasSucceeded } = question;
-  const isJob = run.stepAt(step).action.kind === "job";
-  const idempotencyKey = isJob ? keyOf(run, stepAddressOf(run, step)) : undefined;
-  return { step: name, action: "decide", isNewKey: false, danger, hasSucceeded, idempotencyKey };
-}
-
-/**
- * The warnings of a plain repair. It is not refused, because released programs rely on such repairs, and an alert under `when: failed`
- * looks exactly like a refund.
- */
-function warningsOf(dangers: readonly Question[], reaction: string | undefined): readonly string[] {
-  const exposed = dangers.filter(({ danger }) => danger === "maybe_reversed");
-  const kept = exposed.findLast(({ isDiscarded }) => !isDiscarded) ?? exposed.at(-1);
-  const repeated = dangers.filter(
-    (one) =>
-      (one.hasSucceeded || one.repeatsItems === true) &&
-      one.isDiscarded &&
-      !one.isReaction &&
-      one.isIdempotent !== true,
-  );
-  return [
-    ...(kept === undefined ? [] : [reversalText(reaction, kept.name)]),
-    ...(repeated.length > 0 ? [repetitionText(repeated.map(({ name }) => name))] : []),
-  ];
 }

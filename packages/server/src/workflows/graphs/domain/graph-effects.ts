@@ -5,10 +5,10 @@
  */
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Program } from "../../definitions/domain/program.ts";
-import { dangerOf, needsNewKey, type Effect } from "../../repair-rules/domain/dangers.ts";
-import { canAnswer, decisionsOf } from "../../repair-rules/domain/decisions.ts";
-import type { Fate } from "../../repair-rules/domain/children.ts";
-import type { Repair } from "../../runs/domain/run-state.ts";
+import { dangerOf, type Effect } from "../../repair-rules/domain/dangers.ts";
+import { canAnswer, type DecisionFor } from "../../repair-rules/domain/decisions.ts";
+import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
+import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
 import { keyOf, stepAddressOf } from "./keys.ts";
 import { isEnding, stepOf } from "./refusals.ts";
@@ -17,12 +17,16 @@ import { isKeySpent } from "./spent-keys.ts";
 
 export interface GraphEffect extends Effect {
   readonly step: number;
+  /** In the iterations in which the step has had its effect. The repair may take its loops back to their first iterations. */
+  readonly address: StepAddress;
   /** An `each`, a loop or a child run that has not succeeded, but may have done part of its work. */
   readonly isPartial: boolean;
-  /** An unfinished `each` or loop with items or iterations that have succeeded. */
-  readonly hasItemsDone: boolean;
-  /** It belongs to the steps that a rerun repeats on purpose. */
-  readonly isRerun: boolean;
+  /** An unfinished `each` or loop with items or iterations that have succeeded, or an `each` with a job in doubt. */
+  readonly hasItemEffects: boolean;
+  /** A rerun repeats it on purpose, or a skip leaves it out. So it needs no question, but can be a reaction. */
+  readonly isSettled: boolean;
+  /** It was in doubt, and an operator has skipped it or answered `happened`. It counts as succeeded, because its effect may hold. */
+  readonly isSkipped: boolean;
 }
 
 /** The effects of a run, in the order of its steps. Call it before the repair changes the run. */
@@ -47,29 +51,37 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     [...discarded].filter((step) => step !== named && hasReacted(run, step)),
   );
   const undone = new Set(run.state.undo?.undone);
+  const isAll = command.kind === "retried" && command.isAll === true;
   // A redrive names its step, but only continues it.
   const isRestarted = (step: number): boolean => command.kind !== "redriven" && restarted.has(step);
   return run.program.steps.flatMap(({ action, compensates }, step): GraphEffect[] => {
     const isUndone = [step, ...run.blocksAround(step)].some((one) => undone.has(one));
-    const isNamed = named !== undefined && step >= named && step < run.endOf(named);
-    // Baton knows what a declared compensation has undone, and the operator has decided about the named step by naming it. If these counted
-    // as effects, the repair could be refused until the operator answered questions that are settled already.
-    if (compensates !== undefined || isUndone || isNamed || !isWork(run, step)) return [];
+    // Baton knows what a declared compensation has undone. If such a step counted as an effect, the repair would be refused until the
+    // operator had answered a question that is settled already. But no compensation runs for an item in doubt.
+    const hasDoubt = hasItemInDoubt(run, step);
+    if (compensates !== undefined || (isUndone && !hasDoubt) || !isWork(run, step)) return [];
     // A repair of the main steps runs all of `finally` again at the next end. A step there may have released a lock that the run still
     // needs.
     const isCleanUp = !isFinally && run.isFinally(step);
     const isReaction = isCleanUp || reactions.has(step);
+    // The operator has decided about the named step by naming it. A reaction inside that step may still have reversed earlier steps.
+    const isNamed = isNamedStep(run, command, named, step);
+    if (isNamed && !isReaction) return [];
     const progress = progressOf(run, step, isReaction);
     if (progress === undefined) return [];
-    const isOnce = action.kind === "job" && isKeySpent(run, stepAddressOf(run, step));
-    const hasItemsDone = progress === "partial" && hasFinishedItems(run, step);
+    const [address, isSkipped] = [stepAddressOf(run, step), progress === "skipped"];
+    const isOnce = action.kind === "job" && isKeySpent(run, address);
+    const hasItemsDone = progress === "partial" && !isUndone && hasFinishedItems(run, step);
+    const hasItemEffects = hasItemsDone || (progress === "partial" && hasDoubt);
     const job = action.kind === "each" ? action.action : action;
     return [
       {
-        ...{ step, isReaction, hasItemsDone, isRerun: rerun.has(step) },
-        hasSucceeded: progress === "succeeded",
+        ...{ step, address, isReaction, hasItemEffects, isSettled: isNamed || rerun.has(step) },
+        hasSucceeded: progress === "succeeded" || isSkipped,
+        isSkipped,
         isPartial: progress === "partial",
-        isDiscarded: isCleanUp || discarded.has(step),
+        // A skip outlasts a reset, but not a child run's new beginning.
+        isDiscarded: isCleanUp || (isSkipped ? isAll : discarded.has(step)),
         // Baton continues only unfinished work by itself. A child run that has succeeded needs a question like any other effect, because
         // all steps of a child graph run again when the parent resets the child's step.
         isDeduplicated: progress === "partial",
@@ -80,68 +92,44 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
   });
 }
 
-/**
- * What a repair and its decisions do with the failed and cancelled child runs of each step. Call it before the repair changes the run.
- *
- * @param childId set if this run is below the repaired one
- * @returns a function that gives undefined for a step whose children stay as they are
- */
-export function fatesOf(
+/** Whether a step is the named one, or inside it. A redrive names only one item, so an `each` with finished items stays an effect. */
+function isNamedStep(
   run: GraphRun,
-  repair: Repair,
-  childId: string | undefined,
-): (step: number) => Fate | undefined {
-  const { isFinally, reset, continued } = scopeOf(run, repair);
-  const { repeated, renewed } = answeredSteps(run, repair, childId);
-  const skipped = repair.kind === "skipped" ? [repair.step] : [];
-  const rerun = stepsFrom(run.program, repair.kind === "rerun" ? [repair.step] : []);
-  const restarted = stepsFrom(run.program, [...reset, ...repeated, ...skipped]);
-  const replacedBlocks = [...renewed, ...skipped];
-  const [goesOn, undone] = [new Set(continued), new Set(run.state.undo?.undone)];
-  return (owner) => {
-    // An item that its owner has undone belongs to the compensation of its `each`. Any other child of a compensation has done its own work.
-    const { compensates } = run.stepAt(owner);
-    if (compensates !== undefined && run.state.undo?.renewed?.[compensates] !== false)
-      return undefined;
-    const step = compensates ?? owner;
-    // A step that has succeeded is an effect itself, so its own question or warning covers its children. An undone step is no effect.
-    const isUnfinished = ["failed", "cancelled", "ignored"].includes(run.steps.get(step));
-    if (!isUnfinished && !undone.has(step)) return undefined;
-    if (rerun.has(step) || replacedBlocks.some((one) => step >= one && step < run.endOf(one)))
-      return "replaced";
-    if (restarted.has(step) || (!isFinally && run.isFinally(step))) return "reset";
-    return goesOn.has(step) ? "continued" : undefined;
-  };
+  { kind }: Repair,
+  named: number | undefined,
+  step: number,
+): boolean {
+  if (named === undefined || step < named || step >= run.endOf(named)) return false;
+  return kind !== "redriven" || !hasFinishedItems(run, step);
 }
 
-/** The steps that the decisions of a repair make start from their beginning, and the unfinished steps that get a new key. */
-function answeredSteps(
-  run: GraphRun,
-  repair: Repair,
-  childId: string | undefined,
-): Readonly<Record<"repeated" | "renewed", readonly number[]>> {
-  if (!canAnswer(repair)) return { repeated: [], renewed: [] };
-  const decisionFor = decisionsOf(repair, childId);
-  const effects = effectsOf(run, repair);
-  const hasReaction = effects.some(({ isReaction }) => isReaction);
-  const [repeated, renewed] = [new Array<number>(), new Array<number>()];
-  for (const effect of effects) {
-    const { step, hasSucceeded, isPartial, isReaction } = effect;
-    // A pattern such as `*` answers only questions. A succeeded step can become one by a reaction in another run, which is not known yet.
-    // So can an `each` or a loop with finished items, but only its full name counts here.
-    const known = dangerOf(effect, hasReaction || hasSucceeded);
-    const danger = known ?? (effect.hasItemsDone ? "maybe_reversed" : undefined);
-    const name = run.stepAt(step).name;
-    // An unfinished reaction cannot be kept, so its answer is known already. A dry run then lists no questions of a child that is replaced.
-    const foreseen = isPartial && isReaction ? "again" : undefined;
-    const answer =
-      (danger && decisionFor({ name, isAsked: known !== undefined, hasSucceeded })?.answer) ??
-      foreseen;
-    if (answer === undefined || answer === "happened" || !(hasSucceeded || isPartial)) continue;
-    repeated.push(step);
-    if (isPartial && needsNewKey({ hasSucceeded, danger }, answer)) renewed.push(step);
-  }
-  return { repeated, renewed };
+/**
+ * Whether a reaction in another run can have reversed an effect. An unfinished step counts only for the effects of its items, because the plan
+ * asks about the steps of its failed child runs one by one.
+ */
+export function canBeReversed({ isPartial, hasItemEffects }: GraphEffect): boolean {
+  return !isPartial || hasItemEffects;
+}
+
+/**
+ * The operator's decision about an effect, if the plan asks about that effect.
+ *
+ * The fates of the children are fixed before the reactions in other runs are known. So an unfinished step that only such a reaction puts in
+ * question starts again only by its full name. If a pattern such as `*` restarted the step, the answers about its failed items would be ignored.
+ *
+ * @param hasOwnReaction the run of the effect has a reaction
+ */
+export function decisionAbout(
+  effect: GraphEffect,
+  name: string,
+  hasOwnReaction: boolean,
+  decisionFor: DecisionFor,
+): RetryDecision | undefined {
+  const { hasSucceeded, isPartial } = effect;
+  const found = decisionFor({ name, isAsked: true, hasSucceeded });
+  const isForeseen = !isPartial || dangerOf(effect, hasOwnReaction) !== undefined;
+  if (isForeseen || found?.answer === "happened") return found;
+  return decisionFor({ name, isAsked: false, hasSucceeded });
 }
 
 /** Whether a step has begun although, or because, a step before it has failed. */
@@ -174,25 +162,35 @@ function progressOf(
   run: GraphRun,
   step: number,
   isReaction: boolean,
-): "succeeded" | "in_doubt" | "partial" | undefined {
-  const { forks, children, jobIds = {} } = run.state;
+): "succeeded" | "skipped" | "in_doubt" | "partial" | undefined {
+  const { forks, children } = run.state;
   const state = run.steps.get(step);
   if (state === "succeeded") return "succeeded";
+  if (run.state.skips?.includes(step) === true && state !== "running")
+    return isInDoubt(run, stepAddressOf(run, step)) ? "skipped" : undefined;
   // A repair of a run that is ending waits for the end, so the remaining reactions will have run by then. Other running steps are not
   // effects here: interrupted-steps.ts asks about those that a repair would stop.
   const willRun = state === "pending" && isEnding(run) && run.runningSteps().length > 0;
   if (state === "running" || willRun) return isReaction ? "in_doubt" : undefined;
   if (state !== "failed" && state !== "cancelled" && state !== "ignored") return undefined;
-  if (run.stepAt(step).action.kind === "job") {
-    const address = stepAddressOf(run, step);
-    // The run remembers the job id, or the spent key, of a job that has ended without a clear result.
-    return keyOf(run, address) in jobIds || isKeySpent(run, address) ? "in_doubt" : undefined;
-  }
+  if (run.stepAt(step).action.kind === "job")
+    return isInDoubt(run, stepAddressOf(run, step)) ? "in_doubt" : undefined;
   const hasBegun =
     hasFinishedItems(run, step) ||
     (forks[step]?.started ?? 0) > 0 ||
     children?.[step] !== undefined;
   return hasBegun ? "partial" : undefined;
+}
+
+/** The run remembers the job id, or the spent key, of a job that has ended without a clear result. */
+function isInDoubt(run: GraphRun, address: StepAddress): boolean {
+  const { jobIds } = run.state;
+  return (jobIds !== undefined && keyOf(run, address) in jobIds) || isKeySpent(run, address);
+}
+
+function hasItemInDoubt(run: GraphRun, step: number): boolean {
+  const { failed = [], again = [] } = run.state.forks[step] ?? {};
+  return [...failed, ...again].some((branch) => isInDoubt(run, stepAddressOf(run, step, branch)));
 }
 
 /** Whether an unfinished `each` or loop has items or iterations that have succeeded. */

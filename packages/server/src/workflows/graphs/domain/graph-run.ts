@@ -4,7 +4,7 @@
  */
 import type { DialectFacts } from "../../definitions/domain/dialect.ts";
 import { graphOf, type ProgramGraph } from "../../runs/domain/program-graph.ts";
-import type { Program, Step } from "../../definitions/domain/program.ts";
+import { packStep, type Program, type Step } from "../../definitions/domain/program.ts";
 import { StepStates, type RunState } from "../../runs/domain/run-state.ts";
 
 type PlanFacts = Pick<DialectFacts, "id" | "dialect">;
@@ -47,6 +47,11 @@ export class GraphRun<Facts extends PlanFacts = PlanFacts> {
 
   isFinally(step: number): boolean {
     return step >= this.program.finallyFrom;
+  }
+
+  /** The latest execution of a step. */
+  packed(step: number): number {
+    return packStep({ step, execution: this.state.open[step] ?? 0 });
   }
 
   /** The steps that are running, including blocks, in the order of the program. */

@@ -70,6 +70,13 @@ export function keyAddress(run: GraphRun, address: StepAddress): KeySlot {
   };
 }
 
+/** The step address of a slot from {@link keyAddress}. */
+export function addressOf({ line, index }: KeySlot): StepAddress {
+  const before = line.slice(0, line.indexOf("/"));
+  const [step = 0, ...path] = [...(before === "" ? [] : before.split(" ").map(Number)), index];
+  return { step, path };
+}
+
 /** Adds an index, and merges it with the ranges next to it. An index that is added twice is in two ranges, and so counts twice. */
 export function addToRanges(renewals: Renewals, { line, index }: KeySlot): void {
   const ranges = renewals[line] ?? [];

@@ -10,16 +10,15 @@ import { hasBegun } from "./block.ts";
 import { hasLeftovers, stepWithLeftovers } from "./compensate.ts";
 import { isUnchosen } from "./reset-steps.ts";
 import type { GraphRun } from "./graph-run.ts";
-import type { RunDraft } from "./run-draft.ts";
 import { spentRefusal, spentText } from "./spent-keys.ts";
 
 /**
  * Why the run refuses a repair.
  *
- * @param decided the steps about which the operator has decided, or which a dry run asks about
+ * @param decided see `GraphPlan.permitted`
  */
 export function refusalOf(
-  run: RunDraft,
+  run: GraphRun,
   command: Repair,
   decided?: ReadonlySet<number>,
 ): string | undefined {
@@ -64,7 +63,7 @@ export function refusalOf(
  * permission to charge a second time. `spendKey` and `retryCompensations` would prevent that charge anyway. But without this refusal the
  * retry would be accepted, would repeat the undone steps, and would then fail at the same step again.
  */
-function doubtRefusal(run: RunDraft, decided: ReadonlySet<number> | undefined): string | undefined {
+function doubtRefusal(run: GraphRun, decided: ReadonlySet<number> | undefined): string | undefined {
   const { state, steps, program } = run;
   if (state.undo !== undefined && hasLeftovers(state)) {
     const { failed, doubted = {}, count, again } = state.undo;
@@ -75,11 +74,9 @@ function doubtRefusal(run: RunDraft, decided: ReadonlySet<number> | undefined): 
     return step === undefined || hasOthers ? undefined : spentText(run, { step, path: [] });
   }
   if (state.spent === undefined) return undefined;
-  // An operator's decision about a step lifts the refusal. An `each` is checked all the same, because its items have spent keys of their
-  // own, which `freeKey` for the whole step does not free.
   return [...program.steps.keys()]
     .filter((step) => ["failed", "cancelled"].includes(steps.get(step)) && !isTolerated(run, step))
-    .filter((step) => decided?.has(step) !== true || state.forks[step] !== undefined)
+    .filter((step) => decided?.has(step) !== true)
     .map((step) => spentRefusal(run, step))
     .find(Boolean);
 }
@@ -89,7 +86,7 @@ function doubtRefusal(run: RunDraft, decided: ReadonlySet<number> | undefined): 
  * newer work.
  */
 function redriveRefusal(
-  run: RunDraft,
+  run: GraphRun,
   step: number,
   command: Extract<Repair, { readonly kind: "redriven" }>,
 ): string | undefined {
@@ -109,7 +106,7 @@ function redriveRefusal(
 }
 
 /** Refuses the rerun or skip of a step that the run would not come to, such as one in a case that was not chosen. */
-function unreachableRefusal(run: RunDraft, step: number): string | undefined {
+function unreachableRefusal(run: GraphRun, step: number): string | undefined {
   const isIn = `Step ${run.stepAt(step).name} is in`;
   if (run.steps.get(step) === "skipped" && isUnchosen(run, step))
     return `${isIn} a case that was not chosen.`;
@@ -129,7 +126,7 @@ function unreachableRefusal(run: RunDraft, step: number): string | undefined {
   return undefined;
 }
 
-function hasUndone({ state }: RunDraft): boolean {
+function hasUndone({ state }: GraphRun): boolean {
   return (state.undo?.undone ?? []).length > 0;
 }
 
@@ -139,7 +136,7 @@ export function isEnding({ state }: GraphRun): boolean {
 }
 
 /** Whether the run succeeds if no further step fails. */
-export function willSucceed(run: RunDraft): boolean {
+export function willSucceed(run: GraphRun): boolean {
   if (run.state.ending !== undefined) return run.state.ending.state === "succeeded";
   if (run.state.undo?.undone !== undefined) return false;
   const steps = [...run.childrenOf(TOP), ...run.childrenOf(FINALLY)];

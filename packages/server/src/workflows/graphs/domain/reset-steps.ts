@@ -7,6 +7,7 @@ import { isBlock } from "../../definitions/domain/program.ts";
 import { hasBegun } from "./block.ts";
 import { prepareDoubt } from "./doubts.ts";
 import { continueFork } from "./fork.ts";
+import type { GraphRun } from "./graph-run.ts";
 import { trackKeys } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { takeBack } from "./variables.ts";
@@ -128,7 +129,7 @@ export function resetSteps(
 }
 
 /** Whether a step is in a case that its switch did not choose. */
-export function isUnchosen(run: RunDraft, step: number): boolean {
+export function isUnchosen(run: GraphRun, step: number): boolean {
   const { block, case: own } = run.stepAt(step);
   if (block === undefined || own === undefined) return false;
   const chosen = run.state.cases?.[block];

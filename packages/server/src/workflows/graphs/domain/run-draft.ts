@@ -25,7 +25,6 @@ import {
   approvalOf,
   EXECUTIONS_MAX,
   isBlock,
-  packStep,
   type Program,
 } from "../../definitions/domain/program.ts";
 import {
@@ -161,11 +160,6 @@ export class RunDraft extends GraphRun<DialectFacts> {
   /** The step of a job, timer or child run. Undefined if that execution has ended or was reset, so that late events change nothing. */
   runningStep(packed: number): number | undefined {
     return runningStep(this.state, this.steps, packed);
-  }
-
-  /** The latest execution of a step. */
-  packed(step: number): number {
-    return packStep({ step, execution: this.state.open[step] ?? 0 });
   }
 
   /**

@@ -11,7 +11,7 @@ import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { Ended } from "../../runs/domain/decision.ts";
 import type { StepAddress, RunState } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
-import { addToRanges, keyAddress, nameOf, stepAddressOf, type KeySlot } from "./keys.ts";
+import { addressOf, addToRanges, keyAddress, nameOf, stepAddressOf, type KeySlot } from "./keys.ts";
 import type { GraphRun } from "./graph-run.ts";
 import type { RunDraft } from "./run-draft.ts";
 
@@ -20,6 +20,16 @@ export function isKeySpent(run: GraphRun, address: StepAddress): boolean {
   if (spent === undefined) return false;
   const { line, index } = keyAddress(run, address);
   return spent[line]?.some(([first, last]) => first <= index && index <= last) === true;
+}
+
+/** The step addresses whose current keys are spent. */
+export function* spentAddresses(run: GraphRun): Generator<StepAddress> {
+  for (const [line, ranges] of Object.entries(run.state.spent ?? {}))
+    for (const [first, last] of ranges)
+      for (let index = first; index <= last; index += 1) {
+        const address = addressOf({ line, index });
+        if (keyAddress(run, address).line === line) yield address;
+      }
 }
 
 /**
@@ -62,7 +72,7 @@ export function freeKey(run: RunDraft, address: StepAddress): void {
  * started, although the spent item fails again. That is refused if the run has undone steps, because the run would repeat those, fail, and
  * undo them again.
  */
-export function spentRefusal(run: RunDraft, step: number): string | undefined {
+export function spentRefusal(run: GraphRun, step: number): string | undefined {
   const { forks, undo } = run.state;
   const fork = forks[step];
   const branches = fork === undefined ? [undefined] : [...fork.failed, ...(fork.again ?? [])];
@@ -74,7 +84,7 @@ export function spentRefusal(run: RunDraft, step: number): string | undefined {
   return spent[0] && spentText(run, spent[0]);
 }
 
-export function spentText(run: RunDraft, address: StepAddress): string {
+export function spentText(run: GraphRun, address: StepAddress): string {
   const advice =
     run.stepAt(address.step).action.kind === "each"
       ? "Redrive its job to repeat it, rerun the step to repeat all items, or skip the step."

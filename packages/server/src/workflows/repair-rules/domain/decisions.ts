@@ -29,6 +29,12 @@ export function canAnswer(repair: Repair): boolean {
   return repair.kind === "redriven" ? repair.requiresDecisions === true : repair.isPlain !== true;
 }
 
+/**
+ * A repair could repeat or lose an effect, and no question can be asked about that. If the owner of an item refuses in this way, the item's
+ * repair is refused too. After any other refusal of the owner, the item goes on alone.
+ */
+export class UnsafeRepair extends RefusedChange {}
+
 /** A repair is refused until an operator has decided about these steps. */
 export class UndecidedRepair extends RefusedChange {
   readonly steps: readonly PlannedStep[];

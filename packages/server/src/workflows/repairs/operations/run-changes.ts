@@ -36,10 +36,10 @@ import {
   commandRuns,
   planRepair,
   repairRun,
-  resolveStep,
   type DryRun,
   type RunCommand,
 } from "../transactions/repair-run.ts";
+import { resolveStep } from "../transactions/resolve-step.ts";
 import { planRedrive } from "../transactions/redrive-step.ts";
 import { restartRun } from "../transactions/restart-run.ts";
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";

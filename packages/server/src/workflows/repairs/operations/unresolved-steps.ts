@@ -9,7 +9,7 @@ import type {
 } from "../../runs/domain/dismissal.ts";
 import { checkNoneEmpty, type RunFilter } from "../../runs/domain/run-filter.ts";
 import { unresolvedRead } from "../../runs/store/run-unresolved.ts";
-import { resolveStep } from "../transactions/repair-run.ts";
+import { resolveStep } from "../transactions/resolve-step.ts";
 import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
 import { apply } from "./run-changes.ts";
 import { CHANGED_MAX, listRuns, refusalText } from "../../runs/operations/run-lists.ts";

@@ -4,7 +4,8 @@
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
-import { fatesOf } from "../../graphs/domain/graph-effects.ts";
+import type { GraphRun } from "../../graphs/domain/graph-run.ts";
+import { exposureOf, fatesOf } from "../../graphs/domain/step-fates.ts";
 import { retryBelow, type Fate } from "../../repair-rules/domain/children.ts";
 import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { runIsSuperseded } from "../../runs/store/run-command.ts";
@@ -26,6 +27,8 @@ export interface FailedChild extends FailedBelow {
   readonly topStep: number;
   /** Whether the child's parent is a function. That function's history names the current child of each call, so the child is not superseded. */
   readonly isCalled: boolean;
+  /** A graph above the child has a reaction, and no question about that graph's own steps covers the child. */
+  readonly isBelowReaction: boolean;
 }
 
 /** @returns undefined for a child that the repair leaves as it is, such as one whose failure its parent has handled */
@@ -34,6 +37,7 @@ type FateOf = (child: FailedBelow) => Fate | undefined;
 interface Parent {
   readonly fateOf: FateOf;
   readonly isFunction: boolean;
+  readonly exposes?: (child: FailedBelow) => boolean;
 }
 
 /** A repair, and the form in which graphs get it. The two differ if its decisions are only for functions. */
@@ -44,8 +48,23 @@ export interface Repairs {
 
 const UNREAD: Parent = { fateOf: () => "continued", isFunction: false };
 
+/** The children of {@link failedChildrenOf}: the functions, and all others. */
+export async function childrenByKind(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RunRow,
+  repairs: Repairs,
+): Promise<Readonly<Record<"called" | "graphs", readonly FailedChild[]>>> {
+  const [called, graphs] = [new Array<FailedChild>(), new Array<FailedChild>()];
+  for (const child of await failedChildrenOf(tx, dependencies, top, repairs)) {
+    const { isFunction } = await dependencies.programs.get(tx, child.program_id);
+    (isFunction === true ? called : graphs).push(child);
+  }
+  return { called, graphs };
+}
+
 /** The failed and cancelled runs below `top` that the repair continues, resets or replaces. Each comes before its own children. */
-export async function failedChildrenOf(
+async function failedChildrenOf(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
@@ -54,14 +73,19 @@ export async function failedChildrenOf(
   const byParent = Map.groupBy(await runsFailedBelow(tx, top.id), (child) => child.parent_id);
   if (byParent.size === 0) return [];
   const found: FailedChild[] = [];
-  const addChildren = (id: string, { fateOf, isFunction }: Parent, above?: FailedChild): void => {
+  const addChildren = (
+    id: string,
+    { fateOf, isFunction, exposes }: Parent,
+    above?: FailedChild,
+  ): void => {
     const callerIds = [id, ...(above?.callerIds ?? [])];
     for (const child of byParent.get(id) ?? []) {
       const own = fateOf(child);
       if (own === undefined) continue;
       const fate = above?.fate === "replaced" ? "replaced" : own;
-      const topStep = above?.topStep ?? unpackStep(child.parent_step).step;
-      found.push({ ...child, fate, callerIds, topStep, isCalled: isFunction });
+      const topStep = above?.topStep ?? stepOf(child);
+      const isBelowReaction = above?.isBelowReaction === true || exposes?.(child) === true;
+      found.push({ ...child, fate, callerIds, topStep, isCalled: isFunction, isBelowReaction });
     }
   };
   addChildren(top.id, await readTop(tx, dependencies, top, repairs));
@@ -103,14 +127,12 @@ async function readTop(
   if (top.state.function !== undefined) return functionParent(await summaryOf(tx, top, repair));
   const graph = await readGraph(tx, dependencies, top);
   if (graph !== undefined && !graph.facts.dialect.isRepairPlain)
-    return graphParent(fatesOf(graph, ofGraphs, undefined));
+    return graphParent(graph, ofGraphs, undefined);
   // A run under Conductor's rules has no questions of its own. Only its retry plans its children.
   const states = storedStepStates(top.state);
-  return graphParent((step) =>
-    repair.kind === "retried" && ["failed", "cancelled"].includes(states.get(step))
-      ? "continued"
-      : undefined,
-  );
+  const isContinued = (child: FailedBelow): boolean =>
+    repair.kind === "retried" && ["failed", "cancelled"].includes(states.get(stepOf(child)));
+  return { fateOf: (child) => (isContinued(child) ? "continued" : undefined), isFunction: false };
 }
 
 /** Reads a run between the repaired one and its failed descendants. */
@@ -126,13 +148,22 @@ async function readBetween(
     return functionParent(await summaryBelow(tx, row, repair, child.fate));
   const graph = await readGraph(tx, dependencies, row);
   if (graph === undefined || graph.facts.dialect.isRepairPlain) return UNREAD;
-  return graphParent(fatesOf(graph, retryBelow(ofGraphs, child.fate, row.state), row.id));
+  return graphParent(graph, retryBelow(ofGraphs, child.fate, row.state), row.id);
 }
 
 function functionParent({ calls }: Summary): Parent {
   return { fateOf: ({ id }) => calls.get(id), isFunction: true };
 }
 
-function graphParent(fateOfStep: (step: number) => Fate | undefined): Parent {
-  return { fateOf: (child) => fateOfStep(unpackStep(child.parent_step).step), isFunction: false };
+function graphParent(run: GraphRun, repair: Repair, childId: string | undefined): Parent {
+  const [fateOf, exposes] = [fatesOf(run, repair, childId), exposureOf(run, repair)];
+  return {
+    fateOf: (child) => fateOf(stepOf(child)),
+    exposes: (child) => exposes(stepOf(child)),
+    isFunction: false,
+  };
+}
+
+function stepOf(child: FailedBelow): number {
+  return unpackStep(child.parent_step).step;
 }

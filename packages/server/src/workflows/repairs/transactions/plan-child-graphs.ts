@@ -2,20 +2,22 @@
  * The graphs below a repaired run. The repair continues them later, when no operator can be asked, so their questions are part of its plan.
  */
 import type { Transaction } from "../../../db/transaction.ts";
+import type { Program } from "../../definitions/domain/program.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";
-import { planGraphRepair } from "../../graphs/domain/decided-repair.ts";
 import { effectsOf, hasReactions } from "../../graphs/domain/graph-effects.ts";
+import { planGraphRepair } from "../../graphs/domain/graph-questions.ts";
+import { refusalOf } from "../../graphs/domain/refusals.ts";
 import { retryBelow } from "../../repair-rules/domain/children.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { warnOfNewerServer } from "../../repair-rules/domain/decided-child.ts";
-import { canAnswer, nameInChild } from "../../repair-rules/domain/decisions.ts";
-import { RefusedChange } from "../../runs/domain/decision.ts";
+import { canAnswer, nameInChild, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair, RunState } from "../../runs/domain/run-state.ts";
 import { runFinishedStateSet } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { readChild, type FailedChild } from "./child-fates.ts";
+import { requireRepeatableItems } from "./repeated-items.ts";
 import { readGraph, type GraphRow } from "./stored-graph.ts";
 
 /** The most child graphs that one repair plans, apart from the graphs above a reaction. Each needs a read of its state. */
@@ -34,7 +36,7 @@ interface Below {
   readonly repair: Repair;
   /** The children that are no functions, each before its own children. */
   readonly children: readonly FailedChild[];
-  /** Whether a function above or below this child has a reaction. */
+  /** Whether a run above this child, or a function below it, has a reaction. */
   readonly isNearReaction: (child: FailedChild) => boolean;
 }
 
@@ -71,6 +73,10 @@ export async function planChildGraphs(
     // again at once, so it would repeat a refunded charge under the old key.
     if (retry.isAll && hasLeftovers(run.state) && effectsOf(run, retry).some((e) => e.isReaction))
       refuseLeftovers(top, repair, id);
+    await requireRepeatableItems(tx, run, plan, id);
+    // The child would refuse only when the repaired run comes to it. That run would have repeated its own steps by then, and fail again.
+    const refusal = repair.requiresDecisions === true && refusalOf(run, retry, plan.permitted);
+    if (refusal) throw new UnsafeRepair(`The child run ${id} cannot go on. ${refusal}`);
     const own = [...new Set(plan.questions.flatMap(({ decision }) => decision ?? []))];
     decisions.push(...own);
     questions.push(plan.undecided.map((one) => ({ ...one, step: nameInChild(one.step, id) })));
@@ -84,8 +90,9 @@ export async function planChildGraphs(
 }
 
 /**
- * The child graphs to plan. Those that begin again, may have a reaction, or are near a function's reaction come first. The others are
- * planned only with `requiresDecisions`, because a script for release 0.4 may send a fixed list of decisions that lacks their questions.
+ * The child graphs to plan. Those that begin again, may have a reaction, or are near a reaction come first. The others are asked about only
+ * with `requiresDecisions`, because a script for release 0.4 may send a fixed list of decisions that lacks their questions. A plain repair
+ * plans them for their warnings if they have compensations, since the steps after an undone step run again.
  */
 async function chooseGraphs(
   tx: Transaction,
@@ -93,11 +100,14 @@ async function chooseGraphs(
   top: RunRow,
   { repair, children, isNearReaction }: Below,
 ): Promise<ReadonlySet<FailedChild>> {
+  const isWanted = ({ steps }: Program): boolean =>
+    repair.requiresDecisions === true ||
+    (!canAnswer(repair) && steps.some(({ compensates }) => compensates !== undefined));
   const [risky, others] = [new Array<FailedChild>(), new Array<FailedChild>()];
   for (const child of children) {
     const program = await dependencies.programs.get(tx, child.program_id);
     if (child.fate === "reset" || hasReactions(program) || isNearReaction(child)) risky.push(child);
-    else if (repair.requiresDecisions === true && child.fate === "continued") others.push(child);
+    else if (child.fate === "continued" && isWanted(program)) others.push(child);
   }
   if (risky.length > CHILDREN_MAX)
     warnOfRepair(
@@ -110,7 +120,7 @@ async function chooseGraphs(
 /** A plain repair only gets a warning, because released scripts rely on it. @throws RefusedChange */
 function refuseLeftovers(top: RunRow, repair: Repair, childId: string): void {
   const fact = `The child run ${childId} has unfinished compensations, and would then begin again under its old idempotency keys.`;
-  if (canAnswer(repair)) throw new RefusedChange(`${fact} Retry that run or skip them first.`);
+  if (canAnswer(repair)) throw new UnsafeRepair(`${fact} Retry that run or skip them first.`);
   warnOfRepair(
     top.state,
     `${fact} If one of its steps has reversed another, that effect is missing.`,

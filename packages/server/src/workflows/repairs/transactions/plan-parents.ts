@@ -1,22 +1,18 @@
 /** The runs above a child that is repaired by itself. They have taken its failure, and may have reversed its effects. */
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";
-import { planGraphRepair } from "../../graphs/domain/decided-repair.ts";
+import { planGraphRepair } from "../../graphs/domain/graph-questions.ts";
 import { PLAIN_RETRY } from "../../repair-rules/domain/children.ts";
-import { RefusedChange } from "../../runs/domain/decision.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
-import { canAnswer } from "../../repair-rules/domain/decisions.ts";
+import { canAnswer, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { isItem } from "../../decisions/transactions/advance-runs.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
-import { effectsOf } from "../../graphs/domain/graph-effects.ts";
+import { effectsOf, hasReactions } from "../../graphs/domain/graph-effects.ts";
 import { readGraph } from "./stored-graph.ts";
 import { summaryOf } from "./function-summary.ts";
-
-/** Refuses the repair of an item. An owner's other refusals only roll its savepoint back, and the item then goes on alone. */
-export class RefusedForOwner extends RefusedChange {}
 
 /**
  * A child is repaired by itself, although its parent, a graph, has reacted to its failure. The parent may have refunded its own steps or
@@ -39,8 +35,7 @@ export async function guardGraphAbove(
   if (reaction === undefined) return;
   const text = `Its parent ${parentId} has reacted to the failure with the step ${reaction}, which may have reversed earlier effects.`;
   // The repair of an item continues its parent too.
-  if (canAnswer(repair) && isItem(top))
-    throw new RefusedForOwner(`${text} Retry the parent instead.`);
+  if (canAnswer(repair) && isItem(top)) throw new UnsafeRepair(`${text} Retry the parent instead.`);
   warnOfRepair(top.state, text);
 }
 
@@ -58,21 +53,27 @@ export async function hasItemReacted(
   return item !== undefined && effectsOf(item, repair).some((one) => one.isReaction);
 }
 
-/** Whether a function above the child has reacted to its failure. It warns the child if it goes on alone. */
+/** Whether a function above the child has reacted to its failure. The child gets a warning for each danger above it that raises no question. */
 export async function hasReactionAbove(
   tx: Transaction,
+  dependencies: RunDependencies,
   top: RunRow,
   repair: Repair,
 ): Promise<boolean> {
+  // An item does not go on alone, because its repair continues its owner.
+  const isOwned = isItem(top);
   // Release 0.4 has not looked above an item, so the questions would refuse its scripts.
-  if (isItem(top) && repair.requiresDecisions !== true) return false;
+  if (isOwned && repair.requiresDecisions !== true) return false;
   for (let id = top.is_parent_told ? top.parent_id : null; id !== null;) {
     const row = await runFull(tx, top.namespace_id, id);
     // Until the owner of an item has ended, no run above that owner knows of the item's failure.
-    if (row === undefined || (isItem(top) && row.id === top.parent_id && !row.outcome)) break;
+    if (row === undefined || (isOwned && row.id === top.parent_id && !row.outcome)) break;
     const isFunction = row.state.function !== undefined;
-    // An item does not go on alone, because its repair continues its owner.
-    if (!isItem(top) && (isFunction || row.state.undo?.undone !== undefined))
+    const program = await dependencies.programs.get(tx, row.program_id);
+    // A parent under Conductor's rules goes on with its child.
+    const mayHaveReacted = program.dialect === undefined && hasReactions(program);
+    const mayHaveReversed = isFunction || mayHaveReacted || row.state.undo?.undone !== undefined;
+    if (!isOwned && mayHaveReversed)
       warnOfRepair(
         top.state,
         `The parent run ${top.parent_id} has already received this run's failure. This run goes on alone, even if the runs above it have undone their steps.`,

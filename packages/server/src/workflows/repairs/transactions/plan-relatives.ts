@@ -6,6 +6,7 @@
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";
+import { planGraphRepair } from "../../graphs/domain/graph-questions.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import { compensationOf } from "../../functions/domain/history.ts";
 import { leftoversOf } from "../../functions/domain/repairs.ts";
@@ -17,13 +18,15 @@ import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { areEffectsGuarded } from "../../functions/store/function-record.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
-import { failedChildrenOf, type FailedChild, type Repairs } from "./child-fates.ts";
-import { askedFunctions, isListForFunctions, skipsFunctions } from "./released-callers.ts";
+import { childrenByKind, type FailedChild, type Repairs } from "./child-fates.ts";
+import { askedFunctions, repairsOfCaller, skipsFunctions } from "./released-callers.ts";
 import { planChildGraphs } from "./plan-child-graphs.ts";
 import { historyOf, type Summary } from "./function-summary.ts";
 import { functionsBelow, planChildFunctions, type Relative } from "./plan-child-functions.ts";
 import { guardGraphAbove, hasItemReacted, hasReactionAbove } from "./plan-parents.ts";
+import { requireRepeatableItems } from "./repeated-items.ts";
 import { guardStoppingChildren } from "./stopping-children.ts";
+import { readGraph } from "./stored-graph.ts";
 
 export interface Relatives {
   /** The steps of children that still need a decision. */
@@ -46,18 +49,18 @@ export async function planRelatives(
   given: Repair,
 ): Promise<Relatives> {
   const isGraph = top.state.function === undefined;
-  await guardGraphAbove(tx, dependencies, top, given);
-  await guardStoppingChildren(tx, dependencies, top, given);
-  if (!(await continuesWork(tx, top, given)))
-    return { questions: [], repair: given, exposesOwner: false };
+  const { ofGraphs, repair: called } = await repairsOfCaller(tx, dependencies, top, given);
+  await guardGraphAbove(tx, dependencies, top, ofGraphs);
+  await guardStoppingChildren(tx, dependencies, top, ofGraphs);
+  if (!(await continuesWork(tx, top, called)))
+    return { questions: [], repair: called, exposesOwner: false };
   // A plain retry of a function may rely on a pause before new work. A child run cannot, because its parent's next step would not wait for
   // that pause.
   const repair =
     given.kind === "retried" && given.isPlain === true && !isGraph && top.parent_id === null
       ? { ...given, canPause: await areEffectsGuarded(tx, top.namespace_id, top.workflow) }
-      : given;
-  const family = await readFamily(tx, dependencies, top, repair);
-  const { ofGraphs } = family;
+      : called;
+  const family = await readFamily(tx, dependencies, top, { repair, ofGraphs });
   const asksGraphs = canAnswer(ofGraphs);
   const graphs = await planChildGraphs(tx, dependencies, top, {
     repair: ofGraphs,
@@ -74,7 +77,7 @@ export async function planRelatives(
   const isExposed = (id: string): boolean =>
     family.isBelowReaction ||
     family.aboveReaction.has(id) ||
-    (asksGraphs && graphs.aboveReaction.has(id));
+    (asksGraphs && (graphs.aboveReaction.has(id) || family.belowGraphReaction.has(id)));
   const asksTop = isGraph ? asksGraphs : asksFunctions;
   const unaskedId =
     (asksTop ? undefined : family.reactedId) ?? (asksGraphs ? undefined : graphs.reactedId);
@@ -86,12 +89,14 @@ export async function planRelatives(
   if (!asksFunctions) return { questions: [], repair, exposesOwner };
   const functions = await planChildFunctions(tx, family.functions, repair, isExposed);
   requireTaken(repair, [graphs, ...functions]);
-  const own = isGraph ? ofGraphs : repair;
-  return {
-    questions: [graphs, ...functions].flatMap((one) => one.questions),
-    repair: asksTop && isExposed(top.id) ? { ...own, hasOuterReaction: true } : own,
-    exposesOwner,
-  };
+  const ofTop = isGraph ? ofGraphs : repair;
+  const own = asksTop && isExposed(top.id) ? { ...ofTop, hasOuterReaction: true } : ofTop;
+  if (own.decisions?.some(({ answer }) => answer === "again") === true) {
+    const run = await readGraph(tx, dependencies, top);
+    if (run !== undefined) await requireRepeatableItems(tx, run, planGraphRepair(run, own));
+  }
+  const questions = [graphs, ...functions].flatMap((one) => one.questions);
+  return { questions, repair: own, exposesOwner };
 }
 
 /** The runs around a repaired one, and the reactions of the functions among them. */
@@ -105,26 +110,19 @@ interface Family {
   readonly reactedId: string | undefined;
   /** The runs above those child functions. */
   readonly aboveReaction: ReadonlySet<string>;
-  /** The repair as the graphs get it. */
-  readonly ofGraphs: Repair;
+  /** The child functions with `FailedChild.isBelowReaction`. */
+  readonly belowGraphReaction: ReadonlySet<string>;
 }
 
 async function readFamily(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  repair: Repair,
+  repairs: Repairs,
 ): Promise<Family> {
-  const isBelowReaction = await hasReactionAbove(tx, top, repair);
-  const asked = await childrenByKind(tx, dependencies, top, { repair, ofGraphs: repair });
-  const functionIds = new Set(asked.called.map(({ id }) => id));
-  if (top.state.function !== undefined) functionIds.add(top.id);
-  // Graphs that are repaired plainly ignore the answers, so those answers must not decide the fates of their children either.
-  const isForFunctions = isListForFunctions(top, repair, functionIds);
-  const ofGraphs = isForFunctions ? { ...repair, isPlain: true } : repair;
-  const { called, graphs } = isForFunctions
-    ? await childrenByKind(tx, dependencies, top, { repair, ofGraphs })
-    : asked;
+  const { repair } = repairs;
+  const isBelowReaction = await hasReactionAbove(tx, dependencies, top, repair);
+  const { called, graphs } = await childrenByKind(tx, dependencies, top, repairs);
   const functions =
     called.length + graphs.length === 0
       ? new Map<string, Relative>()
@@ -132,28 +130,19 @@ async function readFamily(
   const reacted = [...functions.values()].filter((one) => one.hasReaction && one.row !== top);
   const aboveReaction = new Set(reacted.flatMap((one) => one.callerIds));
   const reactedId = reacted[0]?.row.id;
-  return { functions, graphs, isBelowReaction, reactedId, aboveReaction, ofGraphs };
+  const belowGraphReaction = new Set(
+    called.filter((one) => one.isBelowReaction).map(({ id }) => id),
+  );
+  return { functions, graphs, isBelowReaction, reactedId, aboveReaction, belowGraphReaction };
 }
 
-async function childrenByKind(
-  tx: Transaction,
-  dependencies: RunDependencies,
-  top: RunRow,
-  repairs: Repairs,
-): Promise<Readonly<Record<"called" | "graphs", readonly FailedChild[]>>> {
-  const [called, graphs] = [new Array<FailedChild>(), new Array<FailedChild>()];
-  for (const child of await failedChildrenOf(tx, dependencies, top, repairs)) {
-    const { isFunction } = await dependencies.programs.get(tx, child.program_id);
-    (isFunction === true ? called : graphs).push(child);
-  }
-  return { called, graphs };
-}
-
-/** Whether a function above or below a child graph has a reaction. */
-function isNearReaction(family: Family, { id, callerIds }: FailedChild): boolean {
+/** Whether a run above a child graph, or a function below it, has a reaction that puts the child's effects in question. */
+function isNearReaction(family: Family, child: FailedChild): boolean {
+  const { id, callerIds } = child;
   const { isBelowReaction, aboveReaction, functions } = family;
   return (
     isBelowReaction ||
+    child.isBelowReaction ||
     aboveReaction.has(id) ||
     callerIds.some((callerId) => functions.get(callerId)?.hasReaction)
   );

@@ -27,7 +27,8 @@ import { reclaimUniqueKey } from "../../mailboxes/transactions/unique-keys.ts";
 import { resubscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 import { unlessRefused, type ChangedRun } from "../../decisions/transactions/change-runs.ts";
 import { readmitTick } from "../../decisions/transactions/awaited-tick.ts";
-import { lockRevived, reopenParent, requireIndependent, requireOwnRoom } from "./repair-run.ts";
+import { lockRevived, requireIndependent, requireOwnRoom } from "./admit-repair.ts";
+import { reopenParent } from "./repair-run.ts";
 
 export interface Restart {
   /** JSON text; absent: its own. */

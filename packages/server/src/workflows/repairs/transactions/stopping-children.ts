@@ -7,8 +7,7 @@ import { waitsForEnd, waitsForFork } from "../../graphs/domain/commands.ts";
 import { STILL_STOPPING } from "../../graphs/domain/decided-repair.ts";
 import { hasReactions } from "../../graphs/domain/graph-effects.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
-import { canAnswer } from "../../repair-rules/domain/decisions.ts";
-import { RefusedChange } from "../../runs/domain/decision.ts";
+import { canAnswer, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { runProgramsBelow } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
@@ -28,7 +27,7 @@ export async function guardStoppingChildren(
   for (const programId of await runProgramsBelow(tx, top.id, run.runningSteps())) {
     const program = await dependencies.programs.get(tx, programId);
     if (canAnswer(repair) && (program.isFunction === true || hasReactions(program)))
-      throw new RefusedChange(STILL_STOPPING);
+      throw new UnsafeRepair(STILL_STOPPING);
     // A child function needs no warning, because it refuses by itself if it has reacted.
     if (hasReactions(program) && repair.requiresDecisions !== true)
       return warnOfRepair(

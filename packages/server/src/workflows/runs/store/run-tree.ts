@@ -155,6 +155,30 @@ export async function runProgramsBelow(
   return rows.map((row) => row.program_id);
 }
 
+/** Whether a succeeded child of the steps from `first` to before `end`, or a run below such a child, has spent a key: see `RunState.spent`. */
+export async function runHasSpentBelow(
+  db: Db,
+  id: string,
+  first: number,
+  end: number,
+): Promise<boolean> {
+  // `spent` has a list of ranges for each name, and keeps the name when its last range is freed.
+  const columns = sql`id, ${readableJson(sql`state`)} ->> 'spent' like '%[[%' as has_spent`;
+  const rows = await db.query(sql`
+    with recursive below as (
+      select ${columns}
+        from baton.run_finished
+       where parent_id = ${id} and outcome = 'succeeded'
+         and parent_step % ${STEP_NUMBERS}::integer >= ${first}::integer and parent_step % ${STEP_NUMBERS}::integer < ${end}::integer
+      union all
+      select child.*
+        from below
+       cross join lateral (select ${columns} from baton.run_finished where parent_id = below.id offset 0) as child
+    )
+    select from below where has_spent limit 1`);
+  return rows.length > 0;
+}
+
 /**
  * Finds up to `limit` finished runs below a run that ended with the error `code`. It descends only through runs with `code` or
  * `codeAbove`.

@@ -1,0 +1,248 @@
+/**
+ * Applies the rule of repairs to a graph: finds the steps that need an operator's decision, and refuses answers that the graph cannot carry
+ * out. Without the questions, a retry after a refund would keep the refunded charge and ship unpaid. repair-rules/README.md has the rule
+ * and its terms.
+ */
+import type { Answer, Danger } from "@baton/sdk/internal";
+
+import { RefusedChange } from "../../runs/domain/decision.ts";
+import { stepsFrom } from "../../runs/domain/program-graph.ts";
+import {
+  dangerOf,
+  needsNewKey,
+  repetitionText,
+  requireReversible,
+  reversalText,
+} from "../../repair-rules/domain/dangers.ts";
+import {
+  canAnswer,
+  decisionsOf,
+  nameInChild,
+  namesOwnStep,
+} from "../../repair-rules/domain/decisions.ts";
+import { NO_INTERRUPTION } from "../../repair-rules/domain/interruptions.ts";
+import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
+import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
+import { hasLeftovers } from "./compensate.ts";
+import { canBeReversed, decisionAbout, effectsOf, type GraphEffect } from "./graph-effects.ts";
+import type { GraphRun } from "./graph-run.ts";
+import { interruptionOf } from "./interrupted-steps.ts";
+import { keyOf } from "./keys.ts";
+import { spentAddresses } from "./spent-keys.ts";
+
+/** An effect that needs a decision, with the decision if the caller has sent one. */
+export interface Question extends GraphEffect {
+  readonly name: string;
+  readonly danger: Danger;
+  readonly decision: RetryDecision | undefined;
+}
+
+export interface GraphPlan {
+  /** The name of a step that may have reversed others. */
+  readonly reaction: string | undefined;
+  /** The effects that need decisions, answered or not. Empty for a plain repair, which gets warnings instead. */
+  readonly questions: readonly Question[];
+  /** The questions without a decision, including those about running steps, as a dry run lists them. */
+  readonly undecided: readonly PlannedStep[];
+  readonly warnings: readonly string[];
+  /** The steps that do not refuse the repair even if they are in doubt and not idempotent. */
+  readonly permitted: ReadonlySet<number>;
+  /** The `each` steps and loops whose finished items an answer repeats under their old keys. */
+  readonly repeatedItems: readonly Question[];
+}
+
+/**
+ * Finds the questions and warnings of a repair. It changes nothing.
+ *
+ * @param childId set if this run is below the repaired one, whose decisions name its steps as `STEP@RUN`
+ * @throws RefusedChange if the decisions contradict each other or cannot be carried out
+ */
+export function planGraphRepair(run: GraphRun, command: Repair, childId?: string): GraphPlan {
+  // Executions of Conductor keep Conductor's rules, and a run with unfinished compensations only finishes those.
+  const isExempt = run.facts.dialect.isRepairPlain || hasLeftovers(run.state);
+  const effects = isExempt ? [] : effectsOf(run, command);
+  const nameOf = ({ step }: GraphEffect): string => run.stepAt(step).name;
+  const reaction = effects.find(({ isReaction }) => isReaction);
+  const decisionFor = decisionsOf(command, childId);
+  const all = effects.flatMap((effect): Question[] => {
+    const isExposed = command.hasOuterReaction === true && canBeReversed(effect);
+    const danger = dangerOf(effect, reaction !== undefined || isExposed);
+    if (danger === undefined || effect.isSettled) return [];
+    const name = nameOf(effect);
+    const decision = decisionAbout(effect, name, reaction !== undefined, decisionFor);
+    return [{ ...effect, name, danger, decision }];
+  });
+  const isPlain = !canAnswer(command);
+  const questions = isPlain ? [] : all;
+  const interruption = isExempt ? NO_INTERRUPTION : interruptionOf(run, command);
+  if (childId === undefined)
+    requireAsked(command, [...questions.map(({ name }) => name), ...interruption.askedNames]);
+  // While an answer is missing, the repair is refused for that reason, and the other answers cannot be judged yet.
+  const answered = questions.every(({ decision }) => decision !== undefined) ? questions : [];
+  requireConsistent(run, answered, command, childId);
+  return {
+    reaction: reaction && nameOf(reaction),
+    questions,
+    permitted: new Set(questions.filter((one) => isPermitted(run, one)).map(({ step }) => step)),
+    repeatedItems: answered.filter(repeatsUnderOldKeys),
+    undecided: [
+      ...interruption.undecided,
+      ...questions.flatMap((one) => (one.decision ? [] : plannedQuestion(run, one))),
+    ],
+    warnings: [
+      ...interruption.warnings,
+      ...(isPlain ? warningsOf(all, reaction && nameOf(reaction)) : []),
+    ],
+  };
+}
+
+export function answerOf({ decision }: Question): Answer | undefined {
+  return decision?.answer;
+}
+
+/** A question without an answer counts as `happened`, so that a dry run repeats nothing that the operator has not asked for. */
+export function runsAgain(question: Question): boolean {
+  return (answerOf(question) ?? "happened") !== "happened";
+}
+
+export function isRenewed(question: Question): boolean {
+  return needsNewKey(question, answerOf(question));
+}
+
+/** The steps that an answer makes start from their beginning. The repair alone would keep them, or continue them where they stopped. */
+export function restartedSteps(questions: readonly Question[]): readonly number[] {
+  return questions
+    .filter((one) => runsAgain(one) && (one.hasSucceeded || one.isPartial))
+    .map(({ step }) => step);
+}
+
+/** The succeeded steps that an operator keeps, although the repair resets them or a step before them. */
+export function sparedSteps(run: GraphRun, questions: readonly Question[]): readonly number[] {
+  const behind = stepsFrom(run.program, restartedSteps(questions));
+  return questions
+    .filter((one) => answerOf(one) === "happened" && one.hasSucceeded && !one.isSkipped)
+    .filter(({ step, isDiscarded }) => isDiscarded || behind.has(step))
+    .map(({ step }) => step);
+}
+
+/**
+ * Refuses a decision about a step that this repair does not ask about. Its name is misspelt, or the command is a repetition whose
+ * decisions were carried out already. A bulk retry is exempt, because it gives the same decisions to many different runs.
+ *
+ * @throws RefusedChange
+ */
+function requireAsked({ decisions = [], isBulk }: Repair, askedNames: readonly string[]): void {
+  const unasked = decisions.find(({ step }) => namesOwnStep(step) && !askedNames.includes(step));
+  if (unasked !== undefined && isBulk !== true)
+    throw new RefusedChange(
+      `This repair needs no decision about ${JSON.stringify(unasked.step)}. An earlier repair may have carried it out already. Read the run's history, and make a new dry run.`,
+    );
+}
+
+/** Refuses answers that a graph cannot carry out, or that contradict each other. @throws RefusedChange */
+function requireConsistent(
+  run: GraphRun,
+  questions: readonly Question[],
+  command: Repair,
+  childId: string | undefined,
+): void {
+  const isAll = command.kind === "retried" && command.isAll === true;
+  const spared = sparedSteps(run, questions);
+  const restarted = new Set(restartedSteps(questions));
+  const behind = stepsFrom(run.program, [...restarted]);
+  for (const question of questions) {
+    const { step, isPartial, decision } = question;
+    const name = childId === undefined ? question.name : nameInChild(question.name, childId);
+    if (decision?.result !== undefined)
+      throw new RefusedChange(`Step ${name} is in a graph, and takes no result. Leave it out.`);
+    if (repeatsUnderOldKeys(question) && hasSpentItems(run, question, questions))
+      throw spentItemsRefusal(name);
+    // The reset of an earlier step also resets an unfinished `each`, loop or child run, or a whole block. Work that the operator wants to
+    // keep would then run a second time.
+    const losesProgress =
+      isPartial &&
+      !runsAgain(question) &&
+      (isAll || behind.has(step) || question.isReaction || question.repeatsItems === true);
+    // A step in doubt is kept by a skip, which a loop that starts again would apply to its first iteration.
+    const isInRestartedLoop =
+      !runsAgain(question) && run.blocksAround(step).some((block) => restarted.has(block));
+    if (
+      losesProgress ||
+      isInRestartedLoop ||
+      (spared.includes(step) && run.blocksAround(step).length > 0)
+    )
+      throw new RefusedChange(
+        `Step ${name} cannot be kept: it is unfinished or inside a block, and a step before it runs again. Run it again too, or start a run for the work that is left.`,
+      );
+  }
+  requireReversible(
+    questions.find((one) => one.danger === "maybe_reversed" && one.hasSucceeded && isRenewed(one))
+      ?.name,
+    questions
+      .filter(({ danger }) => danger === "reaction")
+      .map((one) => ({ name: one.name, isKept: !runsAgain(one) })),
+  );
+}
+
+/**
+ * Whether a step may stay in the repair although it is in doubt and not idempotent. An open question counts too, so that a dry run lists it.
+ * The items of an `each` have spent keys of their own, so only new keys let them run.
+ */
+function isPermitted(run: GraphRun, question: Question): boolean {
+  const isEach = run.state.forks[question.step] !== undefined;
+  return !isEach || question.decision === undefined || isRenewed(question);
+}
+
+function repeatsUnderOldKeys(question: Question): boolean {
+  return question.hasItemEffects && runsAgain(question) && !isRenewed(question);
+}
+
+/** Whether an `each` or a loop has a job that is not idempotent, and that would fail on its spent key instead of running again. */
+function hasSpentItems(run: GraphRun, question: Question, questions: readonly Question[]): boolean {
+  // The steps of a loop's current iteration have answers of their own, which free or renew their keys.
+  const freed = questions.filter((one) => runsAgain(one) && !repeatsUnderOldKeys(one));
+  return spentAddresses(run).some(
+    (spent) =>
+      isWithin(run, spent, question.address) &&
+      !freed.some(({ address }) => isWithin(run, spent, address)),
+  );
+}
+
+function isWithin(run: GraphRun, inner: StepAddress, { step, path }: StepAddress): boolean {
+  const isInStep = inner.step >= step && inner.step < run.endOf(step);
+  return isInStep && path.every((index, at) => inner.path[at] === index);
+}
+
+/** @param name of an `each` or a loop */
+export function spentItemsRefusal(name: string): RefusedChange {
+  return new RefusedChange(
+    `The finished items of step ${name} have jobs that are not idempotent, so they cannot run again under their old keys. Answer "not happened" to run all of them under new keys, or start a run for the work that is left.`,
+  );
+}
+
+function plannedQuestion(run: GraphRun, question: Question): PlannedStep {
+  const { step, name, danger, hasSucceeded } = question;
+  const isJob = run.stepAt(step).action.kind === "job";
+  const idempotencyKey = isJob ? keyOf(run, question.address) : undefined;
+  return { step: name, action: "decide", isNewKey: false, danger, hasSucceeded, idempotencyKey };
+}
+
+/**
+ * The warnings of a plain repair. It is not refused, because released programs rely on such repairs, and an alert under `when: failed`
+ * looks exactly like a refund.
+ */
+function warningsOf(dangers: readonly Question[], reaction: string | undefined): readonly string[] {
+  const exposed = dangers.filter(({ danger }) => danger === "maybe_reversed");
+  const kept = exposed.findLast(({ isDiscarded }) => !isDiscarded) ?? exposed.at(-1);
+  const repeated = dangers.filter(
+    (one) =>
+      (one.hasSucceeded || one.repeatsItems === true) &&
+      one.isDiscarded &&
+      !one.isReaction &&
+      one.isIdempotent !== true,
+  );
+  return [
+    ...(kept === undefined ? [] : [reversalText(reaction, kept.name)]),
+    ...(repeated.length > 0 ? [repetitionText(repeated.map(({ name }) => name))] : []),
+  ];
+}

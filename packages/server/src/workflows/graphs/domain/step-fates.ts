@@ -1,0 +1,81 @@
+/** Says what a repair does with the children of each step of a graph, so that the plan asks only about the children that will go on. */
+import { stepsFrom } from "../../runs/domain/program-graph.ts";
+import type { Fate } from "../../repair-rules/domain/children.ts";
+import { dangerOf, needsNewKey } from "../../repair-rules/domain/dangers.ts";
+import { canAnswer, decisionsOf } from "../../repair-rules/domain/decisions.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
+import { scopeOf } from "./commands.ts";
+import { canBeReversed, decisionAbout, effectsOf } from "./graph-effects.ts";
+import type { GraphRun } from "./graph-run.ts";
+
+/**
+ * What a repair and its decisions do with the failed and cancelled child runs of each step. Call it before the repair changes the run.
+ *
+ * @param childId set if this run is below the repaired one
+ * @returns a function that gives undefined for a step whose children stay as they are
+ */
+export function fatesOf(
+  run: GraphRun,
+  repair: Repair,
+  childId: string | undefined,
+): (step: number) => Fate | undefined {
+  const { isFinally, reset, continued } = scopeOf(run, repair);
+  const { repeated, renewed } = answeredSteps(run, repair, childId);
+  const skipped = repair.kind === "skipped" ? [repair.step] : [];
+  const rerun = stepsFrom(run.program, repair.kind === "rerun" ? [repair.step] : []);
+  const restarted = stepsFrom(run.program, [...reset, ...repeated, ...skipped]);
+  const replacedBlocks = [...renewed, ...skipped];
+  const [goesOn, undone] = [new Set(continued), new Set(run.state.undo?.undone)];
+  return (owner) => {
+    // An item that its owner has undone belongs to the compensation of its `each`. Any other child of a compensation has done its own work.
+    const { compensates } = run.stepAt(owner);
+    if (compensates !== undefined && run.state.undo?.renewed?.[compensates] !== false)
+      return undefined;
+    const step = compensates ?? owner;
+    // A step that has succeeded is an effect itself, so its own question or warning covers its children. An undone step is no effect.
+    const isUnfinished = ["failed", "cancelled", "ignored"].includes(run.steps.get(step));
+    if (!isUnfinished && !undone.has(step)) return undefined;
+    if (rerun.has(step) || replacedBlocks.some((one) => step >= one && step < run.endOf(one)))
+      return "replaced";
+    if (restarted.has(step) || (!isFinally && run.isFinally(step))) return "reset";
+    return goesOn.has(step) ? "continued" : undefined;
+  };
+}
+
+/**
+ * Whether a reaction of this run puts the effects of a step's failed children in question. Usually the step itself is asked about, which
+ * covers its children. An undone step is no question, although its items may have effects that no compensation has undone.
+ */
+export function exposureOf(run: GraphRun, repair: Repair): (step: number) => boolean {
+  const undone = new Set(run.state.undo?.undone);
+  const hasReaction = undone.size > 0 && effectsOf(run, repair).some((one) => one.isReaction);
+  return (step) => hasReaction && undone.has(run.stepAt(step).compensates ?? step);
+}
+
+/** The steps that the decisions of a repair make start from their beginning, and the unfinished steps that get a new key. */
+function answeredSteps(
+  run: GraphRun,
+  repair: Repair,
+  childId: string | undefined,
+): Readonly<Record<"repeated" | "renewed", readonly number[]>> {
+  if (!canAnswer(repair)) return { repeated: [], renewed: [] };
+  const decisionFor = decisionsOf(repair, childId);
+  const effects = effectsOf(run, repair);
+  const hasReaction = effects.some(({ isReaction }) => isReaction);
+  const [repeated, renewed] = [new Array<number>(), new Array<number>()];
+  for (const effect of effects) {
+    const { step, hasSucceeded, isPartial, isReaction, isSettled } = effect;
+    if (isSettled) continue;
+    // The reactions in other runs are not known yet, so each effect that such a reaction could reverse counts as a question.
+    const danger = dangerOf(effect, hasReaction || canBeReversed(effect));
+    const { name } = run.stepAt(step);
+    // An unfinished reaction cannot be kept, so its answer is known already. A dry run then lists no questions of a child that is replaced.
+    const foreseen = isPartial && isReaction ? "again" : undefined;
+    const answer =
+      (danger && decisionAbout(effect, name, hasReaction, decisionFor)?.answer) ?? foreseen;
+    if (answer === undefined || answer === "happened" || !(hasSucceeded || isPartial)) continue;
+    repeated.push(step);
+    if (isPartial && needsNewKey({ hasSucceeded, danger }, answer)) renewed.push(step);
+  }
+  return { repeated, renewed };
+}
