@@ -13,6 +13,7 @@ import {
 import fc from "fast-check";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
+import { until } from "../../packages/server/test/until.ts";
 import { TreeBooks, type Outage } from "./tree-books.ts";
 import {
   isRepeated,
@@ -52,8 +53,8 @@ export type Story = typeof stories extends fc.Arbitrary<infer Value> ? Value : n
 /** Refusals that leave the work to a new run. They stop visibly, and so break no law. */
 const DEAD_ENDS = /start a run for the work that is left|is not idempotent/;
 
-/** A tree needs about a second. One that has not ended after this time is reported as stuck. */
-const STUCK_MS = 60_000;
+/** An operator gives up on a repair that needs more dry runs than this. */
+const PLANS_MAX = 30;
 
 interface Call extends Request {
   jobId: string;
@@ -105,8 +106,8 @@ export class TreeJudge {
     const { graphs, workflow, input } = workflowsOf(story.root, name);
     for (const graph of graphs) await workflows.put(graph);
     const { id } = await runs.start(workflow, input);
-    let run = await this.#end(books, id);
-    while (run.state !== "succeeded" && books.faults.length === 0) {
+    let run = await this.#end(id);
+    while (run.state === "failed" && books.faults.length === 0) {
       if (books.failed === undefined) {
         // As the manual says, the retry of an `each` runs its other items, and fails again at an item that is in doubt and not idempotent.
         // A plain retry cannot answer for such a step in a child run either, so the parent fails again with the child's error.
@@ -118,21 +119,24 @@ export class TreeJudge {
         break;
       }
       if (!(await (isPlain ? this.#repairPlainly(play, id) : this.#repair(play, id)))) break;
-      run = await this.#end(books, id);
+      run = await this.#end(id);
     }
     if (run.state === "succeeded") books.audit();
+    // A function pauses after a plain retry if it cannot tell an alert from a refund. That retry has a warning.
+    if (run.pause !== undefined) books.faults.push(`paused: ${run.pause.reason}`);
     const faults = isPlain && run.warnings.length > 0 ? [] : books.faults;
     const report = [...faults, outline(story.root), ...books.log].join("\n");
     return { faults, report, isRepaired: run.state === "succeeded" };
   }
 
-  async #end(books: TreeBooks, id: string) {
+  /** Waits until a run has ended or has paused itself. */
+  async #end(id: string) {
     const { runs } = this.#client;
-    return runs.wait(id, { signal: AbortSignal.timeout(STUCK_MS) }).catch(async () => {
-      const run = await runs.get(id);
-      books.faults.push(`stuck: ${run.pause?.reason}`);
-      return run;
+    await until(async () => {
+      const { state, pause } = await runs.get(id);
+      return state !== "running" || pause !== undefined;
     });
+    return runs.get(id);
   }
 
   async #runsAbove(jobId: string): Promise<string[]> {
@@ -183,8 +187,8 @@ export class TreeJudge {
 
   /** After the repair of a run below the root, the root must run again. Otherwise the item works for an order that stays failed. */
   async #goesOn({ books }: Play, id: string, runId: string): Promise<boolean> {
-    await this.#end(books, runId);
-    const { state, error } = await this.#end(books, id);
+    await this.#end(runId);
+    const { state, error } = await this.#end(id);
     if (
       state !== "succeeded" &&
       books.failed === undefined &&
@@ -208,7 +212,8 @@ export class TreeJudge {
         ...(answer === "happened" && results.has(step.split("@")[0] ?? "") && { result: null }),
       }));
     let repairCount = 0;
-    for (;;) {
+    for (let planCount = 1; ; planCount += 1) {
+      if (planCount > PLANS_MAX) return "The questions do not end.";
       let asked: readonly PlannedStep[] = [];
       const refusal = await refusalOf(
         (rerun

@@ -64,7 +64,7 @@ const EXAMPLES: Record<string, Partial<Story> & Pick<Story, "root"> & { isGivenU
   },
   ...Object.fromEntries(
     (["loop", "items", "graphs"] as const).map((kind) => [
-      `a ${kind} that cannot start again, because it has a job that is not idempotent`,
+      `a step of the kind ${kind} that cannot start again, because it has a job that is not idempotent`,
       { root: branch("graph", [undone, branch(kind, [once])]), isGivenUp: true },
     ]),
   ),
