@@ -14,12 +14,14 @@ export class TreeBooks {
   readonly outages: Outage[];
   /** The resource of the latest request since the last repair, if that request has failed. */
   failed: string | undefined;
-  /** A resource has been requested since the last repair. */
-  hasServed = false;
+  /** Since the last repair, a resource has been taken that had never been taken before. */
+  hasAdvanced = false;
   readonly #root: Branch;
   readonly #wanted: string[];
   readonly #keys = new Set<string>();
+  readonly #everHeld = new Set<string>();
   readonly #allowed = new Set<string>();
+  /** The resources whose responses were lost. */
   readonly #repeatable = new Set<string>();
 
   constructor(root: Branch, outages: Outage[]) {
@@ -33,7 +35,7 @@ export class TreeBooks {
     const at = verb === "take" ? this.outages.findIndex((one) => one.resource === resource) : -1;
     const [{ fault } = { fault: undefined }] = at < 0 || isSeen ? [] : this.outages.splice(at, 1);
     this.log.push(`${verb} ${resource}${isSeen ? " (old key)" : ""}${fault ? ` ${fault}` : ""}`);
-    if (verb === "take") [this.failed, this.hasServed] = [fault && resource, true];
+    if (verb === "take") this.failed = fault && resource;
     if (fault === "refused") return fault;
     this.#keys.add(key);
     if (verb === "take") this.#take(resource, isSeen);
@@ -49,7 +51,7 @@ export class TreeBooks {
   }
 
   beginRepair(): void {
-    [this.failed, this.hasServed] = [undefined, false];
+    [this.failed, this.hasAdvanced] = [undefined, false];
   }
 
   /** The resources of the node with this name, within one path. */
@@ -71,7 +73,8 @@ export class TreeBooks {
     const earlier = this.#wanted.slice(0, this.#wanted.indexOf(resource));
     const missing = this.#firstMissing(earlier, resource);
     if (missing !== undefined) this.faults.push(`taken too early: ${resource} without ${missing}`);
-    this.held.add(resource);
+    this.hasAdvanced ||= !this.#everHeld.has(resource);
+    for (const set of [this.held, this.#everHeld]) set.add(resource);
   }
 
   /** A resource in an optional step is needed only by the later resources of that step. */

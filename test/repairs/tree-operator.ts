@@ -1,0 +1,138 @@
+/** An operator who repairs a generated tree, and answers each question from the books of its services. */
+import { BatonError, type Client, type RetryDecision } from "@baton/sdk/v2";
+
+import type { TreeBooks } from "./tree-books.ts";
+import { isRepeated, lineTo, type Branch, type Request } from "./tree-plan.ts";
+
+/** The operator gives up on a repair that needs more dry runs than this. */
+const PLANS_MAX = 30;
+
+export interface Call extends Request {
+  jobId: string;
+  /** The job's run, and the runs above it. */
+  runIds: string[];
+}
+
+/** What the operator can look at. */
+export interface Scene {
+  root: Branch;
+  books: TreeBooks;
+  calls: Call[];
+}
+
+export interface Habits {
+  /** If all answers are the same, the operator sends them as `*`. */
+  usesPattern: boolean;
+  /** The operator uses a client with the original defaults, and sends the repair count instead of `requireDecisions`. */
+  usesCount: boolean;
+}
+
+/** One retry or rerun of a run, with its dry runs. */
+export class AnsweredRepair {
+  readonly #scene: Scene;
+  readonly #id: string;
+  readonly #rerunStep: string | undefined;
+  readonly #answers = new Map<string, RetryDecision["answer"]>();
+  /** The steps of functions for which the answer `happened` needs a result. */
+  readonly #resultNames = new Set<string>();
+  #repairCount = 0;
+
+  constructor(scene: Scene, id: string, rerunStep?: string) {
+    [this.#scene, this.#id, this.#rerunStep] = [scene, id, rerunStep];
+  }
+
+  /** @returns the refusal */
+  async send(
+    clients: Record<"v2" | "original", Pick<Client, "runs">>,
+    { usesPattern, usesCount }: Habits,
+  ): Promise<string | undefined> {
+    const refusal = await this.#answerQuestions(clients.v2);
+    if (refusal !== undefined) return refusal;
+    const { books } = this.#scene;
+    const [id, step] = [this.#id, this.#rerunStep];
+    const repair = (decisions: RetryDecision[]) => {
+      const hasCount = usesCount && decisions.length > 0;
+      const { runs } = hasCount ? clients.original : clients.v2;
+      const options = { decisions, ...(hasCount && { repairCount: this.#repairCount }) };
+      books.log.push(`> ${step ? `rerun ${step}` : "retry"} ${JSON.stringify(options)}`);
+      return refusalOf(step ? runs.rerun(id, step, undefined, options) : runs.retry(id, options));
+    };
+    books.beginRepair();
+    for (const [name, answer] of this.#answers)
+      if (answer === "again") books.allow(this.#resourcesOf(name));
+    const [answer, ...others] = new Set(this.#answers.values());
+    const fitsPattern = answer !== undefined && others.length + this.#resultNames.size === 0;
+    // Some questions take only a full name, so a refused pattern is no fault.
+    if (usesPattern && fitsPattern && !(await repair([{ step: "*", answer }]))) return undefined;
+    return repair(this.#decisions());
+  }
+
+  /** Makes dry runs until no question is left. @returns the refusal */
+  async #answerQuestions({ runs }: Pick<Client, "runs">): Promise<string | undefined> {
+    const [id, step] = [this.#id, this.#rerunStep];
+    for (let planCount = 0; planCount < PLANS_MAX; planCount += 1) {
+      const options = { decisions: this.#decisions() };
+      const planning = step ? runs.planRerun(id, step, options) : runs.planRetry(id, options);
+      const refusal = await refusalOf(planning);
+      if (refusal !== undefined) {
+        this.#scene.books.log.push(`> dry run ${JSON.stringify(options)}: ${refusal}`);
+        if (this.#followAdvice(refusal)) continue;
+        return refusal;
+      }
+      const { steps, repairCount } = await planning;
+      this.#repairCount = repairCount;
+      const asked = steps.filter(({ action }) => action === "decide");
+      if (asked.length === 0) return undefined;
+      for (const one of asked) this.#answers.set(one.step, this.#answerTo(one.step));
+    }
+    return "The questions do not end.";
+  }
+
+  #decisions(): RetryDecision[] {
+    return [...this.#answers].map(([step, answer]) => {
+      const hasResult = answer === "happened" && this.#resultNames.has(step.split("@")[0] ?? "");
+      return { step, answer, ...(hasResult && { result: null }) };
+    });
+  }
+
+  /** The truth, or `again` for a step that has lost only a part of its resources. A reaction may always run again. */
+  #answerTo(step: string): RetryDecision["answer"] {
+    if (step.startsWith("after_")) return "again";
+    const resources = this.#resourcesOf(step);
+    const held = resources.filter((one) => this.#scene.books.held.has(one));
+    if (held.length === 0) return "not_happened";
+    return held.every((one, at) => one === resources[at]) ? "happened" : "again";
+  }
+
+  /** The resources of a step, in the iteration or item in which its run has last worked. */
+  #resourcesOf(step: string): string[] {
+    const { root, books, calls } = this.#scene;
+    const [name = "", runId = this.#id] = step.split("@");
+    const { path = "" } =
+      calls.findLast((one) => one.name.startsWith(name) && one.runIds.includes(runId)) ?? {};
+    const depth = lineTo(root, name).slice(0, -1).filter(isRepeated).length;
+    return books.below(name, path.slice(0, 2 * depth));
+  }
+
+  /** @returns whether the refusal has said what to change */
+  #followAdvice(refusal: string): boolean {
+    const [, withoutResult] = /Give the result of (\w+)/.exec(refusal) ?? [];
+    const [, replaced] = /continues no step "(.*?)"/.exec(refusal) ?? [];
+    const [, unkept] = /Step (\S+) cannot be kept/.exec(refusal) ?? [];
+    if (withoutResult !== undefined) this.#resultNames.add(withoutResult);
+    if (replaced !== undefined) this.#answers.delete(replaced);
+    if (unkept !== undefined) this.#answers.set(unkept, "again");
+    return (withoutResult ?? replaced ?? unkept) !== undefined;
+  }
+}
+
+/** @returns undefined if the repair is accepted */
+export function refusalOf(repair: Promise<unknown>): Promise<string | undefined> {
+  return repair.then(
+    () => undefined,
+    (error: unknown) => {
+      if (error instanceof BatonError && error.code === "change_refused") return error.message;
+      throw error;
+    },
+  );
+}
