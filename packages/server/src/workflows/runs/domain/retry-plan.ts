@@ -53,7 +53,7 @@ export interface RepairOptions {
   /**
    * The caller wants every question, as v2 clients and the dashboard do. A script for release 0.4 can send a list of decisions too, but
    * would be refused by a question that its list cannot know. So without this flag, the danger `reused_value` gives only a warning, and a
-   * redrive, which takes no list, is plain.
+   * redrive, which takes no list, is plain. `repairsOfCaller` also sets the flag for a list that such a script cannot have sent.
    */
   readonly requiresDecisions?: boolean | undefined;
   /** Of a plain retry: the run has no parent, and its workers pause before new work that would pass a remaining effect. */
