@@ -14,6 +14,9 @@ export const WRITE_MS_MAX = 2_000;
 /** Reads from the start of an index are spaced so that they read this many entries a second, which takes about 2 ms. */
 const ENTRIES_PER_SECOND = 4_000;
 
+/** The floor of a search that skips nothing: the lowest `bigint`, which is below every queue position. */
+export const NO_FLOOR = sql`'-9223372036854775808'::bigint`;
+
 /** How long to wait before the next read from the start of an index, after one that has read this many entries. */
 export function restMsAfter(entryCount: number): number {
   return Math.min(REST_MS_MAX, (entryCount / ENTRIES_PER_SECOND) * 1_000);

@@ -5,14 +5,14 @@
  * it. A job can still get below the floor, as when a server of release 0.4 parks it. So a floor expires, and the next search begins at the
  * head of the index. Such a job is woken late, but no limit is exceeded.
  */
-import { isBehindSnapshot, REST_MS_MAX } from "../../../db/dead-entries.ts";
+import { isBehindSnapshot, NO_FLOOR, REST_MS_MAX } from "../../../db/dead-entries.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 
 /** For an outer row named `limit_key`: whether it has a floor that has not expired. */
 export const hasParkedFloor = sql`limit_key.parked_floor_until > baton.clock()`;
 
 /** For an outer row named `limit_key`, which may be all nulls: where the search for the key's parked jobs begins. */
-export const parkedFloor = sql`case when ${hasParkedFloor} then limit_key.parked_floor else '-9223372036854775808'::bigint end`;
+export const parkedFloor = sql`case when ${hasParkedFloor} then limit_key.parked_floor else ${NO_FLOOR} end`;
 
 /**
  * For an outer row named `limit_key`: the lowest position of a job that is parked for the key. It is null if there is none.

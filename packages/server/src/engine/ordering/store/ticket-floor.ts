@@ -13,11 +13,9 @@
  */
 import { isBehindSnapshot } from "../../../db/dead-entries.ts";
 import type { Db } from "../../../db/db.ts";
+import { NO_FLOOR } from "../../../db/dead-entries.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { newestKeyRow } from "./newest-key-row.ts";
-
-/** Below every position. */
-const NO_FLOOR = sql`'-9223372036854775808'::bigint`;
 
 /** An expression for the settled mark. It is null until the first old snapshot. */
 const settledMark = sql`(select max(mark) from baton.settled_ticket_mark)`;
