@@ -1,7 +1,7 @@
 /** Runs a generated tree into its outages, lets an operator repair it, and reports the laws that were broken. */
 import { before } from "node:test";
 
-import { createClient, Fatal, task, type Client } from "@baton/sdk/v2";
+import { createClient, Fatal, task, type Client, type Run } from "@baton/sdk/v2";
 import fc from "fast-check";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
@@ -93,7 +93,7 @@ export class TreeJudge {
     let run = await this.#end(id);
     while (run.state === "failed" && books.faults.length === 0) {
       if (books.failed === undefined) {
-        if (!isDocumentedFailure(run.error?.message ?? "", books, isPlain))
+        if (!isDocumentedFailure(run, books, isPlain))
           books.faults.push(`a repair was accepted, and has not worked: ${run.error?.message}`);
         break;
       }
@@ -181,10 +181,16 @@ export class TreeJudge {
 
 /**
  * The retry of an `each` runs its other items, and fails again at an item that is in doubt and not idempotent. A plain retry cannot answer
- * for such a job in a child run either, so the parent fails again with the child's error.
+ * for such a job in a child run either, so the parent fails again with the child's error. Any other repair must have warned of that.
  */
-function isDocumentedFailure(message: string, books: TreeBooks, isPlain: boolean): boolean {
-  return isPlain ? DEAD_ENDS.test(message) : books.hasAdvanced && /Redrive its job/.test(message);
+function isDocumentedFailure(
+  { error, warnings }: Run,
+  books: TreeBooks,
+  isPlain: boolean,
+): boolean {
+  if (!DEAD_ENDS.test(error?.message ?? "")) return false;
+  if (isPlain || warnings.some((text) => text.includes("will fail again"))) return true;
+  return books.hasAdvanced && /Redrive its job/.test(error?.message ?? "");
 }
 
 /** A tree as indented text. */

@@ -17,6 +17,7 @@ import {
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";
+import { noteSkippedEffect } from "./graph-effects.ts";
 import {
   answerOf,
   isRenewed,
@@ -57,6 +58,7 @@ export function repairGraph(
   // list if it runs again or was undone. Otherwise a refunded charge would still count as succeeded.
   const kept = new Set([...(state.kept ?? []), ...sparedSteps(run, questions)]);
   state.kept = [...kept.difference(repeated).difference(new Set(state.undo?.undone))];
+  if (command.kind === "skipped") noteSkippedEffect(run, command.step);
   const deferredCount = state.deferred?.length ?? 0;
   const steps = planRetry(run, new Set([...renewed, ...rerun]), () => {
     repair(run, command, plan.permitted);
@@ -143,17 +145,16 @@ function takeParentDecisions({ state }: RunDraft): readonly RetryDecision[] | un
 /** Applies the answers, after the repair itself has reset its steps. */
 function carryOut(run: RunDraft, questions: readonly Question[]): void {
   // A step in doubt that has happened must not run again. It has no result, so it is skipped.
-  // A step in `finally` that was skipped before has lost that skip in the repair's reset.
-  const confirmed = questions.filter(
-    (one) =>
-      answerOf(one) === "happened" &&
-      (one.isSkipped ? !run.isSkippedByHand(one.step) : !one.hasSucceeded && !one.isPartial),
-  );
+  const happened = questions.filter((one) => answerOf(one) === "happened");
+  const confirmed = happened.filter((one) => !one.hasSucceeded && !one.isPartial);
   const restarted = restartedSteps(questions);
   run.state.skips &&= run.state.skips.filter((step) => !restarted.includes(step));
   const reset = [...restarted, ...confirmed.map(({ step }) => step)];
   if (reset.length > 0) resetSteps(run, { reset });
   for (const { step } of confirmed) skipStep(run, step);
+  // The reset of a loop or of `finally` removes the earlier skips inside it.
+  for (const { step, isSkipped } of happened)
+    if (isSkipped && !run.isSkippedByHand(step)) skipStep(run, step);
   for (const question of questions.filter(runsAgain)) {
     const { address } = question;
     // A step that keeps its key must have that key freed. A job with `idempotent: false` could not start under it otherwise.

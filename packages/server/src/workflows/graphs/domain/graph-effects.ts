@@ -25,7 +25,7 @@ export interface GraphEffect extends Effect {
   readonly hasItemEffects: boolean;
   /** A rerun repeats it on purpose, or a skip leaves it out. So it needs no question, but can be a reaction. */
   readonly isSettled: boolean;
-  /** It was in doubt, and an operator has skipped it or answered `happened`. It counts as succeeded, because its effect may hold. */
+  /** An operator has skipped it or answered `happened` after it had begun. It counts as succeeded, because its effect may hold. */
   readonly isSkipped: boolean;
 }
 
@@ -51,7 +51,12 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     [...discarded].filter((step) => step !== named && hasReacted(run, step)),
   );
   const undone = new Set(run.state.undo?.undone);
-  const isAll = command.kind === "retried" && command.isAll === true;
+  // A skip outlasts a reset, but not the new beginning of its run or of a loop around it.
+  const losesSkip = (step: number): boolean =>
+    (command.kind === "retried" && command.isAll === true) ||
+    run
+      .blocksAround(step)
+      .some((block) => restarted.has(block) && run.stepAt(block).action.kind === "loop");
   // A redrive names its step, but only continues it.
   const isRestarted = (step: number): boolean => command.kind !== "redriven" && restarted.has(step);
   return run.program.steps.flatMap(({ action, compensates }, step): GraphEffect[] => {
@@ -59,7 +64,9 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     // Baton knows what a declared compensation has undone. If such a step counted as an effect, the repair would be refused until the
     // operator had answered a question that is settled already. But no compensation runs for an item in doubt.
     const hasDoubt = hasItemInDoubt(run, step);
-    if (compensates !== undefined || (isUndone && !hasDoubt) || !isWork(run, step)) return [];
+    if (compensates !== undefined || (isUndone && !hasDoubt)) return [];
+    const isSkipped = isSkippedEffect(run, step);
+    if (!isSkipped && !isWork(run, step)) return [];
     // A repair of the main steps runs all of `finally` again at the next end. A step there may have released a lock that the run still
     // needs.
     const isCleanUp = !isFinally && run.isFinally(step);
@@ -67,9 +74,13 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     // The operator has decided about the named step by naming it. A reaction inside that step may still have reversed earlier steps.
     const isNamed = isNamedStep(run, command, named, step);
     if (isNamed && !isReaction) return [];
-    const progress = progressOf(run, step, isReaction);
+    const progress = isSkipped
+      ? "succeeded"
+      : isUndone
+        ? "partial"
+        : progressOf(run, step, isReaction);
     if (progress === undefined) return [];
-    const [address, isSkipped] = [stepAddressOf(run, step), progress === "skipped"];
+    const address = stepAddressOf(run, step);
     const isOnce = action.kind === "job" && isKeySpent(run, address);
     const hasItemsDone = progress === "partial" && !isUndone && hasFinishedItems(run, step);
     const hasItemEffects = hasItemsDone || (progress === "partial" && hasDoubt);
@@ -77,11 +88,10 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     return [
       {
         ...{ step, address, isReaction, hasItemEffects, isSettled: isNamed || rerun.has(step) },
-        hasSucceeded: progress === "succeeded" || isSkipped,
+        hasSucceeded: progress === "succeeded",
         isSkipped,
         isPartial: progress === "partial",
-        // A skip outlasts a reset, but not a child run's new beginning.
-        isDiscarded: isCleanUp || (isSkipped ? isAll : discarded.has(step)),
+        isDiscarded: isCleanUp || (isSkipped ? losesSkip(step) : discarded.has(step)),
         // Baton continues only unfinished work by itself. A child run that has succeeded needs a question like any other effect, because
         // all steps of a child graph run again when the parent resets the child's step.
         isDeduplicated: progress === "partial",
@@ -135,7 +145,8 @@ export function decisionAbout(
 /** Whether a step has begun although, or because, a step before it has failed. */
 function hasReacted(run: GraphRun, step: number): boolean {
   const { when, if: condition, action, reads = [] } = run.stepAt(step);
-  if (["pending", "skipped", "blocked"].includes(run.steps.get(step))) return false;
+  const hasRun = !["pending", "skipped", "blocked"].includes(run.steps.get(step));
+  if (!hasRun && !isSkippedEffect(run, step)) return false;
   if (when === "failed" || when === "ended") return true;
   // A condition that reads a failed optional step is another way to write `when: failed`.
   const isConditional = condition !== undefined || action.kind === "switch";
@@ -162,12 +173,10 @@ function progressOf(
   run: GraphRun,
   step: number,
   isReaction: boolean,
-): "succeeded" | "skipped" | "in_doubt" | "partial" | undefined {
+): "succeeded" | "in_doubt" | "partial" | undefined {
   const { forks, children } = run.state;
   const state = run.steps.get(step);
   if (state === "succeeded") return "succeeded";
-  if (run.state.skips?.includes(step) === true && state !== "running")
-    return isInDoubt(run, stepAddressOf(run, step)) ? "skipped" : undefined;
   // A repair of a run that is ending waits for the end, so the remaining reactions will have run by then. Other running steps are not
   // effects here: interrupted-steps.ts asks about those that a repair would stop.
   const willRun = state === "pending" && isEnding(run) && run.runningSteps().length > 0;
@@ -188,7 +197,30 @@ function isInDoubt(run: GraphRun, address: StepAddress): boolean {
   return (jobIds !== undefined && keyOf(run, address) in jobIds) || isKeySpent(run, address);
 }
 
+function isSkippedEffect(run: GraphRun, step: number): boolean {
+  const { skips, skippedEffects } = run.state;
+  if (skips?.includes(step) !== true) return false;
+  return skippedEffects?.includes(step) === true || isInDoubt(run, stepAddressOf(run, step));
+}
+
+/** Records whether a step has had effects, before a skip resets the step and so forgets its progress. */
+export function noteSkippedEffect(run: GraphRun, step: number): void {
+  const { state } = run;
+  if (state.skips?.includes(step) === true) return;
+  const undone = new Set(state.undo?.undone);
+  const hasEffect = (one: number): boolean =>
+    isWork(run, one) &&
+    !undone.has(one) &&
+    (run.steps.get(one) === "running" || progressOf(run, one, false) !== undefined);
+  const inside = Array.from({ length: run.endOf(step) - step }, (_, at) => step + at);
+  const others = (state.skippedEffects ?? []).filter((one) => one !== step);
+  state.skippedEffects = inside.some(hasEffect) ? [...others, step] : others;
+}
+
 function hasItemInDoubt(run: GraphRun, step: number): boolean {
+  if (run.stepAt(step).action.kind !== "each") return false;
+  // An `each` that has succeeded in spite of failed items has forgotten them. If it has a compensation, their doubts are left.
+  if (Object.values(run.state.doubts ?? {}).some((doubt) => doubt.step === step)) return true;
   const { failed = [], again = [] } = run.state.forks[step] ?? {};
   return [...failed, ...again].some((branch) => isInDoubt(run, stepAddressOf(run, step, branch)));
 }

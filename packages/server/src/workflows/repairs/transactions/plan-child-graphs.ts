@@ -5,7 +5,8 @@ import type { Transaction } from "../../../db/transaction.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";
 import { effectsOf, hasReactions } from "../../graphs/domain/graph-effects.ts";
-import { planGraphRepair } from "../../graphs/domain/graph-questions.ts";
+import { planGraphRepair, type GraphPlan } from "../../graphs/domain/graph-questions.ts";
+import type { GraphRun } from "../../graphs/domain/graph-run.ts";
 import { refusalOf } from "../../graphs/domain/refusals.ts";
 import { retryBelow } from "../../repair-rules/domain/children.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
@@ -13,6 +14,7 @@ import { warnOfNewerServer } from "../../repair-rules/domain/decided-child.ts";
 import { canAnswer, nameInChild, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair, RunState } from "../../runs/domain/run-state.ts";
+import { warn } from "../../runs/domain/unresolved.ts";
 import { runFinishedStateSet } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
@@ -53,6 +55,7 @@ export async function planChildGraphs(
   const decisions: RetryDecision[] = [];
   let reactedId: string | undefined;
   let warning: string | undefined;
+  let refusal: string | undefined;
   // Children come before their parents, because a refund in a child puts the charge of each graph above it in question.
   for (const child of children.toReversed()) {
     const { id } = child;
@@ -74,9 +77,7 @@ export async function planChildGraphs(
     if (retry.isAll && hasLeftovers(run.state) && effectsOf(run, retry).some((e) => e.isReaction))
       refuseLeftovers(top, repair, id);
     await requireRepeatableItems(tx, run, plan, id);
-    // The child would refuse only when the repaired run comes to it. That run would have repeated its own steps by then, and fail again.
-    const refusal = repair.requiresDecisions === true && refusalOf(run, retry, plan.permitted);
-    if (refusal) throw new UnsafeRepair(`The child run ${id} cannot go on. ${refusal}`);
+    refusal ??= refusalIn(run, retry, plan);
     const own = [...new Set(plan.questions.flatMap(({ decision }) => decision ?? []))];
     decisions.push(...own);
     questions.push(plan.undecided.map((one) => ({ ...one, step: nameInChild(one.step, id) })));
@@ -86,6 +87,8 @@ export async function planChildGraphs(
   // Each child gets its own warnings when it goes on, so one example is enough for their parent. With `requiresDecisions`, such a child
   // refuses instead of going on.
   if (warning !== undefined && repair.requiresDecisions !== true) warnOfRepair(top.state, warning);
+  // Such a child does not refuse the whole repair, because its parent may tolerate its failure, or may have other children that can go on.
+  if (refusal !== undefined) warn(top.state, refusal);
   return { reactedId, aboveReaction, questions: questions.toReversed().flat(), decisions };
 }
 
@@ -115,6 +118,12 @@ async function chooseGraphs(
       `Only ${CHILDREN_MAX} of its failed child graphs were checked for steps that have reacted to the failure.`,
     );
   return new Set([...risky, ...others].slice(0, CHILDREN_MAX));
+}
+
+/** Why a child will refuse its retry when the parent comes to it. */
+function refusalIn(run: GraphRun, retry: Repair, { permitted }: GraphPlan): string | undefined {
+  const reason = refusalOf(run, retry, permitted);
+  return reason && `The child run ${run.facts.id} cannot go on, and will fail again. ${reason}`;
 }
 
 /** A plain repair only gets a warning, because released scripts rely on it. @throws RefusedChange */

@@ -300,6 +300,8 @@ export interface RunState extends Inherited, RunNotices {
   requests?: Record<number, ApprovalRequest & { readonly execution: number }>;
   /** Steps that an operator has skipped. */
   skips?: number[];
+  /** Steps that were running or had done part of their work when an operator skipped them. An entry counts only while its step is in `skips`. */
+  skippedEffects?: number[];
   /** Succeeded steps that an operator has kept while a step before them runs again. Later steps wait for that earlier step through them. */
   kept?: number[];
   /** Those of `kept` that later steps must not pass yet. See {@link disguiseKept} for how they are stored. */

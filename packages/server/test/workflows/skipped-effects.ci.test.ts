@@ -1,0 +1,127 @@
+/** A skip or a tolerated failure lets a run go on without a step's result. What that step has done still counts in the next repair. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { until } from "../until.ts";
+import { job, RunBench } from "./a-run-bench.ts";
+
+describe("a step that the run has gone on without", () => {
+  const bench = new RunBench();
+  const later = {
+    ship: job("ship", { needs: "charge" }),
+    // Without the condition, the refund would also follow a failed charge.
+    refund: job("refund", { needs: "ship", if: "ship.state == 'failed'", when: "failed" }),
+  };
+  const deciding = (answers: Record<string, string>) => ({
+    items: Object.entries(answers).map(([step, answer]) => ({ step, answer })),
+    requireDecisions: true,
+  });
+  const keysOf = (input: string) =>
+    bench.calls.filter((one) => one.input === input).map(({ key }) => key);
+
+  async function questionsOf(id: string) {
+    await bench.over(id);
+    const { steps } = await bench.operations.runRetryPlan(id, deciding({}));
+    return steps.flatMap(({ step, danger }) => (danger ? `${step}: ${danger}` : []));
+  }
+
+  /** Answers that the charge was refunded. @returns the number of different keys with which `input` was sent */
+  async function chargeAgain(id: string, input: string) {
+    await bench.operations.runRetry(id, deciding({ charge: "not_happened", refund: "again" }));
+    assert.equal((await bench.over(id)).state, "succeeded");
+    return new Set(keysOf(input)).size;
+  }
+
+  const REFUNDED = ["charge: maybe_reversed", "refund: reaction"];
+
+  it("is a reaction, if it is a skipped refund in doubt", async () => {
+    bench.doubted = ["refund"];
+    const id = await bench.start({ steps: { charge: job("charge"), ...later } }, null, ["ship"]);
+    await bench.over(id);
+    await bench.operations.runSkip(id, "refund");
+
+    assert.deepEqual(await questionsOf(id), REFUNDED);
+    assert.equal(await chargeAgain(id, "charge"), 2);
+  });
+
+  it("is asked about after a refund, if it was skipped while it ran", async () => {
+    bench.held.set("charge", undefined);
+    const id = await bench.start({ steps: { charge: job("charge"), ...later } }, null, ["ship"]);
+    await until(() => bench.held.get("charge") !== undefined);
+    await bench.operations.runSkip(id, "charge", deciding({ charge: "happened" }));
+    await bench.held.get("charge")?.("succeeded");
+
+    assert.deepEqual(await questionsOf(id), REFUNDED);
+    assert.equal(await chargeAgain(id, "charge"), 2);
+  });
+
+  for (const [what, charge] of Object.entries({
+    "an each": job("pay ${item}", { each: [1, 2], parallelMax: 1 }),
+    "a group": { steps: { first: job("pay 1"), second: job("pay 2", { needs: "first" }) } },
+    "a child run": { workflow: "pay" },
+  }))
+    it(`is asked about after a refund, if it is ${what} that was skipped halfway`, async () => {
+      const steps = { first: job("pay 1"), second: job("pay 2", { needs: "first" }) };
+      await bench.operations.workflowPut({ name: "pay", steps });
+      const graph = { steps: { charge, ...later } };
+      const id = await bench.start(graph, null, ["pay 2", "ship"]);
+      await bench.over(id);
+      await bench.operations.runSkip(id, "charge");
+
+      assert.deepEqual(await questionsOf(id), REFUNDED);
+      assert.equal(await chargeAgain(id, "pay 1"), 2);
+    });
+
+  it("is no question if it had failed without an effect", async () => {
+    const graph = { steps: { charge: job("charge"), ...later } };
+    const id = await bench.start(graph, null, ["charge", "ship"]);
+    await bench.over(id);
+    await bench.operations.runSkip(id, "charge");
+
+    assert.deepEqual(await questionsOf(id), ["refund: reaction"]);
+  });
+
+  it("stays skipped when its loop starts again", async () => {
+    const steps = {
+      reserve: job("reserve", { compensate: job("free") }),
+      charge: job("charge", { needs: "reserve", idempotent: false }),
+      ship: later.ship,
+    };
+    bench.doubted = ["charge"];
+    const graph = { steps: { orders: { loop: { items: [1] }, steps } } };
+    const id = await bench.start(graph, null, ["ship"]);
+    await bench.over(id);
+    await bench.operations.runRetry(id, deciding({ charge: "happened" }));
+
+    assert.deepEqual(await questionsOf(id), ["charge: outdated"]);
+    await bench.operations.runRetry(id, deciding({ charge: "happened" }));
+
+    assert.deepEqual([(await bench.over(id)).state, keysOf("charge").length], ["succeeded", 1]);
+  });
+
+  it("is asked about after a refund, if it is an item in doubt that failuresMax has tolerated", async () => {
+    const each = { each: [1, 2], failuresMax: 1, compensate: job("unpay") };
+    bench.doubted = ["pay 2"];
+    const steps = { charge: job("pay ${item}", each), ...later };
+    const id = await bench.start({ steps }, null, ["ship"]);
+
+    assert.deepEqual(await questionsOf(id), REFUNDED);
+    assert.equal(await chargeAgain(id, "pay 2"), 2);
+  });
+
+  it("does not block the redrive in another item, if it is in doubt and not idempotent", async () => {
+    const pay = job("pay ${name.output}", { each: [1], idempotent: false });
+    const steps = { name: { pass: "${item}" }, pay };
+    bench.doubted = ["pay a", "pay b"];
+    const id = await bench.start({
+      steps: { orders: { each: ["a", "b"], failuresMax: 1, steps } },
+    });
+    await bench.over(id);
+    const { warnings } = await bench.operations.runRetryPlan(id, deciding({}));
+
+    await bench.operations.redrive(bench.jobIds.get("pay a") ?? "", { requireDecisions: true });
+
+    assert.equal((await bench.over(id)).state, "succeeded");
+    assert.match(warnings.join(), /cannot go on/);
+  });
+});
