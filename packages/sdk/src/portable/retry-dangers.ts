@@ -11,6 +11,7 @@ export const DANGERS = [
   "maybe_reversed",
   "running",
   "reused_value",
+  "changed_list",
 ] as const;
 export type Danger = (typeof DANGERS)[number];
 
@@ -51,5 +52,10 @@ export const DANGER_TEXTS: Readonly<
     fact: "This is a random value, and a later step must take effect again. If that step sends the value as its idempotency key, its service will answer with the old result.",
     advice:
       'Check how the function uses the value. If the value is an identifier that must stay, such as an order number, answer "happened". If the value is the key of the repeated step, answer "again": the function then gets a new value. Any other step that sends the value as its key then takes effect again too.',
+  },
+  changed_list: {
+    fact: "The step starts again with a list that is computed again, and its items get their idempotency keys by position.",
+    advice:
+      'If the list comes in another order, one item gets the key of another. If the step has succeeded, answer "happened" to keep it. If it is unfinished, answer "again" only if the list will be the same: its items then keep their keys. With "not happened", all items run under new keys. Otherwise start a new run for the work that is left.',
   },
 };

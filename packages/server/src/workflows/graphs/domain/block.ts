@@ -24,13 +24,15 @@ export function startBlock(
     run.values.keep(step, JSON.stringify({ case: chosen }));
     run.state.cases = { ...run.state.cases, [step]: action.cases.indexOf(chosen) };
     for (const inner of run.childrenOf(step)) {
-      if (run.stepAt(inner).case !== chosen) run.change(inner, "skipped");
+      if (run.stepAt(inner).case !== chosen && !run.isKept(inner)) run.change(inner, "skipped");
     }
   }
   if (action.kind === "loop") startLoop(run, step, action, context);
   else (run.state.entered ??= {})[step] = true;
   run.touch(step);
   for (const inner of run.childrenOf(step)) run.touch(inner);
+  // Steps outside the block may have waited for a kept step inside it.
+  if (run.state.kept?.length) run.touchAll();
 }
 
 /** Ends a block, or the iteration of a loop, if its steps have ended. */
@@ -54,5 +56,7 @@ export function endBlock(run: RunDraft, step: number, action: BlockAction): void
 export function hasBegun(run: GraphRun, block: number): boolean {
   if (run.stepAt(block).action.kind === "loop") return run.state.loops[block] !== undefined;
   if (run.state.entered?.[block] === true) return true;
-  return run.childrenOf(block).some((inner) => run.steps.get(inner) !== "pending");
+  return run
+    .childrenOf(block)
+    .some((inner) => run.steps.get(inner) !== "pending" && !run.isKept(inner));
 }

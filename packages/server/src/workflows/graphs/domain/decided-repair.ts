@@ -57,7 +57,10 @@ export function repairGraph(
   // Set `kept` before the repair, because its reset leaves the steps in that list alone. A step that an earlier repair has kept leaves the
   // list if it runs again or was undone. Otherwise a refunded charge would still count as succeeded.
   const kept = new Set([...(state.kept ?? []), ...sparedSteps(run, questions)]);
-  state.kept = [...kept.difference(repeated).difference(new Set(state.undo?.undone))];
+  const lost = repeated.union(new Set(state.undo?.undone));
+  state.kept = [...kept].filter(
+    (step) => ![step, ...run.blocksAround(step)].some((one) => lost.has(one)),
+  );
   if (command.kind === "skipped") noteSkippedEffect(run, command.step);
   const deferredCount = state.deferred?.length ?? 0;
   const steps = planRetry(run, new Set([...renewed, ...rerun]), () => {

@@ -3,6 +3,7 @@
  * would run again, and which are reactions to the failure. A step that is missing here is never asked about. repair-rules/README.md
  * defines the terms.
  */
+import { namesIn } from "../../../base/expression/template-input.ts";
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { dangerOf, type Effect } from "../../repair-rules/domain/dangers.ts";
@@ -31,12 +32,10 @@ export interface GraphEffect extends Effect {
 
 /** The effects of a run, in the order of its steps. Call it before the repair changes the run. */
 export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[] {
-  const { isFinally, reset, continued } = scopeOf(run, command);
-  // A redrive that requires decisions names its step as a rerun does, so that step is no effect. That matters for a job in doubt that is
-  // not idempotent, or whose run has a reaction. Its own step would be a question, and a redrive cannot answer, so it would be refused.
-  const named = command.kind === "redriven" && !canAnswer(command) ? undefined : stepOf(command);
+  const { isFinally, continued } = scopeOf(run, command);
+  const named = namedStep(command);
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
-  const restarted = stepsFrom(run.program, named === undefined ? reset : [...reset, named]);
+  const restarted = restartedBy(run, command);
   const discarded = new Set([
     ...continued,
     ...stepsFrom(
@@ -53,12 +52,7 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
   const undone = new Set(run.state.undo?.undone);
   // A skip outlasts a reset, but not the new beginning of its run or of a loop around it.
   const losesSkip = (step: number): boolean =>
-    (command.kind === "retried" && command.isAll === true) ||
-    run
-      .blocksAround(step)
-      .some((block) => restarted.has(block) && run.stepAt(block).action.kind === "loop");
-  // A redrive names its step, but only continues it.
-  const isRestarted = (step: number): boolean => command.kind !== "redriven" && restarted.has(step);
+    isAll(command) || run.loopsAround(step).some((loop) => restarted.has(loop));
   return run.program.steps.flatMap(({ action, compensates }, step): GraphEffect[] => {
     const isUndone = [step, ...run.blocksAround(step)].some((one) => undone.has(one));
     // Baton knows what a declared compensation has undone. If such a step counted as an effect, the repair would be refused until the
@@ -84,6 +78,10 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     const isOnce = action.kind === "job" && isKeySpent(run, address);
     const hasItemsDone = progress === "partial" && !isUndone && hasFinishedItems(run, step);
     const hasItemEffects = hasItemsDone || (progress === "partial" && hasDoubt);
+    const hasOtherList =
+      (hasItemEffects || progress === "succeeded") &&
+      !isSkipped &&
+      mayListChange(run, command, step, restarted);
     const job = action.kind === "each" ? action.action : action;
     return [
       {
@@ -95,11 +93,49 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
         // Baton continues only unfinished work by itself. A child run that has succeeded needs a question like any other effect, because
         // all steps of a child graph run again when the parent resets the child's step.
         isDeduplicated: progress === "partial",
-        repeatsItems: hasItemsDone && isRestarted(step),
+        repeatsItems:
+          (hasItemsDone || hasOtherList) && progress === "partial" && restarted.has(step),
+        hasOtherList,
         isIdempotent: isOnce ? false : job.kind === "job" ? job.job.idempotent : undefined,
       },
     ];
   });
+}
+
+/**
+ * A redrive that requires decisions names its step as a rerun does, so that step is no effect. That matters for a job in doubt that is not
+ * idempotent, or whose run has a reaction. Its own step would be a question, and a redrive cannot answer, so it would be refused.
+ */
+function namedStep(command: Repair): number | undefined {
+  return command.kind === "redriven" && !canAnswer(command) ? undefined : stepOf(command);
+}
+
+/** Whether a child graph begins again. */
+export function isAll(command: Repair): boolean {
+  return command.kind === "retried" && command.isAll === true;
+}
+
+/** The steps that a repair starts from their beginning, whatever the answers are. A redrive names its step, but only continues it. */
+export function restartedBy(run: GraphRun, command: Repair): ReadonlySet<number> {
+  const named = command.kind === "rerun" || command.kind === "skipped" ? [command.step] : [];
+  return stepsFrom(run.program, [...scopeOf(run, command).reset, ...named]);
+}
+
+/**
+ * Whether an `each` or a loop starts again with a list that may differ. Items get their keys by position, so the key of one payee could go to
+ * another.
+ */
+export function mayListChange(
+  run: GraphRun,
+  command: Repair,
+  step: number,
+  restarted: ReadonlySet<number>,
+): boolean {
+  const { action, reads = [] } = run.stepAt(step);
+  if (!("items" in action) || !restarted.has(step)) return false;
+  const names = namesIn(action.items);
+  if (names.has("variables") || (isAll(command) && names.size > 0)) return true;
+  return reads.some((read) => restarted.has(read) && names.has(run.stepAt(read).name));
 }
 
 /** Whether a step is the named one, or inside it. A redrive names only one item, so an `each` with finished items stays an effect. */

@@ -24,7 +24,15 @@ import { NO_INTERRUPTION } from "../../repair-rules/domain/interruptions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
 import { hasLeftovers } from "./compensate.ts";
-import { canBeReversed, decisionAbout, effectsOf, type GraphEffect } from "./graph-effects.ts";
+import {
+  canBeReversed,
+  decisionAbout,
+  effectsOf,
+  isAll,
+  mayListChange,
+  restartedBy,
+  type GraphEffect,
+} from "./graph-effects.ts";
 import type { GraphRun } from "./graph-run.ts";
 import { interruptionOf } from "./interrupted-steps.ts";
 import { keyOf } from "./keys.ts";
@@ -35,6 +43,8 @@ export interface Question extends GraphEffect {
   readonly name: string;
   readonly danger: Danger;
   readonly decision: RetryDecision | undefined;
+  /** It is in the current iteration of a loop that starts from its beginning. Known only when all decisions have been looked up. */
+  readonly isInRestartedLoop?: boolean;
 }
 
 export interface GraphPlan {
@@ -47,7 +57,7 @@ export interface GraphPlan {
   readonly warnings: readonly string[];
   /** The steps that do not refuse the repair even if they are in doubt and not idempotent. */
   readonly permitted: ReadonlySet<number>;
-  /** The `each` steps and loops whose finished items an answer repeats under their old keys. */
+  /** The steps whose finished work an answer repeats under its old keys: `each` steps, loops, and the steps in a loop that starts again. */
   readonly repeatedItems: readonly Question[];
 }
 
@@ -73,7 +83,13 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
     return [{ ...effect, name, danger, decision }];
   });
   const isPlain = !canAnswer(command);
-  const questions = isPlain ? [] : all;
+  const restarted = restartedBy(run, command).union(
+    stepsFrom(run.program, isPlain ? [] : restartedSteps(all)),
+  );
+  const questions = (isPlain ? [] : all).map((one) => ({
+    ...one,
+    isInRestartedLoop: run.loopsAround(one.step).some((loop) => restarted.has(loop)),
+  }));
   const interruption = isExempt ? NO_INTERRUPTION : interruptionOf(run, command);
   if (childId === undefined)
     requireAsked(command, [...questions.map(({ name }) => name), ...interruption.askedNames]);
@@ -92,6 +108,12 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
     warnings: [
       ...interruption.warnings,
       ...(isPlain ? warningsOf(all, reaction && nameOf(reaction)) : []),
+      ...(isPlain ? all : questions.filter((one) => runsAgain(one) && !isRenewed(one)))
+        .filter(
+          (one) =>
+            hasKeysInUse(one) && !one.isSkipped && mayListChange(run, command, one.step, restarted),
+        )
+        .map(({ name }) => changedListText(name)),
     ],
   };
 }
@@ -106,6 +128,10 @@ export function runsAgain(question: Question): boolean {
 }
 
 export function isRenewed(question: Question): boolean {
+  // `again` repeats the earlier iterations of a loop under their old keys. The current iteration cannot be kept either, so without this
+  // exception each answer would repeat its effects.
+  if (question.isInRestartedLoop === true && !question.isReaction && answerOf(question) === "again")
+    return false;
   return needsNewKey(question, answerOf(question));
 }
 
@@ -146,10 +172,8 @@ function requireConsistent(
   command: Repair,
   childId: string | undefined,
 ): void {
-  const isAll = command.kind === "retried" && command.isAll === true;
-  const spared = sparedSteps(run, questions);
   const restarted = new Set(restartedSteps(questions));
-  const behind = stepsFrom(run.program, [...restarted]);
+  const behind = stepsFrom(run.program, restarted);
   for (const question of questions) {
     const { step, isPartial, decision } = question;
     const name = childId === undefined ? question.name : nameInChild(question.name, childId);
@@ -157,22 +181,22 @@ function requireConsistent(
       throw new RefusedChange(`Step ${name} is in a graph, and takes no result. Leave it out.`);
     if (repeatsUnderOldKeys(question) && hasSpentItems(run, question, questions))
       throw spentItemsRefusal(name);
-    // The reset of an earlier step also resets an unfinished `each`, loop or child run, or a whole block. Work that the operator wants to
-    // keep would then run a second time.
-    const losesProgress =
-      isPartial &&
-      !runsAgain(question) &&
-      (isAll || behind.has(step) || question.isReaction || question.repeatsItems === true);
-    // A step in doubt is kept by a skip, which a loop that starts again would apply to its first iteration.
-    const isInRestartedLoop =
-      !runsAgain(question) && run.blocksAround(step).some((block) => restarted.has(block));
-    if (
-      losesProgress ||
-      isInRestartedLoop ||
-      (spared.includes(step) && run.blocksAround(step).length > 0)
-    )
+    if (runsAgain(question)) continue;
+    // The reset of an earlier step also resets an unfinished `each`, loop or child run. Work that the operator wants to keep would then run
+    // a second time.
+    const isReset =
+      isAll(command) || behind.has(step) || question.isReaction || question.repeatsItems === true;
+    if (isPartial && isReset)
       throw new RefusedChange(
-        `Step ${name} cannot be kept: it is unfinished or inside a block, and a step before it runs again. Run it again too, or start a run for the work that is left.`,
+        `Step ${name} cannot be kept: it is unfinished, and must start from its beginning. Answer "again" to repeat its finished work under the old idempotency keys, or start a run for the work that is left.`,
+      );
+    // A loop forgets its steps' results when it starts again. A step in doubt is kept by a skip, which fits only if the loop is still in its
+    // first iteration, and so is no question itself.
+    const isSkip = question.isSkipped || !question.hasSucceeded;
+    const isLate = run.loopsAround(step).some((loop) => restarted.has(loop));
+    if (question.isInRestartedLoop === true && (isLate || !isSkip))
+      throw new RefusedChange(
+        `Step ${name} cannot be kept: its loop must start from its beginning. Answer "again" to repeat the step under its old idempotency key, or start a run for the work that is left.`,
       );
   }
   requireReversible(
@@ -193,11 +217,16 @@ function isPermitted(run: GraphRun, question: Question): boolean {
   return !isEach || question.decision === undefined || isRenewed(question);
 }
 
-function repeatsUnderOldKeys(question: Question): boolean {
-  return question.hasItemEffects && runsAgain(question) && !isRenewed(question);
+/** Whether a step has finished work, or items in doubt. Services know the idempotency keys of that work. */
+function hasKeysInUse({ hasItemEffects, hasSucceeded }: Question): boolean {
+  return hasItemEffects || hasSucceeded;
 }
 
-/** Whether an `each` or a loop has a job that is not idempotent, and that would fail on its spent key instead of running again. */
+function repeatsUnderOldKeys(question: Question): boolean {
+  return hasKeysInUse(question) && runsAgain(question) && !isRenewed(question);
+}
+
+/** Whether a step has a job that is not idempotent, and that would fail on its spent key instead of running again. */
 function hasSpentItems(run: GraphRun, question: Question, questions: readonly Question[]): boolean {
   // The steps of a loop's current iteration have answers of their own, which free or renew their keys.
   const freed = questions.filter((one) => runsAgain(one) && !repeatsUnderOldKeys(one));
@@ -213,11 +242,14 @@ function isWithin(run: GraphRun, inner: StepAddress, { step, path }: StepAddress
   return isInStep && path.every((index, at) => inner.path[at] === index);
 }
 
-/** @param name of an `each` or a loop */
 export function spentItemsRefusal(name: string): RefusedChange {
   return new RefusedChange(
-    `The finished items of step ${name} have jobs that are not idempotent, so they cannot run again under their old keys. Answer "not happened" to run all of them under new keys, or start a run for the work that is left.`,
+    `Step ${name} has finished work that is not idempotent, and so cannot run again under its old keys. Answer "not happened" to run all of the step under new keys, or start a run for the work that is left.`,
   );
+}
+
+function changedListText(name: string): string {
+  return `The list of step ${name} is computed again, but its items keep their idempotency keys by position. If the order changes, one item gets the key of another.`;
 }
 
 function plannedQuestion(run: GraphRun, question: Question): PlannedStep {

@@ -45,6 +45,16 @@ export class GraphRun<Facts extends PlanFacts = PlanFacts> {
     return block === undefined ? [] : [block, ...this.blocksAround(block)];
   }
 
+  /** The loops that contain a step, the innermost first. */
+  loopsAround(step: number): readonly number[] {
+    return this.blocksAround(step).filter((block) => this.stepAt(block).action.kind === "loop");
+  }
+
+  /** See `RunState.kept`. */
+  isKept(step: number): boolean {
+    return this.state.kept?.includes(step) === true && this.steps.get(step) === "succeeded";
+  }
+
   isFinally(step: number): boolean {
     return step >= this.program.finallyFrom;
   }

@@ -13,7 +13,10 @@ import type { RunDraft } from "./run-draft.ts";
 
 /** The address of a step in the current iterations of its loops. In a loop that has not begun, that is the first iteration. */
 export function stepAddressOf(run: GraphRun, step: number, branch?: number): StepAddress {
-  const path = loopsAround(run, step).map((loop) => (run.state.loops[loop]?.iteration ?? 1) - 1);
+  const path = run
+    .loopsAround(step)
+    .toReversed()
+    .map((loop) => (run.state.loops[loop]?.iteration ?? 1) - 1);
   return { step, path: branch === undefined ? path : [...path, branch] };
 }
 
@@ -110,13 +113,6 @@ function countAt(
 
 function slotOf({ step, path }: StepAddress): KeySlot {
   return { line: [step, ...path].slice(0, -1).join(" "), index: path.at(-1) ?? step };
-}
-
-function loopsAround(run: GraphRun, step: number): readonly number[] {
-  return run
-    .blocksAround(step)
-    .filter((block) => run.stepAt(block).action.kind === "loop")
-    .reverse();
 }
 
 /** A name-based UUIDv8 (RFC 9562 §5.8), so that a key fits wherever a job id does. */

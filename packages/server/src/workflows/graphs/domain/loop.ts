@@ -53,8 +53,9 @@ export function endIteration(run: RunDraft, step: number, action: LoopAction): v
   loop.kept = kept;
   loop.iteration += 1;
   const end = run.endOf(step);
-  // An operator's skip of a step in the loop applies to one iteration only.
+  // If an operator has skipped or kept a step in the loop, that applies to one iteration only.
   state.skips &&= state.skips.filter((skipped) => skipped <= step || skipped >= end);
+  state.kept &&= state.kept.filter((one) => one <= step || one >= end);
   for (let inner = step + 1; inner < end; inner += 1) {
     run.forget(inner);
     // An approval link from this iteration must not approve the next one.

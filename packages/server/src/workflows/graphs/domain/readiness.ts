@@ -31,6 +31,9 @@ export function readiness(run: RunDraft, step: number): Readiness {
  */
 export function passedState(run: RunDraft, step: number): StepState {
   if (run.isKept(step)) {
+    const { block } = run.stepAt(step);
+    const around = block !== undefined && !run.state.entered?.[block] && passedState(run, block);
+    if (around === "pending" || around === "blocked") return around;
     const passed = readiness(run, step);
     return passed === "ready" || passed === "skipped" ? "succeeded" : passed;
   }

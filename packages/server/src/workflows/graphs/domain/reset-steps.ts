@@ -55,14 +55,25 @@ export function resetSteps(
   const wipe = (step: number, isSameRequest = false): void => {
     wiped.add(step);
     // An operator has said that this step's effect holds, so it must not run again. The steps after it are still reset.
-    if (run.isKept(step)) return void changed.add(step);
+    if (run.isKept(step)) {
+      // The steps after its block must wait for the steps before it, so that block runs on.
+      const { block } = run.stepAt(step);
+      if (block !== undefined && hasRun(run, block)) reopen(block);
+      return void changed.add(step);
+    }
     delete state.children?.[step];
     if (steps.get(step) === "pending") return;
     reopen(run.stepAt(step).block);
     let loopEnd = 0;
     for (let inner = step; inner < run.endOf(step); inner += 1) {
-      // An operator's skip or input for one iteration of a loop must not apply to another.
+      // An operator's skip, answer or input for one iteration of a loop must not apply to another.
       const isInLoop = inner < loopEnd;
+      if (isInLoop) state.kept &&= state.kept.filter((one) => one !== inner);
+      if (run.isKept(inner)) {
+        changed.add(inner);
+        inner = run.endOf(inner) - 1;
+        continue;
+      }
       const isLoop = run.stepAt(inner).action.kind === "loop";
       if (isLoop) loopEnd = Math.max(loopEnd, run.endOf(inner));
       if (isRerun || isInLoop) state.skips &&= state.skips.filter((one) => one !== inner);
@@ -126,6 +137,11 @@ export function resetSteps(
   }
   takeBack(run, written);
   run.touchAll();
+}
+
+/** Whether a block has started since its last reset. A block that has ended well has forgotten its progress. */
+function hasRun(run: GraphRun, block: number): boolean {
+  return ["succeeded", "ignored"].includes(run.steps.get(block)) || hasBegun(run, block);
 }
 
 /** Whether a step is in a case that its switch did not choose. */

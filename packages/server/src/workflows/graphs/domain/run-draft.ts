@@ -139,11 +139,6 @@ export class RunDraft extends GraphRun<DialectFacts> {
     return this.isSkippedByHand(step) || this.facts.dialect.isPassedOver(this.stepAt(step));
   }
 
-  /** See `RunState.kept`. */
-  isKept(step: number): boolean {
-    return this.state.kept?.includes(step) === true && this.steps.get(step) === "succeeded";
-  }
-
   isSkippedByHand(step: number): boolean {
     return this.state.skips?.includes(step) === true;
   }

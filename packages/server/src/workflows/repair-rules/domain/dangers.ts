@@ -23,6 +23,8 @@ export interface Effect {
   readonly isDeduplicated?: boolean;
   /** For graphs: an unfinished `each` or loop that starts from its beginning, and so repeats the items that have succeeded. */
   readonly repeatsItems?: boolean;
+  /** For graphs: an `each` or loop whose items have had effects, and that starts from its beginning with a list that may differ. */
+  readonly hasOtherList?: boolean;
   /** As the step declares it. */
   readonly isIdempotent: boolean | undefined;
   /** For functions: another result, such as a shorter list, would give the keys of later effects to other work. */
@@ -40,6 +42,7 @@ export function dangerOf(effect: Effect, hasReaction: boolean): Danger | undefin
   if (hasReaction) return "maybe_reversed";
   if (!effect.isDiscarded) return undefined;
   if (effect.isNumbered === true) return "numbered";
+  if (effect.hasOtherList === true) return "changed_list";
   if (effect.repeatsItems === true) return effect.isIdempotent === true ? undefined : "outdated";
   if (effect.isDeduplicated === true) return undefined;
   // A step in doubt runs again under its old key, which is safe unless its service ignores keys.
@@ -61,8 +64,10 @@ export function needsNewKey(
   if (hasSucceeded || danger === "reaction") return true;
   // For a charge in doubt that a reaction may have refunded, `not_happened` can mean that it was made and refunded, so its key may be
   // spent. `again` leaves open that the charge stands, and a new key could then charge twice.
-  // An `outdated` step that has not succeeded is an `each` or a loop, whose finished items have spent their keys.
-  return (danger === "maybe_reversed" || danger === "outdated") && answer === "not_happened";
+  // A step with one of the other two dangers that has not succeeded is an `each` or a loop, whose items have spent their keys.
+  const mayBeSpent =
+    danger === "maybe_reversed" || danger === "outdated" || danger === "changed_list";
+  return mayBeSpent && answer === "not_happened";
 }
 
 /**

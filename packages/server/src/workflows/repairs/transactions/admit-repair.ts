@@ -33,6 +33,7 @@ import { guardRepair, guardRestart } from "./guard-repair.ts";
 interface AdmittedRepair extends LockedRun {
   readonly repair: Repair | Command;
   readonly startsAgain: boolean;
+  readonly hadFailed: boolean;
   /** The number of repairs that the run has accepted before this one. */
   readonly repairCount: number;
 }
@@ -47,7 +48,7 @@ export async function admitRepair(
   const { dependencies, runId } = run;
   // This reads finished runs, so it must come before the run is revived. Afterwards no run would count as superseded.
   const isSuperseded = await runIsSuperseded(tx, runId);
-  const { row, wasOver } = await lockRevived(tx, run);
+  const { row, wasOver, hadFailed } = await lockRevived(tx, run);
   const program = await dependencies.programs.get(tx, row.program_id);
   const repair = repairOf({ row, program });
   // The count is read under the run's lock, so of two simultaneous repairs with the same count, the second is refused.
@@ -75,7 +76,8 @@ export async function admitRepair(
     if (wasOver) await requireOwnRoom(tx, dependencies, row);
     if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
   }
-  return { row, program, repair, repairCount, startsAgain: wasOver && !hasLeftovers(row.state) };
+  const startsAgain = wasOver && !hasLeftovers(row.state);
+  return { row, program, repair, repairCount, startsAgain, hadFailed };
 }
 
 /**
@@ -87,10 +89,11 @@ export async function admitRepair(
 export async function lockRevived(
   tx: Transaction,
   run: ChangedRun,
-): Promise<{ readonly row: store.RunRow; readonly wasOver: boolean }> {
+): Promise<{ readonly row: store.RunRow; readonly wasOver: boolean; readonly hadFailed: boolean }> {
   const { namespaceId, runId } = run;
-  let wasOver = false;
-  const row = await lockRun(tx, run, async () => {
+  let [wasOver, hadFailed] = [false, false];
+  const row = await lockRun(tx, run, async (outcome) => {
+    hadFailed = outcome === "failed";
     wasOver = await store.runReopen(tx, namespaceId, runId);
   });
   await timerDeleteTimeouts(tx, runId);
@@ -98,7 +101,7 @@ export async function lockRevived(
     await subscribeRuns(tx, run.dependencies, [
       { id: runId, programId: row.program_id, taken: row.state.taken },
     ]);
-  return { row, wasOver };
+  return { row, wasOver, hadFailed };
 }
 
 /** Checks that a revived run fits into its limit beside the other runs with its key. @throws AppError run_limit_reached */

@@ -11,6 +11,7 @@ import type { RunRow } from "../../runs/store/run.ts";
 import { isItem } from "../../decisions/transactions/advance-runs.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { effectsOf, hasReactions } from "../../graphs/domain/graph-effects.ts";
+import { hasFailureWorkflow } from "./failure-workflows.ts";
 import { readGraph } from "./stored-graph.ts";
 import { summaryOf } from "./function-summary.ts";
 
@@ -32,10 +33,13 @@ export async function guardGraphAbove(
   if (parent === undefined || parent.outcome === "succeeded") return;
   const graph = await readGraph(tx, dependencies, parent);
   const reaction = graph && planGraphRepair(graph, PLAIN_RETRY).reaction;
-  if (reaction === undefined) return;
-  const text = `Its parent ${parentId} has reacted to the failure with the step ${reaction}, which may have reversed earlier effects.`;
+  const hasFollower = graph && parent.outcome === "failed" && hasFailureWorkflow(graph.program);
+  if (reaction === undefined && hasFollower !== true) return;
+  const what = reaction === undefined ? `workflow ${graph?.program.onFailure}` : `step ${reaction}`;
+  const text = `Its parent ${parentId} has reacted to the failure with the ${what}, which may have reversed earlier effects.`;
   // The repair of an item continues its parent too.
-  if (canAnswer(repair) && isItem(top)) throw new UnsafeRepair(`${text} Retry the parent instead.`);
+  const isAsked = reaction === undefined ? repair.requiresDecisions === true : canAnswer(repair);
+  if (isAsked && isItem(top)) throw new UnsafeRepair(`${text} Retry the parent instead.`);
   warnOfRepair(top.state, text);
 }
 
@@ -71,7 +75,8 @@ export async function hasReactionAbove(
     const isFunction = row.state.function !== undefined;
     const program = await dependencies.programs.get(tx, row.program_id);
     // A parent under Conductor's rules goes on with its child.
-    const mayHaveReacted = program.dialect === undefined && hasReactions(program);
+    const mayHaveReacted =
+      hasFailureWorkflow(program) || (program.dialect === undefined && hasReactions(program));
     const mayHaveReversed = isFunction || mayHaveReacted || row.state.undo?.undone !== undefined;
     if (!isOwned && mayHaveReversed)
       warnOfRepair(

@@ -19,6 +19,7 @@ import { areEffectsGuarded } from "../../functions/store/function-record.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { childrenByKind, type FailedChild, type Repairs } from "./child-fates.ts";
+import { runsNearFailureWorkflows, type RevivedRun } from "./failure-workflows.ts";
 import { askedFunctions, repairsOfCaller, skipsFunctions } from "./released-callers.ts";
 import { planChildGraphs } from "./plan-child-graphs.ts";
 import { historyOf, type Summary } from "./function-summary.ts";
@@ -45,7 +46,7 @@ export interface Relatives {
 export async function planRelatives(
   tx: Transaction,
   dependencies: RunDependencies,
-  top: RunRow,
+  top: RevivedRun,
   given: Repair,
 ): Promise<Relatives> {
   const isGraph = top.state.function === undefined;
@@ -76,7 +77,7 @@ export async function planRelatives(
   // refunded, and ship unpaid. Where a reaction raises no questions, the repair warns of it.
   const isExposed = (id: string): boolean =>
     family.isBelowReaction ||
-    family.aboveReaction.has(id) ||
+    family.exposedIds.has(id) ||
     (asksGraphs && (graphs.aboveReaction.has(id) || family.belowGraphReaction.has(id)));
   const asksTop = isGraph ? asksGraphs : asksFunctions;
   const unaskedId =
@@ -108,8 +109,8 @@ interface Family {
   readonly isBelowReaction: boolean;
   /** The id of a child function that has reacted to its failure, which a warning names as an example. Undefined if no child function has. */
   readonly reactedId: string | undefined;
-  /** The runs above those child functions. */
-  readonly aboveReaction: ReadonlySet<string>;
+  /** The runs above those child functions, and the runs near a failure workflow. */
+  readonly exposedIds: ReadonlySet<string>;
   /** The child functions with `FailedChild.isBelowReaction`. */
   readonly belowGraphReaction: ReadonlySet<string>;
 }
@@ -117,7 +118,7 @@ interface Family {
 async function readFamily(
   tx: Transaction,
   dependencies: RunDependencies,
-  top: RunRow,
+  top: RevivedRun,
   repairs: Repairs,
 ): Promise<Family> {
   const { repair } = repairs;
@@ -128,22 +129,24 @@ async function readFamily(
       ? new Map<string, Relative>()
       : await functionsBelow(tx, top, repair, askedFunctions(top, repair, called));
   const reacted = [...functions.values()].filter((one) => one.hasReaction && one.row !== top);
-  const aboveReaction = new Set(reacted.flatMap((one) => one.callerIds));
+  const children = [...called, ...graphs];
+  const followed = await runsNearFailureWorkflows(tx, dependencies, top, { repair, children });
+  const exposedIds = followed.union(new Set(reacted.flatMap((one) => one.callerIds)));
   const reactedId = reacted[0]?.row.id;
   const belowGraphReaction = new Set(
     called.filter((one) => one.isBelowReaction).map(({ id }) => id),
   );
-  return { functions, graphs, isBelowReaction, reactedId, aboveReaction, belowGraphReaction };
+  return { functions, graphs, isBelowReaction, reactedId, exposedIds, belowGraphReaction };
 }
 
 /** Whether a run above a child graph, or a function below it, has a reaction that puts the child's effects in question. */
 function isNearReaction(family: Family, child: FailedChild): boolean {
   const { id, callerIds } = child;
-  const { isBelowReaction, aboveReaction, functions } = family;
+  const { isBelowReaction, exposedIds, functions } = family;
   return (
     isBelowReaction ||
     child.isBelowReaction ||
-    aboveReaction.has(id) ||
+    exposedIds.has(id) ||
     callerIds.some((callerId) => functions.get(callerId)?.hasReaction)
   );
 }

@@ -87,7 +87,7 @@ async function repairIn(
   by?: Approver,
 ): Promise<Effects> {
   const { dependencies, namespaceId, runId } = run;
-  const { program, repair, ...admitted } = await admitRepair(tx, run, repairOf, by);
+  const { program, repair, hadFailed, ...admitted } = await admitRepair(tx, run, repairOf, by);
   const row = admitted.startsAgain
     ? await readmitTick(tx, dependencies, admitted.row)
     : admitted.row;
@@ -95,7 +95,9 @@ async function repairIn(
   // A bulk retry takes no repair count, so its refusal must not suggest one.
   const repairCount = repair.kind === "retried" && repair.isBulk ? undefined : admitted.repairCount;
   const relatives =
-    repair.kind === "commanded" ? undefined : await planRelatives(tx, dependencies, row, repair);
+    repair.kind === "commanded"
+      ? undefined
+      : await planRelatives(tx, dependencies, { ...row, hadFailed }, repair);
   const { questions = [], repair: planned = repair } = relatives ?? {};
   if (questions.length > 0) throw new UndecidedRepair(questions, repairCount);
   const failedSteps = failedStepsOf(row.state, program);
@@ -140,13 +142,18 @@ export async function planRepair(
   const { dependencies } = run;
   let found: DryRun = { plan: [], warnings: [], repairCount: 0 };
   await refusable(run, async (tx) => {
-    const { row, program, repairCount } = await admitRepair(tx, run, repairOf, by);
+    const { row, program, repairCount, hadFailed } = await admitRepair(tx, run, repairOf, by);
     // The plan shows only the warnings that this repair adds.
     row.state.warnings = [];
     const repair = repairOf({ row, program });
     // A redrive takes no decisions. A list of questions would suggest that it does, so its dry run is refused as it is.
     const isDryRun = repair.kind !== "redriven";
-    const below = await planRelatives(tx, dependencies, row, { ...repair, isDryRun });
+    const below = await planRelatives(
+      tx,
+      dependencies,
+      { ...row, hadFailed },
+      { ...repair, isDryRun },
+    );
     if (!isDryRun && below.questions.length > 0)
       throw new UndecidedRepair(below.questions, repairCount);
     const { plan, state } = await decideRun(

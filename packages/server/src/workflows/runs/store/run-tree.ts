@@ -374,6 +374,7 @@ export interface FailedBelow {
   readonly program_id: number;
   readonly parent_id: string;
   readonly parent_step: number;
+  readonly outcome: "failed" | "cancelled";
 }
 
 /**
@@ -383,11 +384,11 @@ export interface FailedBelow {
 export function runsFailedBelow(db: Db, id: string): Promise<readonly FailedBelow[]> {
   return db.query(sql`
     with recursive below as (
-      select ${id}::uuid as id, null::integer as program_id, null::uuid as parent_id, null::integer as parent_step
+      select ${id}::uuid as id, null::integer as program_id, null::uuid as parent_id, null::integer as parent_step, null::text as outcome
       union all
-      select child.id, child.program_id::integer, below.id, child.parent_step
+      select child.id, child.program_id::integer, below.id, child.parent_step, child.outcome::text
         from below
-       cross join lateral (select id, program_id, parent_step from baton.run_finished where parent_id = below.id and outcome <> 'succeeded' offset 0) as child
+       cross join lateral (select id, program_id, parent_step, outcome from baton.run_finished where parent_id = below.id and outcome <> 'succeeded' offset 0) as child
     )
-    select id, program_id, parent_id, parent_step from below where parent_id is not null order by id`);
+    select id, program_id, parent_id, parent_step, outcome from below where parent_id is not null order by id`);
 }

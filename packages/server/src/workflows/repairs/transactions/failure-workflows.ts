@@ -1,0 +1,53 @@
+/**
+ * A run with `onFailure` starts another workflow when it fails, and that workflow may have refunded. It is no child, so the plan cannot look
+ * at its steps. It counts as a reaction in the run that has failed.
+ */
+import type { Transaction } from "../../../db/transaction.ts";
+import type { Program } from "../../definitions/domain/program.ts";
+import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
+import { warn } from "../../runs/domain/unresolved.ts";
+import type { RunRow } from "../../runs/store/run.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
+import type { FailedChild } from "./child-fates.ts";
+
+/** The repaired run, with the outcome that it had before it was revived. */
+export type RevivedRun = RunRow & { readonly hadFailed: boolean };
+
+/** The failure workflows of Conductor's executions keep Conductor's rules, and raise no questions. */
+export function hasFailureWorkflow({ onFailure, dialect }: Program): boolean {
+  return onFailure !== undefined && dialect === undefined;
+}
+
+/**
+ * The runs whose effects a failure workflow may have reversed: each run that has started one, and the runs above and below it.
+ *
+ * @returns no runs without `requiresDecisions`, because scripts for release 0.4 know no such questions. Their repair gets a warning.
+ */
+export async function runsNearFailureWorkflows(
+  tx: Transaction,
+  { programs }: RunDependencies,
+  top: RevivedRun,
+  { repair, children }: { readonly repair: Repair; readonly children: readonly FailedChild[] },
+): Promise<ReadonlySet<string>> {
+  const failed = children.filter(({ outcome }) => outcome === "failed");
+  const [starterIds, exposedIds] = [new Set<string>(), new Set<string>()];
+  let warning: string | undefined;
+  for (const run of top.hadFailed ? [...failed, { ...top, callerIds: [] }] : failed) {
+    const program = await programs.get(tx, run.program_id);
+    if (!hasFailureWorkflow(program)) continue;
+    starterIds.add(run.id);
+    for (const id of [run.id, ...run.callerIds]) exposedIds.add(id);
+    warning = `The failure of run ${run.id} has started the workflow ${program.onFailure}. If that workflow reverses a step that the repair keeps, as a refund does, the run goes on without that effect.`;
+  }
+  if (warning === undefined) return exposedIds;
+  if (repair.requiresDecisions !== true) {
+    warnOfRepair(top.state, warning);
+    return new Set();
+  }
+  // The plan lists no step of the failure workflow, so only this text tells the operator where to look.
+  warn(top.state, warning);
+  for (const { id, callerIds } of children)
+    if (callerIds.some((callerId) => starterIds.has(callerId))) exposedIds.add(id);
+  return exposedIds;
+}

@@ -1,0 +1,143 @@
+/** A repair runs an earlier step again. The operator must have an answer that neither repeats nor loses the later effects. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+
+import { until } from "../until.ts";
+import { job, RunBench } from "./a-run-bench.ts";
+
+describe("an effect behind an undone step", () => {
+  const bench = new RunBench();
+  const reserve = job("reserve", { compensate: job("free") });
+  const deciding = (answers: Record<string, string>) => ({
+    items: Object.entries(answers).map(([step, answer]) => ({ step, answer })),
+    requireDecisions: true,
+  });
+  const keysOf = (input: string) =>
+    bench.calls.filter((one) => one.input === input).map(({ key }) => key);
+
+  async function aFailedRun(steps: object, failing: string[] = ["ship charge"]) {
+    const id = await bench.start({ steps }, null, failing);
+    await bench.over(id);
+    return id;
+  }
+
+  async function retry(id: string, answers: Record<string, string>) {
+    await bench.operations.runRetry(id, deciding(answers));
+    return (await bench.over(id)).state;
+  }
+
+  const ship = job("ship ${charge.output}");
+  const charge = job("charge");
+  const blocks = {
+    "a group": { needs: "reserve", steps: { charge } },
+    "a group in a group": { needs: "reserve", steps: { inner: { steps: { charge } } } },
+    "a switch": { needs: "reserve", switch: "card", cases: { card: { charge } } },
+    "a group that does not depend on the undone step": {
+      steps: { charge: { ...charge, needs: "reserve" } },
+    },
+  };
+  for (const [what, pay] of Object.entries(blocks))
+    // No step can need a step inside a switch.
+    for (const needs of "switch" in pay ? ["pay"] : ["pay", "charge"])
+      it(`is kept with its output in ${what}, while the step after ${needs} waits`, async () => {
+        const id = await aFailedRun({ reserve, pay, ship: { ...ship, needs } });
+        bench.held.set("reserve", undefined);
+
+        await bench.operations.runRetry(id, deciding({ charge: "happened" }));
+
+        await until(() => bench.held.get("reserve") !== undefined);
+        const { steps } = await bench.operations.runGet(id);
+        assert.equal(steps.find(({ name }) => name === "ship")?.state, "pending");
+        await bench.held.get("reserve")?.("succeeded");
+        assert.equal((await bench.over(id)).state, "succeeded");
+        assert.deepEqual(bench.ran.slice(4), ["reserve", "ship charge"]);
+      });
+
+  it("stays kept if the earlier step fails in the retry", async () => {
+    const id = await aFailedRun({ reserve, pay: blocks["a group"], ship });
+    bench.failing = ["reserve"];
+
+    assert.equal(await retry(id, { charge: "happened" }), "failed");
+    assert.equal(await retry(id, { "*": "happened" }), "succeeded");
+
+    assert.deepEqual(bench.ran.slice(4), ["reserve", "reserve", "ship charge"]);
+  });
+
+  it("is no longer kept once the compensation of its group has undone it", async () => {
+    const steps = { charge, check: job("check", { needs: "charge" }) };
+    const pay = { needs: "reserve", steps, compensate: job("refund") };
+    const failing = ["check", "ship charge"];
+    const id = await aFailedRun({ reserve, pay, ship: { ...ship, needs: "pay" } }, failing);
+
+    assert.equal(await retry(id, { charge: "happened" }), "failed");
+    assert.equal(await retry(id, {}), "succeeded");
+
+    assert.equal(new Set(keysOf("charge")).size, 2);
+  });
+
+  it("runs under its old key with the answer again, if its loop starts from its beginning", async () => {
+    const steps = { reserve, charge: { ...charge, needs: "reserve" }, ship };
+    const id = await aFailedRun({ orders: { loop: { items: [1] }, steps } });
+
+    await assert.rejects(retry(id, { charge: "happened" }), /under its old idempotency key/);
+    assert.equal(await retry(id, { charge: "again" }), "succeeded");
+
+    assert.deepEqual([keysOf("charge").length, new Set(keysOf("charge")).size], [2, 1]);
+  });
+
+  it("is kept only for the current iteration of a loop that goes on", async () => {
+    const steps = {
+      lock: job("lock"),
+      charge: { ...charge, needs: "lock" },
+      ship,
+      unlock: job("unlock", { needs: "ship", when: "ended" }),
+    };
+    const id = await aFailedRun({ orders: { loop: { items: [1, 2] }, steps } });
+
+    const state = await retry(id, {
+      lock: "again",
+      charge: "happened",
+      unlock: "again",
+      "*": "happened",
+    });
+
+    assert.deepEqual(
+      [state, bench.ran.slice(4).join()],
+      ["succeeded", "lock,ship charge,unlock,lock,charge,ship charge,unlock"],
+    );
+  });
+
+  describe("in an each whose list is computed again", () => {
+    const each = { each: "${reserve.output}", parallelMax: 1 };
+    const WARNING = /keep their idempotency keys by position/;
+
+    for (const { what, more, doubted, failing } of [
+      { what: "an item in doubt", more: {}, doubted: ["pay a"], failing: [] },
+      { what: "idempotent items", more: { idempotent: true }, doubted: [], failing: ["pay b"] },
+      {
+        what: "succeeded idempotent items",
+        more: { idempotent: true },
+        doubted: [],
+        failing: ["end"],
+      },
+    ])
+      it(`is asked about if it has ${what}`, async () => {
+        bench.results.set("reserve", () => ["a", "b"]);
+        bench.doubted = doubted;
+        const pay = job("pay ${item}", { ...each, ...more });
+        const id = await aFailedRun({ reserve, pay, end: job("end", { needs: "pay" }) }, failing);
+
+        const plan = await bench.operations.runRetryPlan(id, deciding({}));
+        const plain = await bench.operations.runRetryPlan(id);
+
+        assert.deepEqual(
+          plan.steps.flatMap(({ step, danger }) => (danger ? `${step}: ${danger}` : [])),
+          ["pay: changed_list"],
+        );
+        assert.match(plain.warnings.join(), WARNING);
+        assert.equal(await retry(id, { pay: "not_happened" }), "succeeded");
+        assert.equal(new Set(keysOf("pay a")).size, 2);
+        assert.doesNotMatch((await bench.over(id)).warnings.join(), WARNING);
+      });
+  });
+});
