@@ -430,6 +430,65 @@ describe("a child run that has refunded", () => {
     assert.equal(await stateOf(id), "failed");
   });
 
+  describe("in the workflow of onFailure", () => {
+    async function anOrderWithFollower(t: TestContext, kind: "graph" | "function") {
+      const shop = await aShop(t, ["ship"]);
+      const { name, step, act } = shop;
+      const onFailure = `${name}-refund`;
+      await baton.client.workflows.put({ name: onFailure, steps: { refund: step("refund") } });
+      const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
+      await baton.client.workflows.put({ name, steps, onFailure });
+      const order = durable({
+        name: `${name}-function`,
+        onFailure,
+        run: async (_: null, ctx) => {
+          await ctx.call("charge", act, "charge");
+          await ctx.call("ship", act, "ship");
+        },
+      });
+      await baton.worker({ workflows: [order] });
+      const refunded = async (id: string) => {
+        await until(() => shop.effects.includes("refund"));
+        return id;
+      };
+      return { ...shop, refunded, workflow: kind === "graph" ? name : order.name };
+    }
+
+    for (const kind of ["graph", "function"] as const) {
+      for (const isChild of [false, true])
+        it(`is asked about the charge of a ${kind}${isChild ? " below the repaired run" : ""}`, async (t) => {
+          const { workflow, start, refunded, stateOf, effects, runs } = await anOrderWithFollower(
+            t,
+            kind,
+          );
+          const id = await refunded(
+            isChild
+              ? await start({ steps: { order: { workflow } } })
+              : (await runs.start(workflow, null)).id,
+          );
+          await stateOf(id);
+
+          await assert.rejects(runs.retry(id), /charge/);
+          await runs.retry(id, deciding({ "charge*": "not_happened" }));
+
+          assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
+        });
+
+      it(`only warns a script that retries a ${kind}`, async (t) => {
+        const { workflow, refunded, runs } = await anOrderWithFollower(t, kind);
+        const id = await refunded((await runs.start(workflow, null)).id);
+
+        await baton.client.runs.retry(id);
+
+        const { state, warnings } = await runs.wait(id);
+        assert.deepEqual(
+          [state, /has started the workflow/.test(warnings.join())],
+          ["succeeded", true],
+        );
+      });
+    }
+  });
+
   describe("and a script for release 0.4", () => {
     async function aRefundingFunction(t: TestContext, failing: string[]) {
       const shop = await aShop(t, failing);

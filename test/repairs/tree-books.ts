@@ -1,5 +1,5 @@
 /** The services that a generated tree calls, and their laws. They know nothing of Baton: only requests and idempotency keys. */
-import { lineTo, resourcesOf, type Branch, type Request } from "./tree-plan.ts";
+import { areParallel, lineTo, resourcesOf, type Branch, type Request } from "./tree-plan.ts";
 
 /** The first request for a resource fails. A `lost` request takes effect, and only its response is lost. */
 export interface Outage {
@@ -12,8 +12,8 @@ export class TreeBooks {
   readonly log: string[] = [];
   readonly held = new Set<string>();
   readonly outages: Outage[];
-  /** The resource of the latest request since the last repair, if that request has failed. */
-  failed: string | undefined;
+  /** The resources whose requests have failed since the last repair. */
+  failed: string[] = [];
   /** Since the last repair, a resource has been taken that had never been taken before. */
   hasAdvanced = false;
   readonly #root: Branch;
@@ -21,7 +21,7 @@ export class TreeBooks {
   readonly #keys = new Set<string>();
   readonly #everHeld = new Set<string>();
   readonly #allowed = new Set<string>();
-  /** The resources whose responses were lost. */
+  /** The resources that may be requested again under their old keys. */
   readonly #repeatable = new Set<string>();
 
   constructor(root: Branch, outages: Outage[]) {
@@ -35,7 +35,7 @@ export class TreeBooks {
     const at = verb === "take" ? this.outages.findIndex((one) => one.resource === resource) : -1;
     const [{ fault } = { fault: undefined }] = at < 0 || isSeen ? [] : this.outages.splice(at, 1);
     this.log.push(`${verb} ${resource}${isSeen ? " (old key)" : ""}${fault ? ` ${fault}` : ""}`);
-    if (verb === "take") this.failed = fault && resource;
+    if (fault !== undefined) this.failed.push(resource);
     if (fault === "refused") return fault;
     this.#keys.add(key);
     if (verb === "take") this.#take(resource, isSeen);
@@ -45,13 +45,18 @@ export class TreeBooks {
     return fault;
   }
 
-  /** The operator has asked for these resources to be requested once more, even if they are held. */
+  /** The operator has asked for these resources to be taken once more, even if they are held. */
   allow(resources: string[]): void {
     for (const one of resources) this.#allowed.add(one);
   }
 
+  /** The operator has agreed that these resources are requested again under their old keys. */
+  allowOldKeys(resources: string[]): void {
+    for (const one of resources) this.#repeatable.add(one);
+  }
+
   beginRepair(): void {
-    [this.failed, this.hasAdvanced] = [undefined, false];
+    [this.failed, this.hasAdvanced] = [[], false];
   }
 
   /** The resources of the node with this name, within one path. */
@@ -70,7 +75,9 @@ export class TreeBooks {
     if (this.held.has(resource) && !isAllowed)
       this.faults.push(`${isSeen ? "requested again unasked" : "taken twice"}: ${resource}`);
     if (isSeen) return;
-    const earlier = this.#wanted.slice(0, this.#wanted.indexOf(resource));
+    const earlier = this.#wanted
+      .slice(0, this.#wanted.indexOf(resource))
+      .filter((one) => !areParallel(this.#root, one, resource));
     const missing = this.#firstMissing(earlier, resource);
     if (missing !== undefined) this.faults.push(`taken too early: ${resource} without ${missing}`);
     this.hasAdvanced ||= !this.#everHeld.has(resource);
@@ -84,13 +91,20 @@ export class TreeBooks {
     );
   }
 
-  /** A reaction releases nothing unless its own run fails, and nothing outside of an optional step. */
+  /** A reaction releases nothing if its own work is complete, and nothing that an optional step or a parallel one still needs. */
   #releasedBy(verb: Request["verb"], name: string, path: string): string[] {
     if (verb === "undo") return [`${name} ${path}`];
-    const { failed = "" } = this;
-    const optional = this.#optionalStepOf(failed);
-    if (verb === "alert" || !failed.startsWith(name) || !name.startsWith(optional ?? "")) return [];
-    return verb === "refund" ? this.below(name, path) : this.below(optional ?? "", "");
+    const own = this.below(name, path);
+    const isMissing = (one: string) => !this.held.has(one) || this.failed.includes(one);
+    const hasFailed = own.some(
+      (one) => isMissing(one) && name.startsWith(this.#optionalStepOf(one) ?? ""),
+    );
+    const line = lineTo(this.#root, name);
+    // A loop that starts again repeats all its iterations in one way, so no answer fits an optional loop with one refunded iteration.
+    const isInOptionalLoop = line.some((one) => one.kind === "loop" && one.isOptional);
+    if (verb === "alert" || !hasFailed || isInOptionalLoop) return [];
+    const isAlone = line.every((one) => !("body" in one && one.isParallel));
+    return verb === "rollback" && isAlone ? this.below(this.#optionalStepOf(name) ?? "", "") : own;
   }
 
   #optionalStepOf(resource: string): string | undefined {

@@ -59,7 +59,7 @@ export class AnsweredRepair {
     };
     books.beginRepair();
     for (const [name, answer] of this.#answers)
-      if (answer === "again") books.allow(this.#resourcesOf(name));
+      if (answer === "again") books.allowOldKeys(this.#resourcesOf(name));
     const [answer, ...others] = new Set(this.#answers.values());
     const fitsPattern = answer !== undefined && others.length + this.#resultNames.size === 0;
     // Some questions take only a full name, so a refused pattern is no fault.
@@ -95,13 +95,11 @@ export class AnsweredRepair {
     });
   }
 
-  /** The truth, or `again` for a step that has lost only a part of its resources. A reaction may always run again. */
+  /** A reaction may always run again. If a step has lost only a part of its resources, the plan asks about that part separately. */
   #answerTo(step: string): RetryDecision["answer"] {
     if (step.startsWith("after_")) return "again";
-    const resources = this.#resourcesOf(step);
-    const held = resources.filter((one) => this.#scene.books.held.has(one));
-    if (held.length === 0) return "not_happened";
-    return held.every((one, at) => one === resources[at]) ? "happened" : "again";
+    const isHeld = this.#resourcesOf(step).some((one) => this.#scene.books.held.has(one));
+    return isHeld ? "happened" : "not_happened";
   }
 
   /** The resources of a step, in the iteration or item in which its run has last worked. */

@@ -1,6 +1,6 @@
 /**
- * Generates trees of runs: graphs, functions, loops and items inside each other, with jobs as their leaves. All steps run one after the
- * other, so a correct tree takes every resource once, in order. tree-story.ts fails and repairs such a tree.
+ * Generates trees of runs: graphs, functions, loops and items inside each other, with jobs as their leaves. A correct tree takes every
+ * resource once, and only after the resources that precede it. tree-story.ts fails and repairs such a tree.
  */
 import { durable, type Task } from "@baton/sdk/v2";
 import fc from "fast-check";
@@ -25,6 +25,8 @@ export interface Branch {
   reaction: Reaction | undefined;
   /** The root goes on if this step of its own fails. */
   isOptional: boolean;
+  /** The steps of a graph or group, or the items of an `each`, run at the same time. The first failure cancels the others, except in a group. */
+  isParallel: boolean;
   name: string;
 }
 
@@ -49,26 +51,34 @@ const reactions = fc.option(
   { nil: undefined, freq: 2 },
 );
 
-function branches(depth: number, kinds: Branch["kind"][]): fc.Arbitrary<Branch> {
+function branches(
+  depth: number,
+  kinds: Branch["kind"][],
+  mayBeParallel: boolean,
+): fc.Arbitrary<Branch> {
   const inner: Branch["kind"][] = ["graph", "function", "items", "loop", "graphs", "group"];
-  const nodes = depth === 0 ? leaves : fc.oneof(leaves, branches(depth - 1, inner));
+  const nodes = depth === 0 ? leaves : fc.oneof(leaves, branches(depth - 1, inner, mayBeParallel));
   return fc.record({
     kind: fc.constantFrom(...kinds),
     body: fc.array(nodes, { minLength: 1, maxLength: depth === 0 ? 2 : 3 }),
     reaction: reactions,
+    isParallel: mayBeParallel ? fc.boolean() : fc.constant(false),
     isOptional: depth === 1 ? fc.constantFrom(false, false, false, true) : fc.constant(false),
     name: fc.constant(""),
   });
 }
 
-export const trees = branches(2, ["graph", "graph", "function"]).map((root) => named(root, "n"));
+export function trees(mayBeParallel: boolean): fc.Arbitrary<Branch> {
+  return branches(2, ["graph", "graph", "function"], mayBeParallel).map((root) => named(root, "n"));
+}
 
 /** Names the nodes by their positions. A function has no blocks or items, so it calls a child graph in their place. */
 export function named<Given extends Node>(node: Given, name: string, isCalled = false): Given {
   if (!("body" in node)) return { ...node, name, isEach: node.isEach && !isCalled };
   const kind = isCalled && node.kind !== "function" ? "graph" : node.kind;
   const body = node.body.map((one, at) => named(one, `${name}${at}`, kind === "function"));
-  return { ...node, name, kind, body };
+  const isParallel = node.isParallel && kind !== "function" && kind !== "loop";
+  return { ...node, name, kind, body, isParallel };
 }
 
 export function isRepeated(node: Node): boolean {
@@ -80,6 +90,21 @@ export function resourcesOf(node: Node, path = ""): string[] {
   return (isRepeated(node) ? [`${path}/0`, `${path}/1`] : [path]).flatMap((own) =>
     "body" in node ? node.body.flatMap((one) => resourcesOf(one, own)) : `${node.name} ${own}`,
   );
+}
+
+/** Whether nothing orders two resources, because they are in different steps or items of a parallel node. */
+export function areParallel(root: Branch, first: string, second: string): boolean {
+  const [name = "", path = ""] = first.split(" ");
+  const [otherName = "", otherPath = ""] = second.split(" ");
+  let length = 0;
+  for (const node of lineTo(root, name)) {
+    const isParallel = "body" in node && node.isParallel;
+    if (isRepeated(node)) length += "/0".length;
+    if (path.slice(0, length) !== otherPath.slice(0, length)) return isParallel;
+    if (!otherName.startsWith(name.slice(0, node.name.length + 1)))
+      return isParallel && !isRepeated(node);
+  }
+  return false;
 }
 
 /** The nodes from the root down to the node with this name. */
@@ -96,18 +121,18 @@ export const FUNCTION = "tree-function";
 
 /** The definitions of the graphs in a tree, and the workflow and input that start it. */
 export function workflowsOf(root: Branch, story: string) {
-  const graphs: { name: string; steps: Record<string, object> }[] = [];
+  const graphs: { name: string; failFast: boolean; steps: Record<string, object> }[] = [];
   const request = (verb: Request["verb"], name: string, path: string) => ({
     task: "act",
     input: { story, verb, name, path },
     maxAttempts: 1,
   });
-  const each = { each: [0, 1], parallelMax: 1 };
 
-  function stepsOf({ body, reaction, name }: Branch, path: string, hasFinally = false) {
+  function stepsOf(parent: Branch, path: string, hasFinally = false) {
+    const { body, reaction, name } = parent;
     const steps = Object.fromEntries(
       body.map((node, at) => {
-        const needs = body.slice(0, at).slice(-1);
+        const needs = parent.isParallel && !isRepeated(parent) ? [] : body.slice(0, at).slice(-1);
         const optional = "body" in node && node.isOptional && { optional: true };
         return [
           node.name,
@@ -124,7 +149,12 @@ export function workflowsOf(root: Branch, story: string) {
 
   function callOf(node: Branch, path: string) {
     if (node.kind !== "function") {
-      graphs.push({ name: `${story}-${node.name}`, ...stepsOf(node, "${input.path}", true) });
+      const failFast = node.isParallel && node.kind === "graph";
+      graphs.push({
+        name: `${story}-${node.name}`,
+        failFast,
+        ...stepsOf(node, "${input.path}", true),
+      });
       return { workflow: `${story}-${node.name}`, input: { path } };
     }
     for (const one of node.body) if ("body" in one) callOf(one, path);
@@ -133,6 +163,7 @@ export function workflowsOf(root: Branch, story: string) {
 
   function stepOf(node: Node, outer: string): object {
     const index = node.kind === "loop" ? `\${${node.name}.item}` : "${index}";
+    const each = { each: [0, 1], parallelMax: "body" in node && node.isParallel ? 2 : 1 };
     const path = isRepeated(node) ? `${outer}/${index}` : outer;
     if (!("body" in node))
       return {

@@ -17,28 +17,29 @@ import {
   type Request,
 } from "./tree-plan.ts";
 
-export const stories = fc.record({
-  root: trees,
-  outages: fc.array(
-    fc.record({
-      /** Counts the resources from the last. */
-      at: fc.nat(20),
-      fault: fc.constantFrom<Outage["fault"]>("refused", "lost"),
-    }),
-    { minLength: 1, maxLength: 4 },
-  ),
-  /** What the operator tries first. If that is refused, or the root has not gone on, the operator retries the root. */
-  first: fc.constantFrom(
-    "retry the root",
-    "retry the root",
-    "retry the item",
-    "redrive the job",
-    "rerun the step",
-  ),
-  usesPattern: fc.boolean(),
-  usesCount: fc.boolean(),
-});
-export type Story = typeof stories extends fc.Arbitrary<infer Value> ? Value : never;
+export const stories = (mayBeParallel: boolean) =>
+  fc.record({
+    root: trees(mayBeParallel),
+    outages: fc.array(
+      fc.record({
+        /** Counts the resources from the last. */
+        at: fc.nat(20),
+        fault: fc.constantFrom<Outage["fault"]>("refused", "lost"),
+      }),
+      { minLength: 1, maxLength: 4 },
+    ),
+    /** What the operator tries first. If that is refused, or the root has not gone on, the operator retries the root. */
+    first: fc.constantFrom(
+      "retry the root",
+      "retry the root",
+      "retry the item",
+      "redrive the job",
+      "rerun the step",
+    ),
+    usesPattern: fc.boolean(),
+    usesCount: fc.boolean(),
+  });
+export type Story = ReturnType<typeof stories> extends fc.Arbitrary<infer Value> ? Value : never;
 
 /** Refusals that leave the work to a new run. They stop visibly, and so break no law. */
 const DEAD_ENDS = /start a run for the work that is left|is not idempotent/;
@@ -91,8 +92,11 @@ export class TreeJudge {
     for (const graph of graphs) await workflows.put(graph);
     const { id } = await runs.start(workflow, input);
     let run = await this.#end(id);
+    let spareRetryCount = hasParallel(story.root) ? outages.length : 0;
     while (run.state === "failed" && books.faults.length === 0) {
-      if (books.failed === undefined) {
+      // In a parallel tree, a repair can leave another failure, or can continue a function that was cancelled while it handled a failure.
+      const mayRetryAgain = books.failed.length === 0 && spareRetryCount-- > 0;
+      if (books.failed.length === 0 && !mayRetryAgain) {
         if (!isDocumentedFailure(run, books, isPlain))
           books.faults.push(`a repair was accepted, and has not worked: ${run.error?.message}`);
         break;
@@ -134,23 +138,28 @@ export class TreeJudge {
   /** @returns whether the root goes on */
   async #repair(play: Play, id: string): Promise<boolean> {
     const { books, calls, story } = play;
-    const { jobId = "", runIds = [] } = calls.findLast(({ verb }) => verb === "take") ?? {};
+    const { jobId = "", runIds = [] } =
+      calls.findLast(
+        (one) => one.verb === "take" && books.failed.includes(`${one.name} ${one.path}`),
+      ) ?? {};
     const [runId = id] = runIds;
     const runs = await Promise.all(runIds.map((one) => this.#client.runs.get(one)));
     // Only items continue their owners. Any other child would go on alone, which the manual allows with a warning.
     const reachesRoot = runs.slice(0, -1).every(({ workflow }) => workflow === "");
-    if (reachesRoot && story.first === "redrive the job") {
-      books.allow([books.failed ?? ""]);
+    // The habits of the operator are for a single failure.
+    const first = books.failed.length === 1 ? story.first : "retry the root";
+    if (reachesRoot && first === "redrive the job") {
+      books.allow(books.failed);
       books.beginRepair();
       const refusal = await refusalOf(this.#client.redrive(jobId));
       books.log.push(`> redrive: ${refusal ?? "accepted"}`);
       if (refusal === undefined) return this.#goesOn(play, id, runId);
     }
-    if (reachesRoot && story.first === "retry the item" && runId !== id) {
+    if (reachesRoot && first === "retry the item" && runId !== id) {
       if ((await this.#retry(play, runId)) === undefined) return this.#goesOn(play, id, runId);
     }
-    if (story.first === "rerun the step") {
-      const step = books.failed?.slice(0, 2) ?? "";
+    if (first === "rerun the step") {
+      const step = books.failed.at(-1)?.slice(0, 2) ?? "";
       books.allow(books.below(step, ""));
       if ((await this.#retry(play, id, step)) === undefined) return true;
     }
@@ -164,11 +173,7 @@ export class TreeJudge {
   async #goesOn({ books }: Play, id: string, runId: string): Promise<boolean> {
     await this.#end(runId);
     const { state, error } = await this.#end(id);
-    if (
-      state !== "succeeded" &&
-      books.failed === undefined &&
-      !DEAD_ENDS.test(error?.message ?? "")
-    )
+    if (state !== "succeeded" && books.failed.length === 0 && !DEAD_ENDS.test(error?.message ?? ""))
       books.faults.push("went on alone");
     return true;
   }
@@ -193,12 +198,16 @@ function isDocumentedFailure(
   return books.hasAdvanced && /Redrive its job/.test(error?.message ?? "");
 }
 
+function hasParallel(node: Node): boolean {
+  return "body" in node && (node.isParallel || node.body.some(hasParallel));
+}
+
 /** A tree as indented text. */
 function outline(node: Node, indent = ""): string {
   if (!("body" in node)) return `${indent}${node.name}: ${node.isEach ? "each " : ""}${node.kind}`;
   const { does, isFinally } = node.reaction ?? {};
   return [
-    `${indent}${node.name}: ${node.isOptional ? "optional " : ""}${node.kind}`,
+    `${indent}${node.name}: ${node.isOptional ? "optional " : ""}${node.isParallel ? "parallel " : ""}${node.kind}`,
     ...node.body.map((one) => outline(one, `${indent}  `)),
     ...(does ? [`${indent}  ${isFinally ? "finally" : "on failure"}: ${does}`] : []),
   ].join("\n");

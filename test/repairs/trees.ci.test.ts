@@ -10,10 +10,13 @@ import { stories, TreeJudge, type Story } from "./tree-story.ts";
 
 const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 30, full: 600 }));
 
+/** The seed does not fix the order of parallel jobs, so only the long run has them. */
+const MAY_BE_PARALLEL = sized({ usual: 0, full: 1 }) === 1;
+
 const leaf = (kind: Leaf["kind"], isEach = false): Leaf => ({ kind, isEach, name: "" });
 const [job, once, undone] = [leaf("job"), leaf("once"), leaf("undone")];
 const branch = (kind: Branch["kind"], body: Node[], does?: Reaction["does"]): Branch => ({
-  ...{ kind, body, name: "", isOptional: false },
+  ...{ kind, body, name: "", isOptional: false, isParallel: false },
   reaction: does && { does, isFinally: false },
 });
 /** Counts the resources from the last. */
@@ -52,6 +55,21 @@ const EXAMPLES: Record<string, Partial<Story> & Pick<Story, "root"> & { isGivenU
   "a charge that was answered as happened, in a child that begins again": {
     root: branch("graph", [undone, branch("graph", [once, job])]),
     outages: [lost(1), refused(0)],
+  },
+  "a loop that has succeeded, and whose steps were partly undone": {
+    root: branch("graph", [branch("loop", [undone, job]), job]),
+  },
+  "an optional child with a job in doubt, whose parent has refunded": {
+    root: branch(
+      "graph",
+      [job, { ...branch("function", [job, job]), isOptional: true }, job],
+      "rollback",
+    ),
+    outages: [lost(2), refused(0)],
+  },
+  "the redrive of a job in a group, after a refund behind that group": {
+    root: branch("graph", [job, branch("group", [job])], "refund"),
+    first: "redrive the job",
   },
   "a child's job in doubt, answered with a repair count": {
     root: branch("graph", [branch("graph", [once])]),
@@ -100,7 +118,7 @@ describe(
       it(what, async () => {
         let repairedCount = 0;
 
-        const keepsLaws = fc.asyncProperty(stories, async (story) => {
+        const keepsLaws = fc.asyncProperty(stories(MAY_BE_PARALLEL), async (story) => {
           const { faults, isRepaired, report } = await judge.play(story, isPlain);
           assert.deepEqual(faults, [], report);
           if (isRepaired) repairedCount += 1;

@@ -1040,7 +1040,7 @@ export type RetryPlan = {
     /** Its effect was undone, so it takes effect again. */
     readonly isNewKey: boolean;
     /** Why it needs a decision. */
-    readonly danger: "in_doubt" | "outdated" | "numbered" | "reaction" | "maybe_reversed" | "running" | "reused_value" | null;
+    readonly danger: "in_doubt" | "outdated" | "numbered" | "reaction" | "maybe_reversed" | "running" | "reused_value" | "changed_list" | null;
     /** Of a step that needs a decision. false: it is in doubt. */
     readonly hasSucceeded: boolean | null;
   })[];

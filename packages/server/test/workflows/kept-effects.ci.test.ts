@@ -63,6 +63,66 @@ describe("an effect behind an undone step", () => {
     assert.deepEqual(bench.ran.slice(4), ["reserve", "reserve", "ship charge"]);
   });
 
+  it("waits for its group again if it is no longer kept before that group has started", async () => {
+    const graph = { failFast: true, steps: { reserve, pay: blocks["a group"], ship } };
+    const id = await bench.start(graph, null, ["ship charge"]);
+    await bench.over(id);
+    bench.failing = ["reserve"];
+    await retry(id, { charge: "happened" });
+    bench.held.set("reserve", undefined);
+
+    await bench.operations.runRetry(id, deciding({ charge: "not_happened" }));
+
+    await until(() => bench.held.get("reserve") !== undefined);
+    const { steps } = await bench.operations.runGet(id);
+    assert.notEqual(steps.find(({ name }) => name === "charge")?.state, "running");
+    await bench.held.get("reserve")?.("succeeded");
+    await bench.over(id);
+    assert.deepEqual(bench.ran.slice(4), ["reserve", "reserve", "charge", "ship charge"]);
+  });
+
+  for (const [what, pay] of Object.entries({
+    "a case that was not chosen": {
+      switch: "${choose.output}",
+      cases: { card: { charge }, invoice: { bill: job("bill") } },
+    },
+    "a group whose condition is false": { if: "choose.output == 'card'", steps: { charge } },
+  }))
+    it(`does not run again in ${what}`, async () => {
+      const ways = ["card", "invoice"];
+      bench.results.set("choose", () => ways.shift());
+      const refund = job("refund", { needs: "ship", when: "failed" });
+      const steps = { choose: job("choose"), pay, ship: job("ship", { needs: "pay" }), refund };
+      const id = await aFailedRun(steps, ["ship", "ship"]);
+      await retry(id, { choose: "again", charge: "happened", refund: "again" });
+
+      const state = await retry(id, { charge: "not_happened", refund: "again", "*": "happened" });
+
+      assert.deepEqual([state, keysOf("charge").length], ["succeeded", 1]);
+    });
+
+  it("cannot be kept in a loop of finally, which starts again", async () => {
+    const steps = { refund: job("refund"), notify: job("notify", { needs: "refund" }) };
+    const graph = { steps: { charge }, finally: { refunds: { loop: { items: [1] }, steps } } };
+    const id = await bench.start(graph, null, ["charge", "notify"]);
+    await bench.over(id);
+
+    await assert.rejects(retry(id, { refund: "happened" }), /refund cannot be kept/);
+  });
+
+  it("needs a rerun if only a step in finally has failed", async () => {
+    await bench.operations.workflowPut({ name: "idle", steps: { idle: { pass: 1 } } });
+    const graph = { steps: { charge }, finally: { unlock: job("unlock") }, onFailure: "idle" };
+    const id = await bench.start(graph, null, ["unlock"]);
+    await bench.over(id);
+
+    await assert.rejects(retry(id, { charge: "not_happened" }), /Rerun charge/);
+    await bench.operations.runRerun(id, "charge", undefined, deciding({}));
+
+    await bench.over(id);
+    assert.deepEqual(bench.ran, ["charge", "unlock", "charge", "unlock"]);
+  });
+
   it("is no longer kept once the compensation of its group has undone it", async () => {
     const steps = { charge, check: job("check", { needs: "charge" }) };
     const pay = { needs: "reserve", steps, compensate: job("refund") };

@@ -81,6 +81,16 @@ describe("a step that the run has gone on without", () => {
     assert.deepEqual(await questionsOf(id), ["refund: reaction"]);
   });
 
+  it("is covered by the question about its loop, once that loop has ended", async () => {
+    const charge = { loop: { items: [1, 2] }, steps: { pay: job("pay ${charge.item}") } };
+    bench.doubted = ["pay 2"];
+    const id = await bench.start({ steps: { charge, ...later } }, null, ["ship"]);
+    await bench.over(id);
+    await bench.operations.runSkip(id, "pay");
+
+    assert.deepEqual(await questionsOf(id), REFUNDED);
+  });
+
   it("stays skipped when its loop starts again", async () => {
     const steps = {
       reserve: job("reserve", { compensate: job("free") }),

@@ -31,7 +31,7 @@ import {
 import { renew } from "./keys.ts";
 import { planRetry } from "./plan-retry.ts";
 import { refusalOf, willSucceed } from "./refusals.ts";
-import { resetSteps } from "./reset-steps.ts";
+import { releaseKept, resetSteps } from "./reset-steps.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { freeKey } from "./spent-keys.ts";
 
@@ -54,23 +54,17 @@ export function repairGraph(
   const renewed = questions.filter(isRenewed).map(({ step }) => step);
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
   const repeated = new Set([...questions.filter(runsAgain).map(({ step }) => step), ...rerun]);
-  // Set `kept` before the repair, because its reset leaves the steps in that list alone. A step that an earlier repair has kept leaves the
-  // list if it runs again or was undone. Otherwise a refunded charge would still count as succeeded.
-  const kept = new Set([...(state.kept ?? []), ...sparedSteps(run, questions)]);
-  const lost = repeated.union(new Set(state.undo?.undone));
-  state.kept = [...kept].filter(
-    (step) => ![step, ...run.blocksAround(step)].some((one) => lost.has(one)),
-  );
   if (command.kind === "skipped") noteSkippedEffect(run, command.step);
   const deferredCount = state.deferred?.length ?? 0;
   const steps = planRetry(run, new Set([...renewed, ...rerun]), () => {
+    const released = updateKept(run, questions, repeated);
     repair(run, command, plan.permitted);
     // This comes after `repair`, so that the operator is not asked questions about a repair that would be refused anyway.
     if (undecided.length > 0 && command.isDryRun !== true) throw new UndecidedRepair(undecided);
     // A deferred repair is applied later without its answers, which would lose them.
     const isDeferred = (state.deferred?.length ?? 0) > deferredCount;
     if (isDeferred && questions.length > 0) throw new UnsafeRepair(STILL_STOPPING);
-    carryOut(run, questions);
+    carryOut(run, questions, released);
   });
   for (const text of warnings) warnOfRepair(state, text);
   const keeps = questions
@@ -145,12 +139,38 @@ function takeParentDecisions({ state }: RunDraft): readonly RetryDecision[] | un
   return fromParent.executions === executions ? fromParent.decisions : [];
 }
 
-/** Applies the answers, after the repair itself has reset its steps. */
-function carryOut(run: RunDraft, questions: readonly Question[]): void {
+/**
+ * Sets `RunState.kept` before the repair, because its reset leaves the steps in that list alone. A step that an earlier repair has kept
+ * leaves the list if it runs again or was undone. Otherwise a refunded charge would still count as succeeded.
+ *
+ * @returns see {@link releaseKept}
+ */
+function updateKept(
+  run: RunDraft,
+  questions: readonly Question[],
+  repeated: ReadonlySet<number>,
+): readonly number[] {
+  const { state } = run;
+  const undone = (state.undo?.undone ?? []).flatMap((step) => [step, ...run.loopsAround(step)]);
+  const lost = repeated.union(new Set(undone));
+  const isLost = (step: number): boolean =>
+    [step, ...run.blocksAround(step)].some((one) => lost.has(one));
+  const kept = [...new Set([...(state.kept ?? []), ...sparedSteps(run, questions)])];
+  const released = releaseKept(run, kept.filter(isLost));
+  state.kept = kept.filter((step) => !isLost(step));
+  return released;
+}
+
+/** Applies the answers, after the repair itself has reset its steps. @param released steps that must not be reset */
+function carryOut(
+  run: RunDraft,
+  questions: readonly Question[],
+  released: readonly number[],
+): void {
   // A step in doubt that has happened must not run again. It has no result, so it is skipped.
   const happened = questions.filter((one) => answerOf(one) === "happened");
   const confirmed = happened.filter((one) => !one.hasSucceeded && !one.isPartial);
-  const restarted = restartedSteps(questions);
+  const restarted = restartedSteps(questions).filter((step) => !released.includes(step));
   run.state.skips &&= run.state.skips.filter((step) => !restarted.includes(step));
   const reset = [...restarted, ...confirmed.map(({ step }) => step)];
   if (reset.length > 0) resetSteps(run, { reset });

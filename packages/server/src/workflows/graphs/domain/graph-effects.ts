@@ -4,7 +4,7 @@
  * defines the terms.
  */
 import { namesIn } from "../../../base/expression/template-input.ts";
-import { stepsFrom } from "../../runs/domain/program-graph.ts";
+import { FINALLY, stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { dangerOf, type Effect } from "../../repair-rules/domain/dangers.ts";
 import { canAnswer, type DecisionFor } from "../../repair-rules/domain/decisions.ts";
@@ -36,20 +36,14 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
   const named = namedStep(command);
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
   const restarted = restartedBy(run, command);
-  const discarded = new Set([
-    ...continued,
-    ...stepsFrom(
-      run.program,
-      continued.flatMap((step) => run.graph.next[step] ?? []),
-    ),
-    ...restarted,
-  ]);
+  const discarded = restarted.union(new Set(continued));
   // A step after a reaction is a reaction too, such as a refund that follows an alert.
   const reactions = stepsFrom(
     run.program,
     [...discarded].filter((step) => step !== named && hasReacted(run, step)),
   );
   const undone = new Set(run.state.undo?.undone);
+  const reopenedLoops = new Set([...undone].flatMap((step) => run.loopsAround(step)));
   // A skip outlasts a reset, but not the new beginning of its run or of a loop around it.
   const losesSkip = (step: number): boolean =>
     isAll(command) || run.loopsAround(step).some((loop) => restarted.has(loop));
@@ -68,15 +62,15 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     // The operator has decided about the named step by naming it. A reaction inside that step may still have reversed earlier steps.
     const isNamed = isNamedStep(run, command, named, step);
     if (isNamed && !isReaction) return [];
-    const progress = isSkipped
-      ? "succeeded"
-      : isUndone
-        ? "partial"
-        : progressOf(run, step, isReaction);
+    // A loop with an undone step must start again, even if it has succeeded. As unfinished work, it cannot be kept, and can keep its keys.
+    const isReopened = reopenedLoops.has(step) && run.steps.get(step) === "succeeded";
+    const own = isUndone || isReopened ? "partial" : progressOf(run, step, isReaction);
+    const progress = isSkipped ? "succeeded" : own;
     if (progress === undefined) return [];
     const address = stepAddressOf(run, step);
     const isOnce = action.kind === "job" && isKeySpent(run, address);
-    const hasItemsDone = progress === "partial" && !isUndone && hasFinishedItems(run, step);
+    const hasItemsDone =
+      progress === "partial" && !isUndone && (isReopened || hasFinishedItems(run, step));
     const hasItemEffects = hasItemsDone || (progress === "partial" && hasDoubt);
     const hasOtherList =
       (hasItemEffects || progress === "succeeded") &&
@@ -115,10 +109,18 @@ export function isAll(command: Repair): boolean {
   return command.kind === "retried" && command.isAll === true;
 }
 
-/** The steps that a repair starts from their beginning, whatever the answers are. A redrive names its step, but only continues it. */
+/**
+ * The steps that a repair starts from their beginning, whatever the answers are. A continued step is not among them, but the steps after it
+ * are, and so are the steps after the blocks around it. A redrive names its step, but only continues it.
+ */
 export function restartedBy(run: GraphRun, command: Repair): ReadonlySet<number> {
+  const { isFinally, reset, continued } = scopeOf(run, command);
   const named = command.kind === "rerun" || command.kind === "skipped" ? [command.step] : [];
-  return stepsFrom(run.program, [...scopeOf(run, command).reset, ...named]);
+  const followers = continued
+    .flatMap((step) => [step, ...run.blocksAround(step)])
+    .flatMap((step) => run.graph.next[step] ?? []);
+  const last = isFinally ? [] : run.childrenOf(FINALLY);
+  return stepsFrom(run.program, [...reset, ...named, ...followers, ...last]);
 }
 
 /**
@@ -197,11 +199,12 @@ function isWork(run: GraphRun, step: number): boolean {
   const hasWork = (one: number): boolean =>
     ["job", "run", "each"].includes(run.stepAt(one).action.kind) ||
     run.childrenOf(one).some(hasWork);
-  const isLoop = (one: number): boolean => run.stepAt(one).action.kind === "loop";
-  const isInEndedLoop = run
-    .blocksAround(step)
-    .some((block) => isLoop(block) && run.state.loops[block] === undefined);
-  return !isInEndedLoop && (isLoop(step) || run.childrenOf(step).length === 0) && hasWork(step);
+  const isWhole = run.stepAt(step).action.kind === "loop" || run.childrenOf(step).length === 0;
+  return isWhole && hasWork(step) && !isInEndedLoop(run, step);
+}
+
+function isInEndedLoop(run: GraphRun, step: number): boolean {
+  return run.loopsAround(step).some((loop) => run.state.loops[loop] === undefined);
 }
 
 /** How far a step has come. @returns undefined if it has had no effect */
@@ -235,7 +238,7 @@ function isInDoubt(run: GraphRun, address: StepAddress): boolean {
 
 function isSkippedEffect(run: GraphRun, step: number): boolean {
   const { skips, skippedEffects } = run.state;
-  if (skips?.includes(step) !== true) return false;
+  if (skips?.includes(step) !== true || isInEndedLoop(run, step)) return false;
   return skippedEffects?.includes(step) === true || isInDoubt(run, stepAddressOf(run, step));
 }
 

@@ -23,6 +23,7 @@ import {
 import { NO_INTERRUPTION } from "../../repair-rules/domain/interruptions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
+import { scopeOf } from "./commands.ts";
 import { hasLeftovers } from "./compensate.ts";
 import {
   canBeReversed,
@@ -172,6 +173,7 @@ function requireConsistent(
   command: Repair,
   childId: string | undefined,
 ): void {
+  const { isFinally } = scopeOf(run, command);
   const restarted = new Set(restartedSteps(questions));
   const behind = stepsFrom(run.program, restarted);
   for (const question of questions) {
@@ -181,6 +183,11 @@ function requireConsistent(
       throw new RefusedChange(`Step ${name} is in a graph, and takes no result. Leave it out.`);
     if (repeatsUnderOldKeys(question) && hasSpentItems(run, question, questions))
       throw spentItemsRefusal(name);
+    // This repair leaves the run at its end, so `finally` would run beside the repeated step, and not after it.
+    if (runsAgain(question) && isFinally && !run.isFinally(step))
+      throw new RefusedChange(
+        `This repair repeats only steps in finally, so step ${name} cannot run again. Rerun ${name} instead, which also runs finally afterwards.`,
+      );
     if (runsAgain(question)) continue;
     // The reset of an earlier step also resets an unfinished `each`, loop or child run. Work that the operator wants to keep would then run
     // a second time.

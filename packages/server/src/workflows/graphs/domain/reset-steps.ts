@@ -139,6 +139,25 @@ export function resetSteps(
   run.touchAll();
 }
 
+/**
+ * A kept step can have succeeded although its block has not started, was left out, or has chosen another case. If such a step is no longer
+ * kept, it takes the state of the steps beside it. An ordinary reset would open its block, without regard to the block's `needs` and `if`.
+ *
+ * @param steps kept steps that are about to leave `RunState.kept`
+ * @returns those of them that need no further reset
+ */
+export function releaseKept(run: RunDraft, steps: readonly number[]): readonly number[] {
+  const isAhead = (step: number): boolean =>
+    isUnchosen(run, step) || run.blocksAround(step).some((block) => !hasRun(run, block));
+  const released = steps.filter((step) => run.isKept(step) && isAhead(step));
+  for (const step of released)
+    for (let inner = step; inner < run.endOf(step); inner += 1) {
+      run.forget(inner);
+      run.change(inner, inner === step && isUnchosen(run, step) ? "skipped" : "pending");
+    }
+  return released;
+}
+
 /** Whether a block has started since its last reset. A block that has ended well has forgotten its progress. */
 function hasRun(run: GraphRun, block: number): boolean {
   return ["succeeded", "ignored"].includes(run.steps.get(block)) || hasBegun(run, block);

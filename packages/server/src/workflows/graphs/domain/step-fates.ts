@@ -44,12 +44,13 @@ export function fatesOf(
 
 /**
  * Whether a reaction of this run puts the effects of a step's failed children in question. Usually the step itself is asked about, which
- * covers its children. An undone step is no question, although its items may have effects that no compensation has undone.
+ * covers its children. An undone `each` and an optional step that has failed are no questions, although their children may have had effects.
  */
 export function exposureOf(run: GraphRun, repair: Repair): (step: number) => boolean {
-  const undone = new Set(run.state.undo?.undone);
-  const hasReaction = undone.size > 0 && effectsOf(run, repair).some((one) => one.isReaction);
-  return (step) => hasReaction && undone.has(run.stepAt(step).compensates ?? step);
+  const effects = effectsOf(run, repair);
+  const hasReaction = effects.some(({ isReaction }) => isReaction);
+  const asked = new Set(effects.map(({ step }) => step));
+  return (step) => hasReaction && !asked.has(run.stepAt(step).compensates ?? step);
 }
 
 /** The steps that the decisions of a repair make start from their beginning, and the unfinished steps that get a new key. */
