@@ -117,7 +117,7 @@ export function lineTo(root: Branch, name: string): Node[] {
   return line;
 }
 
-export const FUNCTION = "tree-function";
+const FUNCTION = "tree-function";
 
 /** The definitions of the graphs in a tree, and the workflow and input that start it. */
 export function workflowsOf(root: Branch, story: string) {
@@ -185,7 +185,7 @@ export function workflowsOf(root: Branch, story: string) {
 }
 
 /** Runs any node of the kind `function`. */
-export function treeFunction(act: Task<Request, unknown>) {
+export function treeFunction(act: Task<Request>) {
   return durable({
     name: FUNCTION,
     run: async ({ story, node, path }: { story: string; node: Branch; path: string }, ctx) => {

@@ -76,7 +76,7 @@ export function keyAddress(run: GraphRun, address: StepAddress): KeySlot {
 /** The step address of a slot from {@link keyAddress}. */
 export function addressOf({ line, index }: KeySlot): StepAddress {
   const before = line.slice(0, line.indexOf("/"));
-  const [step = 0, ...path] = [...(before === "" ? [] : before.split(" ").map(Number)), index];
+  const [step, ...path] = [...(before === "" ? [] : before.split(" ").map(Number)), index];
   return { step, path };
 }
 
