@@ -71,6 +71,17 @@ const EXAMPLES: Record<string, Partial<Story> & Pick<Story, "root"> & { isGivenU
     root: branch("graph", [job, branch("group", [job])], "refund"),
     first: "redrive the job",
   },
+  "a refunded job in doubt, whose earlier iteration was undone": {
+    root: branch("graph", [branch("loop", [job, undone], "refund")]),
+    outages: [lost(0)],
+  },
+  "an each behind an optional group that has sent an alert": {
+    root: branch("graph", [
+      { ...branch("group", [undone, job], "alert"), isOptional: true },
+      branch("items", [job]),
+    ]),
+    outages: [refused(2), refused(0)],
+  },
   "a child's job in doubt, answered with a repair count": {
     root: branch("graph", [branch("graph", [once])]),
     outages: [lost(0)],

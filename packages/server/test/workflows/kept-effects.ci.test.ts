@@ -139,7 +139,7 @@ describe("an effect behind an undone step", () => {
     const steps = { reserve, charge: { ...charge, needs: "reserve" }, ship };
     const id = await aFailedRun({ orders: { loop: { items: [1] }, steps } });
 
-    await assert.rejects(retry(id, { charge: "happened" }), /under its old idempotency key/);
+    await assert.rejects(retry(id, { charge: "happened" }), /under the old idempotency keys/);
     assert.equal(await retry(id, { charge: "again" }), "succeeded");
 
     assert.deepEqual([keysOf("charge").length, new Set(keysOf("charge")).size], [2, 1]);

@@ -37,10 +37,9 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
   const restarted = restartedBy(run, command);
   const discarded = restarted.union(new Set(continued));
-  // A step after a reaction is a reaction too, such as a refund that follows an alert.
-  const reactions = stepsFrom(
-    run.program,
-    [...discarded].filter((step) => step !== named && hasReacted(run, step)),
+  const reactions = reactionsAmong(
+    run,
+    [...discarded].filter((step) => step !== named),
   );
   const undone = new Set(run.state.undo?.undone);
   const reopenedLoops = new Set([...undone].flatMap((step) => run.loopsAround(step)));
@@ -48,7 +47,7 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
   const losesSkip = (step: number): boolean =>
     isAll(command) || run.loopsAround(step).some((loop) => restarted.has(loop));
   return run.program.steps.flatMap(({ action, compensates }, step): GraphEffect[] => {
-    const isUndone = [step, ...run.blocksAround(step)].some((one) => undone.has(one));
+    const isUndone = wasUndone(run, undone, step);
     // Baton knows what a declared compensation has undone. If such a step counted as an effect, the repair would be refused until the
     // operator had answered a question that is settled already. But no compensation runs for an item in doubt.
     const hasDoubt = hasItemInDoubt(run, step);
@@ -178,6 +177,30 @@ export function decisionAbout(
   const isForeseen = !isPartial || dangerOf(effect, hasOwnReaction) !== undefined;
   if (isForeseen || found?.answer === "happened") return found;
   return decisionFor({ name, isAsked: false, hasSucceeded });
+}
+
+/**
+ * Whether a compensation has undone the latest execution of a step. In a loop, the undone execution can be that of an earlier iteration, while
+ * the latest one is in doubt or is in a block that has not ended.
+ */
+function wasUndone(run: GraphRun, undone: ReadonlySet<number>, step: number): boolean {
+  const isInUndoneBlock = run
+    .blocksAround(step)
+    .some((block) => undone.has(block) && run.steps.get(block) === "succeeded");
+  return isInUndoneBlock || (undone.has(step) && progressOf(run, step, false) !== "in_doubt");
+}
+
+/**
+ * The steps that have reacted, the steps inside them, and the steps that depend on them, such as a refund that follows an alert. A step that
+ * only needs the block around a reaction would have run without that reaction too, so it is ordinary work.
+ */
+function reactionsAmong(run: GraphRun, steps: readonly number[]): ReadonlySet<number> {
+  // The loop also visits the steps that it adds to the set.
+  const found = new Set(steps.filter((step) => hasReacted(run, step)));
+  for (const step of found)
+    for (const later of [...run.childrenOf(step), ...(run.graph.next[step] ?? [])])
+      found.add(later);
+  return found;
 }
 
 /** Whether a step has begun although, or because, a step before it has failed. */

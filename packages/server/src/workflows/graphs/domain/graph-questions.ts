@@ -189,13 +189,14 @@ function requireConsistent(
         `This repair repeats only steps in finally, so step ${name} cannot run again. Rerun ${name} instead, which also runs finally afterwards.`,
       );
     if (runsAgain(question)) continue;
+    const keys = question.isReaction ? "new" : "the old";
     // The reset of an earlier step also resets an unfinished `each`, loop or child run. Work that the operator wants to keep would then run
     // a second time.
     const isReset =
       isAll(command) || behind.has(step) || question.isReaction || question.repeatsItems === true;
     if (isPartial && isReset)
       throw new RefusedChange(
-        `Step ${name} cannot be kept: it is unfinished, and must start from its beginning. Answer "again" to repeat its finished work under the old idempotency keys, or start a run for the work that is left.`,
+        `Step ${name} cannot be kept: it is unfinished, and must start from its beginning. Answer "again" to repeat its finished work under ${keys} idempotency keys, or start a run for the work that is left.`,
       );
     // A loop forgets its steps' results when it starts again. A step in doubt is kept by a skip, which fits only if the loop is still in its
     // first iteration, and so is no question itself.
@@ -203,7 +204,7 @@ function requireConsistent(
     const isLate = run.loopsAround(step).some((loop) => restarted.has(loop));
     if (question.isInRestartedLoop === true && (isLate || !isSkip))
       throw new RefusedChange(
-        `Step ${name} cannot be kept: its loop must start from its beginning. Answer "again" to repeat the step under its old idempotency key, or start a run for the work that is left.`,
+        `Step ${name} cannot be kept: its loop must start from its beginning. Answer "again" to repeat the step under ${keys} idempotency keys, or start a run for the work that is left.`,
       );
   }
   requireReversible(
