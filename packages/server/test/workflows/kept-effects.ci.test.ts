@@ -110,6 +110,50 @@ describe("an effect behind an undone step", () => {
     await assert.rejects(retry(id, { refund: "happened" }), /refund cannot be kept/);
   });
 
+  it("is continued, if another of its needsAny has started it", async () => {
+    const each = { each: [1, 2], parallelMax: 1, idempotent: false };
+    const pay = job("pay ${item}", { ...each, needs: ["a", "b"], needsAny: true });
+    const id = await aFailedRun({ a: job("a"), b: job("b"), pay }, ["a", "pay 2"]);
+
+    assert.deepEqual([await retry(id, {}), keysOf("pay 1").length], ["succeeded", 1]);
+  });
+
+  it("does not lock again in a loop while the unlock is kept", async () => {
+    const orders = { loop: { items: [1] }, steps: { lock: job("lock"), reserve } };
+    const steps = { orders, ship: job("ship", { needs: "orders" }) };
+    const id = await bench.start({ steps, finally: { unlock: job("unlock") } }, null, ["ship"]);
+    await bench.over(id);
+
+    await assert.rejects(
+      retry(id, { orders: "not_happened", unlock: "happened" }),
+      /could never reverse/,
+    );
+  });
+
+  it("is no question in a group that was undone after a rerun inside it", async () => {
+    const pay = { steps: { charge, ship }, compensate: job("refund") };
+    const id = await aFailedRun({ pay }, []);
+    bench.failing = ["ship charge"];
+    await bench.operations.runRerun(id, "ship", undefined);
+    await bench.over(id);
+
+    assert.equal(await retry(id, {}), "succeeded");
+
+    assert.equal(new Set(keysOf("charge")).size, 2);
+  });
+
+  it("is asked about in the items of an undone each, also if one item is in doubt", async () => {
+    const seat = job("seat ${item}", { needs: "charge", compensate: job("free") });
+    const steps = { charge: { ...charge, idempotent: true }, seat };
+    const refund = job("refund", { needs: "orders", when: "failed" });
+    bench.doubted = ["seat 2"];
+    const id = await aFailedRun({ orders: { each: [1, 2], parallelMax: 1, steps }, refund }, []);
+
+    const plan = await bench.operations.runRetryPlan(id, deciding({}));
+
+    assert.equal(plan.steps.filter(({ step }) => step.startsWith("charge@")).length, 2);
+  });
+
   it("needs a rerun if only a step in finally has failed", async () => {
     await bench.operations.workflowPut({ name: "idle", steps: { idle: { pass: 1 } } });
     const graph = { steps: { charge }, finally: { unlock: job("unlock") }, onFailure: "idle" };

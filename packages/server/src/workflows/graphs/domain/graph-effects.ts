@@ -3,8 +3,7 @@
  * would run again, and which are reactions to the failure. A step that is missing here is never asked about. repair-rules/README.md
  * defines the terms.
  */
-import { namesIn } from "../../../base/expression/template-input.ts";
-import { FINALLY, stepsFrom } from "../../runs/domain/program-graph.ts";
+import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { dangerOf, type Effect } from "../../repair-rules/domain/dangers.ts";
 import { canAnswer, type DecisionFor } from "../../repair-rules/domain/decisions.ts";
@@ -14,6 +13,7 @@ import { scopeOf } from "./commands.ts";
 import { keyOf, stepAddressOf } from "./keys.ts";
 import { isEnding, stepOf } from "./refusals.ts";
 import type { GraphRun } from "./graph-run.ts";
+import { isAll, mayListChange, restartedBy } from "./restarted-steps.ts";
 import { isKeySpent } from "./spent-keys.ts";
 
 export interface GraphEffect extends Effect {
@@ -103,42 +103,6 @@ function namedStep(command: Repair): number | undefined {
   return command.kind === "redriven" && !canAnswer(command) ? undefined : stepOf(command);
 }
 
-/** Whether a child graph begins again. */
-export function isAll(command: Repair): boolean {
-  return command.kind === "retried" && command.isAll === true;
-}
-
-/**
- * The steps that a repair starts from their beginning, whatever the answers are. A continued step is not among them, but the steps after it
- * are, and so are the steps after the blocks around it. A redrive names its step, but only continues it.
- */
-export function restartedBy(run: GraphRun, command: Repair): ReadonlySet<number> {
-  const { isFinally, reset, continued } = scopeOf(run, command);
-  const named = command.kind === "rerun" || command.kind === "skipped" ? [command.step] : [];
-  const followers = continued
-    .flatMap((step) => [step, ...run.blocksAround(step)])
-    .flatMap((step) => run.graph.next[step] ?? []);
-  const last = isFinally ? [] : run.childrenOf(FINALLY);
-  return stepsFrom(run.program, [...reset, ...named, ...followers, ...last]);
-}
-
-/**
- * Whether an `each` or a loop starts again with a list that may differ. Items get their keys by position, so the key of one payee could go to
- * another.
- */
-export function mayListChange(
-  run: GraphRun,
-  command: Repair,
-  step: number,
-  restarted: ReadonlySet<number>,
-): boolean {
-  const { action, reads = [] } = run.stepAt(step);
-  if (!("items" in action) || !restarted.has(step)) return false;
-  const names = namesIn(action.items);
-  if (names.has("variables") || (isAll(command) && names.size > 0)) return true;
-  return reads.some((read) => restarted.has(read) && names.has(run.stepAt(read).name));
-}
-
 /** Whether a step is the named one, or inside it. A redrive names only one item, so an `each` with finished items stays an effect. */
 function isNamedStep(
   run: GraphRun,
@@ -186,7 +150,8 @@ export function decisionAbout(
 function wasUndone(run: GraphRun, undone: ReadonlySet<number>, step: number): boolean {
   const isInUndoneBlock = run
     .blocksAround(step)
-    .some((block) => undone.has(block) && run.steps.get(block) === "succeeded");
+    .filter((block) => undone.has(block))
+    .some((block) => run.steps.get(block) === "succeeded" || run.loopsAround(block).length === 0);
   return isInUndoneBlock || (undone.has(step) && progressOf(run, step, false) !== "in_doubt");
 }
 

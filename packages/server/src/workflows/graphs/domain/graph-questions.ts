@@ -25,18 +25,11 @@ import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts
 import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
 import { hasLeftovers } from "./compensate.ts";
-import {
-  canBeReversed,
-  decisionAbout,
-  effectsOf,
-  isAll,
-  mayListChange,
-  restartedBy,
-  type GraphEffect,
-} from "./graph-effects.ts";
+import { canBeReversed, decisionAbout, effectsOf, type GraphEffect } from "./graph-effects.ts";
 import type { GraphRun } from "./graph-run.ts";
 import { interruptionOf } from "./interrupted-steps.ts";
 import { keyOf } from "./keys.ts";
+import { isAll, mayListChange, restartedBy } from "./restarted-steps.ts";
 import { spentAddresses } from "./spent-keys.ts";
 
 /** An effect that needs a decision, with the decision if the caller has sent one. */
@@ -208,7 +201,7 @@ function requireConsistent(
       );
   }
   requireReversible(
-    questions.find((one) => one.danger === "maybe_reversed" && one.hasSucceeded && isRenewed(one))
+    questions.find((one) => one.danger === "maybe_reversed" && hasKeysInUse(one) && isRenewed(one))
       ?.name,
     questions
       .filter(({ danger }) => danger === "reaction")

@@ -49,7 +49,10 @@ export function fatesOf(
 export function exposureOf(run: GraphRun, repair: Repair): (step: number) => boolean {
   const effects = effectsOf(run, repair);
   const hasReaction = effects.some(({ isReaction }) => isReaction);
-  const asked = new Set(effects.map(({ step }) => step));
+  // An undone `each` is asked about only for its items in doubt, and its answer cannot renew the keys of single steps in the other items.
+  const asked = new Set(effects.map(({ step }) => step)).difference(
+    new Set(run.state.undo?.undone),
+  );
   return (step) => hasReaction && !asked.has(run.stepAt(step).compensates ?? step);
 }
 
