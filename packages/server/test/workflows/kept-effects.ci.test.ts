@@ -154,17 +154,17 @@ describe("an effect behind an undone step", () => {
     assert.equal(plan.steps.filter(({ step }) => step.startsWith("charge@")).length, 2);
   });
 
-  it("needs a rerun if only a step in finally has failed", async () => {
+  it("runs before finally again, although only a step in finally has failed", async () => {
     await bench.operations.workflowPut({ name: "idle", steps: { idle: { pass: 1 } } });
-    const graph = { steps: { charge }, finally: { unlock: job("unlock") }, onFailure: "idle" };
+    const last = { log: job("log"), unlock: job("unlock", { needs: "log" }) };
+    const graph = { steps: { charge }, finally: last, onFailure: "idle" };
     const id = await bench.start(graph, null, ["unlock"]);
     await bench.over(id);
 
-    await assert.rejects(retry(id, { charge: "not_happened" }), /Rerun charge/);
-    await bench.operations.runRerun(id, "charge", undefined, deciding({}));
+    await assert.rejects(retry(id, { charge: "not_happened" }), /log: /);
+    assert.equal(await retry(id, { charge: "not_happened", log: "again" }), "succeeded");
 
-    await bench.over(id);
-    assert.deepEqual(bench.ran, ["charge", "unlock", "charge", "unlock"]);
+    assert.deepEqual(bench.ran.slice(3), ["charge", "log", "unlock"]);
   });
 
   it("is no longer kept once the compensation of its group has undone it", async () => {

@@ -254,7 +254,9 @@ export function scopeOf(run: GraphRun, command: Repair): RepairScope {
   if (command.kind === "retried" && command.isAll === true)
     return { isFinally: false, reset: run.childrenOf(TOP), continued: [] };
   const step = stepOf(command);
-  const isFinally = step === undefined ? !hasMainWork(run) : run.isFinally(step);
+  const repeatsMainStep = command.kind === "retried" && command.repeatsMainStep === true;
+  const isFinally =
+    step === undefined ? !hasMainWork(run) && !repeatsMainStep : run.isFinally(step);
   const guards = guardsIn(run, isFinally);
   const unfinished = stepsIn(
     run,

@@ -58,7 +58,7 @@ export function repairGraph(
   const deferredCount = state.deferred?.length ?? 0;
   const steps = planRetry(run, new Set([...renewed, ...rerun]), () => {
     const released = updateKept(run, questions, repeated);
-    repair(run, command, plan.permitted);
+    repair(run, plan.command, plan.permitted);
     // This comes after `repair`, so that the operator is not asked questions about a repair that would be refused anyway.
     if (undecided.length > 0 && command.isDryRun !== true) throw new UndecidedRepair(undecided);
     // A deferred repair is applied later without its answers, which would lose them.

@@ -42,6 +42,8 @@ export interface Question extends GraphEffect {
 }
 
 export interface GraphPlan {
+  /** The repair to carry out. An answer can widen a retry of `finally` to the whole run. */
+  readonly command: Repair;
   /** The name of a step that may have reversed others. */
   readonly reaction: string | undefined;
   /** The effects that need decisions, answered or not. Empty for a plain repair, which gets warnings instead. */
@@ -77,6 +79,15 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
     return [{ ...effect, name, danger, decision }];
   });
   const isPlain = !canAnswer(command);
+  const repeatsMainStep = !isPlain && all.some((one) => runsAgain(one) && !run.isFinally(one.step));
+  // A repair of `finally` alone leaves the run at its end, so `finally` would run beside the repeated step, and not after it.
+  if (repeatsMainStep && scopeOf(run, command).isFinally) {
+    if (command.kind === "retried")
+      return planGraphRepair(run, { ...command, repeatsMainStep }, childId);
+    throw new RefusedChange(
+      "This repair names a step in finally, so no step before finally can run again. Retry the run, or rerun that earlier step.",
+    );
+  }
   const restarted = restartedBy(run, command).union(
     stepsFrom(run.program, isPlain ? [] : restartedSteps(all)),
   );
@@ -91,6 +102,7 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
   const answered = questions.every(({ decision }) => decision !== undefined) ? questions : [];
   requireConsistent(run, answered, command, childId);
   return {
+    command,
     reaction: reaction && nameOf(reaction),
     questions,
     permitted: new Set(questions.filter((one) => isPermitted(run, one)).map(({ step }) => step)),
@@ -166,7 +178,6 @@ function requireConsistent(
   command: Repair,
   childId: string | undefined,
 ): void {
-  const { isFinally } = scopeOf(run, command);
   const restarted = new Set(restartedSteps(questions));
   const behind = stepsFrom(run.program, restarted);
   for (const question of questions) {
@@ -176,11 +187,6 @@ function requireConsistent(
       throw new RefusedChange(`Step ${name} is in a graph, and takes no result. Leave it out.`);
     if (repeatsUnderOldKeys(question) && hasSpentItems(run, question, questions))
       throw spentItemsRefusal(name);
-    // This repair leaves the run at its end, so `finally` would run beside the repeated step, and not after it.
-    if (runsAgain(question) && isFinally && !run.isFinally(step))
-      throw new RefusedChange(
-        `This repair repeats only steps in finally, so step ${name} cannot run again. Rerun ${name} instead, which also runs finally afterwards.`,
-      );
     if (runsAgain(question)) continue;
     const keys = question.isReaction ? "new" : "the old";
     // The reset of an earlier step also resets an unfinished `each`, loop or child run. Work that the operator wants to keep would then run

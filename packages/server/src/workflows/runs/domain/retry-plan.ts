@@ -73,4 +73,6 @@ export interface Retry extends RepairOptions {
    * except the steps that an operator's decision keeps.
    */
   readonly isAll?: boolean | undefined;
+  /** Only steps in a graph's `finally` have failed, but an answer repeats a step before them. All of `finally` then runs again afterwards. */
+  readonly repeatsMainStep?: boolean | undefined;
 }
