@@ -27,7 +27,7 @@ export interface Habits {
   usesCount: boolean;
 }
 
-/** One retry or rerun of a run, with its dry runs. */
+/** Repairs a run once, by a retry or a rerun. The operator makes dry runs until every question has an answer, and then sends the repair. */
 export class AnsweredRepair {
   readonly #scene: Scene;
   readonly #id: string;

@@ -8,7 +8,7 @@ import fc from "fast-check";
 /** Takes one resource. A `once` job has `idempotent: false`, and its service ignores keys. An `undone` job has a compensation. */
 export interface Leaf {
   kind: "job" | "once" | "undone";
-  /** It runs as an `each` of two jobs. */
+  /** The leaf is an `each` with two items, and so takes two resources. */
   isEach: boolean;
   name: string;
 }

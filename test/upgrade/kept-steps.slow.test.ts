@@ -67,7 +67,7 @@ describe("a rollback of servers to 0.4", { skip: await missingHistory(TODAY, "60
       assert.deepEqual([label?.state, label?.error], ["succeeded", undefined]);
 
       await server.replace(release.directory);
-      // It makes the server consider every step of the run.
+      // A resume makes the old server look at every step of the run, so that server would start `ship` now if it could.
       await runs.resume(id);
 
       assert.equal((await stepOf("ship"))?.state, "pending");

@@ -240,6 +240,11 @@ function apply(run: RunDraft, command: Repair): void {
   else state.inputs[command.step] = command.input;
 }
 
+/** Whether a repair makes a child graph begin again from its first steps. See `Retry.isAll`. */
+export function isAll(command: Repair): boolean {
+  return command.kind === "retried" && command.isAll === true;
+}
+
 export interface RepairScope {
   /** The repair concerns only steps in `finally`, so the run keeps the outcome of its other steps. */
   readonly isFinally: boolean;
@@ -251,8 +256,7 @@ export interface RepairScope {
 
 /** The steps from which a repair starts, apart from the step that a rerun or skip names. */
 export function scopeOf(run: GraphRun, command: Repair): RepairScope {
-  if (command.kind === "retried" && command.isAll === true)
-    return { isFinally: false, reset: run.childrenOf(TOP), continued: [] };
+  if (isAll(command)) return { isFinally: false, reset: run.childrenOf(TOP), continued: [] };
   const step = stepOf(command);
   const repeatsMainStep = command.kind === "retried" && command.repeatsMainStep === true;
   const isFinally =
@@ -329,10 +333,7 @@ function leaveEnd(run: RunDraft): void {
  * middle.
  */
 function undoneUnits(run: GraphRun): readonly number[] {
-  const isLoop = (block: number): boolean => run.stepAt(block).action.kind === "loop";
-  return (run.state.undo?.undone ?? []).map(
-    (step) => run.blocksAround(step).findLast(isLoop) ?? step,
-  );
+  return (run.state.undo?.undone ?? []).map((step) => run.loopsAround(step).at(-1) ?? step);
 }
 
 /** The `end` steps that have run. */

@@ -9,24 +9,24 @@ import { dangerOf, type Effect } from "../../repair-rules/domain/dangers.ts";
 import { canAnswer, type DecisionFor } from "../../repair-rules/domain/decisions.ts";
 import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
-import { scopeOf } from "./commands.ts";
+import { isAll, scopeOf } from "./commands.ts";
 import { keyOf, stepAddressOf } from "./keys.ts";
 import { isEnding, stepOf } from "./refusals.ts";
 import type { GraphRun } from "./graph-run.ts";
-import { isAll, mayListChange, restartedBy } from "./restarted-steps.ts";
+import { mayListChange, restartedBy } from "./restarted-steps.ts";
 import { isKeySpent } from "./spent-keys.ts";
 
 export interface GraphEffect extends Effect {
   readonly step: number;
-  /** In the iterations in which the step has had its effect. The repair may take its loops back to their first iterations. */
+  /** The step's address before the repair. A repair can take a loop back to its first iteration, and the address would then name another key. */
   readonly address: StepAddress;
   /** An `each`, a loop or a child run that has not succeeded, but may have done part of its work. */
   readonly isPartial: boolean;
   /** An unfinished `each` or loop with items or iterations that have succeeded, or an `each` with a job in doubt. */
   readonly hasItemEffects: boolean;
-  /** A rerun repeats it on purpose, or a skip leaves it out. So it needs no question, but can be a reaction. */
+  /** A rerun repeats the step on purpose, or a skip leaves the step out. The step then needs no question, but can still be a reaction. */
   readonly isSettled: boolean;
-  /** An operator has skipped it or answered `happened` after it had begun. It counts as succeeded, because its effect may hold. */
+  /** The step had begun, and an operator has skipped it or answered `happened`. The step counts as succeeded, because its effect may hold. */
   readonly isSkipped: boolean;
 }
 
@@ -61,7 +61,8 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     // The operator has decided about the named step by naming it. A reaction inside that step may still have reversed earlier steps.
     const isNamed = isNamedStep(run, command, named, step);
     if (isNamed && !isReaction) return [];
-    // A loop with an undone step must start again, even if it has succeeded. As unfinished work, it cannot be kept, and can keep its keys.
+    // A loop with an undone step must start again, even if it has succeeded. Such a loop counts as unfinished. Otherwise
+    // `happened` would keep the loop without its undone steps, and `again` would give new keys to the steps whose effects still hold.
     const isReopened = reopenedLoops.has(step) && run.steps.get(step) === "succeeded";
     const own = isUndone || isReopened ? "partial" : progressOf(run, step, isReaction);
     const progress = isSkipped ? "succeeded" : own;
@@ -110,7 +111,7 @@ function isNamedStep(
   named: number | undefined,
   step: number,
 ): boolean {
-  if (named === undefined || step < named || step >= run.endOf(named)) return false;
+  if (named === undefined || !run.contains(named, step)) return false;
   return kind !== "redriven" || !hasFinishedItems(run, step);
 }
 

@@ -23,13 +23,13 @@ import {
 import { NO_INTERRUPTION } from "../../repair-rules/domain/interruptions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
-import { scopeOf } from "./commands.ts";
+import { isAll, scopeOf } from "./commands.ts";
 import { hasLeftovers } from "./compensate.ts";
 import { canBeReversed, decisionAbout, effectsOf, type GraphEffect } from "./graph-effects.ts";
 import type { GraphRun } from "./graph-run.ts";
 import { interruptionOf } from "./interrupted-steps.ts";
 import { keyOf } from "./keys.ts";
-import { isAll, mayListChange, restartedBy } from "./restarted-steps.ts";
+import { mayListChange, restartedBy } from "./restarted-steps.ts";
 import { spentAddresses } from "./spent-keys.ts";
 
 /** An effect that needs a decision, with the decision if the caller has sent one. */
@@ -37,7 +37,10 @@ export interface Question extends GraphEffect {
   readonly name: string;
   readonly danger: Danger;
   readonly decision: RetryDecision | undefined;
-  /** It is in the current iteration of a loop that starts from its beginning. Known only when all decisions have been looked up. */
+  /**
+   * The step is inside a loop that the repair starts from its beginning. An answer about another step can restart that loop, so the plan sets
+   * this member only after it has looked up all decisions.
+   */
   readonly isInRestartedLoop?: boolean;
 }
 
@@ -245,8 +248,7 @@ function hasSpentItems(run: GraphRun, question: Question, questions: readonly Qu
 }
 
 function isWithin(run: GraphRun, inner: StepAddress, { step, path }: StepAddress): boolean {
-  const isInStep = inner.step >= step && inner.step < run.endOf(step);
-  return isInStep && path.every((index, at) => inner.path[at] === index);
+  return run.contains(step, inner.step) && path.every((index, at) => inner.path[at] === index);
 }
 
 export function spentItemsRefusal(name: string): RefusedChange {

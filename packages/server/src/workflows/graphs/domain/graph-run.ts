@@ -35,6 +35,11 @@ export class GraphRun<Facts extends PlanFacts = PlanFacts> {
     return this.graph.end[step] ?? step;
   }
 
+  /** Whether `step` is `outer` itself, or a step inside `outer`. */
+  contains(outer: number, step: number): boolean {
+    return step >= outer && step < this.endOf(outer);
+  }
+
   childrenOf(block: number): readonly number[] {
     return this.graph.children.get(block) ?? [];
   }

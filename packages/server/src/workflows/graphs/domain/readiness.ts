@@ -31,6 +31,7 @@ export function readiness(run: RunDraft, step: number): Readiness {
  */
 export function passedState(run: RunDraft, step: number): StepState {
   if (run.isKept(step)) {
+    // A kept step is succeeded even before its block has started. Later steps must also wait for the dependencies of that block.
     const { block } = run.stepAt(step);
     const around = block !== undefined && !run.state.entered?.[block] && passedState(run, block);
     if (around === "pending" || around === "blocked") return around;

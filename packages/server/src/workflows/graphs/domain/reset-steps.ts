@@ -56,7 +56,8 @@ export function resetSteps(
     wiped.add(step);
     // An operator has said that this step's effect holds, so it must not run again. The steps after it are still reset.
     if (run.isKept(step)) {
-      // The steps after its block must wait for the steps before it, so that block runs on.
+      // The kept step's block may have succeeded already. The block is reopened, because the steps after the block would otherwise start while
+      // the steps before the kept step are still running again.
       const { block } = run.stepAt(step);
       if (block !== undefined && hasRun(run, block)) reopen(block);
       return void changed.add(step);

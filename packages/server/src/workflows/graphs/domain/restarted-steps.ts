@@ -2,13 +2,8 @@
 import { namesIn } from "../../../base/expression/template-input.ts";
 import { FINALLY, stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
-import { scopeOf } from "./commands.ts";
+import { isAll, scopeOf } from "./commands.ts";
 import type { GraphRun } from "./graph-run.ts";
-
-/** Whether a child graph begins again. */
-export function isAll(command: Repair): boolean {
-  return command.kind === "retried" && command.isAll === true;
-}
 
 /**
  * The steps that a repair starts from their beginning, whatever the answers are. A continued step is not among them, but the steps after it

@@ -35,8 +35,7 @@ export function fatesOf(
     // A step that has succeeded is an effect itself, so its own question or warning covers its children. An undone step is no effect.
     const isUnfinished = ["failed", "cancelled", "ignored"].includes(run.steps.get(step));
     if (!isUnfinished && !undone.has(step)) return undefined;
-    if (rerun.has(step) || replacedBlocks.some((one) => step >= one && step < run.endOf(one)))
-      return "replaced";
+    if (rerun.has(step) || replacedBlocks.some((one) => run.contains(one, step))) return "replaced";
     if (restarted.has(step) || (!isFinally && run.isFinally(step))) return "reset";
     return goesOn.has(step) ? "continued" : undefined;
   };

@@ -87,7 +87,7 @@ export async function planChildGraphs(
   // Each child gets its own warnings when it goes on, so one example is enough for their parent. With `requiresDecisions`, such a child
   // refuses instead of going on.
   if (warning !== undefined && repair.requiresDecisions !== true) warnOfRepair(top.state, warning);
-  // Such a child does not refuse the whole repair, because its parent may tolerate its failure, or may have other children that can go on.
+  // A child that cannot go on gives only a warning. Its parent may tolerate the child's failure, or may have other children that can go on.
   if (refusal !== undefined) warn(top.state, refusal);
   return { reactedId, aboveReaction, questions: questions.toReversed().flat(), decisions };
 }
