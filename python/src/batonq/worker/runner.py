@@ -101,15 +101,21 @@ class Runner(ConnectedHost):
             endpoint = endpoint._replace(gateway=headers)
             renewal = self._renew(lambda: current_headers(gateway), "gateway")
             self._chores["gateway"] = self.loop.create_task(renewal)
-        settings.hello.worker_id, settings.hello.pid = str(uuid4()), os.getpid()
         self._link = await self.pipe.spawn("batonq.link.program", fd := self._loop_state.fd)
         os.close(fd)
-        hello = wire.Hello()
-        hello.CopyFrom(settings.hello)
+        self._sent_hello, hello = settings.hello, wire.Hello()
+        hello.CopyFrom(self._sent_hello)
+        hello.worker_id, hello.pid = str(uuid4()), os.getpid()
         hello.sources.is_tentative = not settings.has_connected
         self.pipe.send("lifetime", *settings.lifetime)
         self.pipe.send("configure", os.getpid(), fd, endpoint._asdict(), hello.SerializeToString())
         self._chores["waits"] = self.loop.create_task(self._watch_waits())
+
+    def send_added_tasks(self) -> None:
+        """Tells the link about the tasks that were added since it got the worker's settings."""
+        if self.settings.hello is not self._sent_hello:
+            self._sent_hello = self.settings.hello
+            self.pipe.send("tasks", self._sent_hello.SerializeToString())
 
     async def wait(self) -> int:
         """Returns the exit code of the link. Raises `BatonError` if the worker was refused."""

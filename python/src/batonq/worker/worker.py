@@ -55,6 +55,7 @@ class Worker:
     ) -> None:
         self._settings = Settings(tasks, options, self._defaults)
         self._runner: Runner | None = None
+        self._tasks_lock = threading.Lock()
         self._is_started = self._is_ending = self._is_forced = False
         self._connected: Future[None] = Future()
         self._outcomes_s_max: float | None = None
@@ -174,10 +175,11 @@ class Worker:
 
     def _add(self, tasks: Iterable[Task[..., Any]], queues: Iterable[str]) -> None:
         """Serves these too. Any thread may call it."""
-        self._settings.add_queues(queues)
-        self._settings.add(tasks)
-        if self._runner is not None:
-            self._runner.pipe.send("tasks", self._settings.hello.SerializeToString())
+        with self._tasks_lock:
+            self._settings.add_queues(queues)
+            self._settings.add(tasks)
+            if self._runner is not None:
+                self._runner.send_added_tasks()
 
     async def _serve(self, started: Future[None]) -> None:
         if self._is_started:
@@ -224,7 +226,10 @@ class Worker:
         while not self._is_ending:
             runner = Runner(self._settings, on_ready, monitoring)
             await runner.start()
-            self._runner = runner
+            with self._tasks_lock:
+                self._runner = runner
+                # Another thread may have added tasks while `_runner` was unset or the previous one.
+                runner.send_added_tasks()
             if self._is_ending:
                 self._shut_down(runner)
             code = await runner.wait()
