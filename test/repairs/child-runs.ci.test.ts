@@ -221,6 +221,34 @@ describe("a child run that has refunded", () => {
     assert.deepEqual(calls, ["seat", "mail", "ship", "seat", "ship"]);
   });
 
+  for (const failing of ["ship", "bill"])
+    it(`warns if a script gives it another input after ${failing} has failed, and it mails again`, async (t) => {
+      const { name, act, step, stateOf, calls, runs } = await aShop(t, [failing]);
+      const steps = { mail: step("mail"), ship: step("ship", { needs: ["mail"] }) };
+      await baton.client.workflows.put({ name, steps });
+      const parent = durable({
+        name: `${name}-function`,
+        run: async (_: null, ctx) => {
+          const seat = await ctx.step("seat", () => calls.push("seat"), { compensate: () => {} });
+          await ctx.call("confirm", { workflow: name }, seat);
+          await ctx.call("bill", act, "bill");
+        },
+      });
+      await baton.worker({ workflows: [parent] });
+      const { id } = await runs.start(parent.name, null);
+      await stateOf(id);
+
+      await baton.client.runs.retry(id);
+
+      assert.equal(await stateOf(id), "succeeded");
+      const child = await runs.get(await childOf(id));
+      assert.match(child.warnings.join(), /run again under their old idempotency keys: mail/);
+      const risks = "select kind from baton.incident where subject = $1";
+      assert.deepEqual((await baton.pool.query(risks, [child.id])).rows, [
+        { kind: "repair_warned" },
+      ]);
+    });
+
   it("fails instead of mailing again if it has succeeded, and gets another input", async (t) => {
     const { name, act, step, stateOf, calls, runs } = await aShop(t, ["ship"]);
     await baton.client.workflows.put({ name, steps: { mail: step("mail") } });

@@ -1,5 +1,12 @@
 /** The services that a generated tree calls, and their laws. They know nothing of Baton: only requests and idempotency keys. */
-import { areParallel, lineTo, resourcesOf, type Branch, type Request } from "./tree-plan.ts";
+import {
+  areParallel,
+  isRepeated,
+  lineTo,
+  resourcesOf,
+  type Branch,
+  type Request,
+} from "./tree-plan.ts";
 
 /** The first request for a resource fails. A `lost` request takes effect, and only its response is lost. */
 export interface Outage {
@@ -11,6 +18,8 @@ export class TreeBooks {
   readonly faults: string[] = [];
   readonly log: string[] = [];
   readonly held = new Set<string>();
+  /** The resources that a reaction has released, and that were not taken again. */
+  readonly refunded = new Set<string>();
   readonly outages: Outage[];
   /** The resources whose requests have failed since the last repair. */
   failed: string[] = [];
@@ -39,7 +48,9 @@ export class TreeBooks {
     if (fault === "refused") return fault;
     this.#keys.add(key);
     if (verb === "take") this.#take(resource, isSeen);
-    else if (!isSeen) for (const one of this.#releasedBy(verb, name, path)) this.held.delete(one);
+    else if (!isSeen)
+      for (const one of this.#releasedBy(verb, name, path))
+        if (this.held.delete(one) && verb !== "undo") this.refunded.add(one);
     // Only a repetition under the same key can find out what has become of a lost request.
     if (fault === "lost" && kind !== "once") this.#repeatable.add(resource);
     return fault;
@@ -82,13 +93,12 @@ export class TreeBooks {
     if (missing !== undefined) this.faults.push(`taken too early: ${resource} without ${missing}`);
     this.hasAdvanced ||= !this.#everHeld.has(resource);
     for (const set of [this.held, this.#everHeld]) set.add(resource);
+    this.refunded.delete(resource);
   }
 
   /** A resource in an optional step is needed only by the later resources of that step. */
   #firstMissing(resources: string[], neededBy: string): string | undefined {
-    return resources.find(
-      (one) => !this.held.has(one) && neededBy.startsWith(this.#optionalStepOf(one) ?? ""),
-    );
+    return resources.find((one) => !this.held.has(one) && this.#needs(neededBy, one));
   }
 
   /** A reaction releases nothing if its own work is complete, and nothing that an optional step or a parallel one still needs. */
@@ -96,19 +106,25 @@ export class TreeBooks {
     if (verb === "undo") return [`${name} ${path}`];
     const own = this.below(name, path);
     const isMissing = (one: string) => !this.held.has(one) || this.failed.includes(one);
-    const hasFailed = own.some(
-      (one) => isMissing(one) && name.startsWith(this.#optionalStepOf(one) ?? ""),
-    );
-    const line = lineTo(this.#root, name);
-    // A loop that starts again repeats all its iterations in one way, so no answer fits an optional loop with one refunded iteration.
-    const isInOptionalLoop = line.some((one) => one.kind === "loop" && one.isOptional);
-    if (verb === "alert" || !hasFailed || isInOptionalLoop) return [];
-    const isAlone = line.every((one) => !("body" in one && one.isParallel));
-    return verb === "rollback" && isAlone ? this.below(this.#optionalStepOf(name) ?? "", "") : own;
+    const hasFailed = own.some((one) => isMissing(one) && this.#needs(`${name} ${path}`, one));
+    if (verb === "alert" || !hasFailed) return [];
+    const isAlone = lineTo(this.#root, name).every((one) => !("body" in one && one.isParallel));
+    const scope = this.#optionalStepOf(`${name} ${path}`);
+    return verb === "rollback" && isAlone ? this.below(scope.name, scope.path) : own;
   }
 
-  #optionalStepOf(resource: string): string | undefined {
-    const [, step] = lineTo(this.#root, resource.slice(0, 2));
-    return step && "body" in step && step.isOptional ? step.name : undefined;
+  /** Whether a request depends on a resource. That is not so if the resource is in an optional step, and the request is outside that step. */
+  #needs(request: string, resource: string): boolean {
+    const { name, path } = this.#optionalStepOf(resource);
+    return name === "" || (request.startsWith(name) && request.includes(` ${path}`));
+  }
+
+  /** The innermost optional step around a resource, in that resource's iteration or item. The name is empty if there is no such step. */
+  #optionalStepOf(resource: string): Pick<Request, "name" | "path"> {
+    const [name = "", path = ""] = resource.split(" ");
+    const line = lineTo(this.#root, name);
+    const at = line.findLastIndex((one) => "body" in one && one.isOptional);
+    const depth = line.slice(0, Math.max(at, 0)).filter(isRepeated).length;
+    return { name: line[at]?.name ?? "", path: path.slice(0, 2 * depth) };
   }
 }

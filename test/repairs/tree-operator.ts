@@ -117,6 +117,10 @@ export class AnsweredRepair {
     const [, withoutResult] = /Give the result of (\w+)/.exec(refusal) ?? [];
     const [, replaced] = /continues no step "(.*?)"/.exec(refusal) ?? [];
     const [, unkept] = /Step (\S+) cannot be kept/.exec(refusal) ?? [];
+    // The plan cannot ask about the steps of this loop one by one, so a refund of some of them leaves no true answer.
+    const isRefunded = (one: string) => this.#scene.books.refunded.has(one);
+    if (/Its step \S+ may have reversed/.test(refusal))
+      if (this.#resourcesOf(unkept ?? "").some(isRefunded)) return false;
     if (withoutResult !== undefined) this.#resultNames.add(withoutResult);
     if (replaced !== undefined) this.#answers.delete(replaced);
     if (unkept !== undefined) this.#answers.set(unkept, "again");

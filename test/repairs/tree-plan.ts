@@ -23,7 +23,7 @@ export interface Branch {
   kind: "graph" | "function" | "items" | "loop" | "graphs" | "group";
   body: Node[];
   reaction: Reaction | undefined;
-  /** The root goes on if this step of its own fails. */
+  /** The run goes on if this step fails. */
   isOptional: boolean;
   /** The steps of a graph or group, or the items of an `each`, run at the same time. The first failure cancels the others, except in a group. */
   isParallel: boolean;
@@ -63,7 +63,7 @@ function branches(
     body: fc.array(nodes, { minLength: 1, maxLength: depth === 0 ? 2 : 3 }),
     reaction: reactions,
     isParallel: mayBeParallel ? fc.boolean() : fc.constant(false),
-    isOptional: depth === 1 ? fc.constantFrom(false, false, false, true) : fc.constant(false),
+    isOptional: depth < 2 ? fc.constantFrom(false, false, false, true) : fc.constant(false),
     name: fc.constant(""),
   });
 }

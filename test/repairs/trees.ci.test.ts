@@ -19,6 +19,7 @@ const branch = (kind: Branch["kind"], body: Node[], does?: Reaction["does"]): Br
   ...{ kind, body, name: "", isOptional: false, isParallel: false },
   reaction: does && { does, isFinally: false },
 });
+const optional = (node: Branch): Branch => ({ ...node, isOptional: true });
 /** Counts the resources from the last. */
 const refused = (at: number) => ({ at, fault: "refused" }) as const;
 const lost = (at: number) => ({ at, fault: "lost" }) as const;
@@ -60,11 +61,7 @@ const EXAMPLES: Record<string, Partial<Story> & Pick<Story, "root"> & { isGivenU
     root: branch("graph", [branch("loop", [undone, job]), job]),
   },
   "an optional child with a job in doubt, whose parent has refunded": {
-    root: branch(
-      "graph",
-      [job, { ...branch("function", [job, job]), isOptional: true }, job],
-      "rollback",
-    ),
+    root: branch("graph", [job, optional(branch("function", [job, job])), job], "rollback"),
     outages: [lost(2), refused(0)],
   },
   "the redrive of a job in a group, after a refund behind that group": {
@@ -77,7 +74,7 @@ const EXAMPLES: Record<string, Partial<Story> & Pick<Story, "root"> & { isGivenU
   },
   "an each behind an optional group that has sent an alert": {
     root: branch("graph", [
-      { ...branch("group", [undone, job], "alert"), isOptional: true },
+      optional(branch("group", [undone, job], "alert")),
       branch("items", [job]),
     ]),
     outages: [refused(2), refused(0)],
@@ -95,6 +92,39 @@ const EXAMPLES: Record<string, Partial<Story> & Pick<Story, "root"> & { isGivenU
     (["loop", "items", "graphs"] as const).map((kind) => [
       `a step of the kind ${kind} that cannot start again, because it has a job that is not idempotent`,
       { root: branch("graph", [undone, branch(kind, [once])]), isGivenUp: true },
+    ]),
+  ),
+  "an optional loop that has ended after an alert": {
+    root: branch("graph", [undone, optional(branch("loop", [job, job], "alert")), job]),
+    outages: [refused(1), refused(0)],
+  },
+  "an optional loop that has refunded all its work": {
+    root: branch("graph", [undone, optional(branch("loop", [job, job], "rollback")), job]),
+    outages: [refused(1), refused(0)],
+  },
+  "an optional loop that has refunded one of its iterations": {
+    root: branch("graph", [undone, optional(branch("loop", [job, job], "refund")), job]),
+    outages: [refused(1), refused(0)],
+    isGivenUp: true,
+  },
+  "a failed loop whose earlier iteration has refunded": {
+    root: branch("graph", [
+      undone,
+      branch("loop", [optional(branch("group", [job, job], "refund")), job]),
+    ]),
+    outages: [refused(4), refused(0)],
+    isGivenUp: true,
+  },
+  ...Object.fromEntries(
+    (["group", "graph"] as const).map((kind) => [
+      `an item that has succeeded after a refund in an optional ${kind}, and begins again`,
+      {
+        root: branch("graph", [
+          undone,
+          branch("items", [optional(branch(kind, [job, job], "refund")), job]),
+        ]),
+        outages: [refused(4), refused(0)],
+      },
     ]),
   ),
   "a child that would refuse the retry of its parent": {

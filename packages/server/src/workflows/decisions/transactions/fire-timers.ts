@@ -24,7 +24,7 @@ import {
 import {
   CANCELLED_AGAIN,
   FORCED,
-  REQUIRES_DECISIONS,
+  flagsOfBranch,
   RESUME_KINDS,
   timerDeleteOrphans,
   timerDueRuns,
@@ -135,7 +135,7 @@ function toEvent(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): RunEven
       // Timers of the kinds `resume` and `cancel` belong to no step. Their `step` column says which variant they are.
       const kind = RESUME_KINDS[step] ?? "resumed";
       return kind === "continued" || kind === "repeated"
-        ? { kind, requiresDecisions: timer.branch === REQUIRES_DECISIONS }
+        ? { kind, ...flagsOfBranch(timer.branch) }
         : { kind };
     }
     case "cancel":

@@ -117,13 +117,18 @@ export function beginAgain(run: RunDraft): void {
 
 /**
  * What a run that begins again remembers of its effects. A restart only lists the steps that it has left unresolved. A child that its
- * parent repeats keeps its idempotency keys, so that services recognise its steps, and can still undo what it has done.
+ * parent repeats keeps its idempotency keys, so that services recognise its steps, and can still undo what it has done. It also keeps its
+ * warnings, because they may be about this repetition.
  */
 function keptEffects(run: RunDraft): object {
   if (run.state.isRestarting === true) return { abandoned: abandonedSteps(run) };
   forgetUndone(run);
   const { undo, jobIds, doubts, doubtRowCount, abandoned, spent } = run.state;
-  return { keys: trackKeys(run.state), undo, jobIds, doubts, doubtRowCount, abandoned, spent };
+  const { warnings, warningTopics, repairWarningCount } = run.state;
+  return {
+    ...{ keys: trackKeys(run.state), undo, jobIds, doubts, doubtRowCount, abandoned, spent },
+    ...{ warnings, warningTopics, repairWarningCount },
+  };
 }
 
 /** A delayed run that was cancelled before its start goes back to waiting for it. */

@@ -4,6 +4,7 @@
  */
 import { RefusedChange, UnchangedRun } from "../../runs/domain/decision.ts";
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
+import { PLAIN_RETRY } from "../../repair-rules/domain/children.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import {
   warnOfRefusal,
@@ -30,10 +31,13 @@ import {
 } from "./graph-questions.ts";
 import { renew } from "./keys.ts";
 import { planRetry } from "./plan-retry.ts";
+import { mayHaveFailed } from "./reactions.ts";
 import { refusalOf, willSucceed } from "./refusals.ts";
 import { releaseKept, resetSteps } from "./reset-steps.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { freeKey } from "./spent-keys.ts";
+
+const PLAIN_REPEAT: Repair = { ...PLAIN_RETRY, isAll: true };
 
 export const STILL_STOPPING = "The run is still stopping. Wait for its end, and decide then.";
 
@@ -88,11 +92,12 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   const stored = takeParentDecisions(run);
   // A child that is live or has succeeded has no failure to end with. If it has decisions, it was retried directly, and they are out of date.
   const hasFailed = state.isClosed === true && !willSucceed(run);
+  if (isAll && stored === undefined && isRepeatCovered(run)) return repeat(run);
   const unforeseen = unforeseenQuestions(run, isAll);
   if (isAll && !hasFailed && unforeseen.length > 0) return failInsteadOfRepeat(run, unforeseen);
   const decisions = stored ?? (hasFailed && unforeseen.length > 0 ? [] : undefined);
   // `repeat` runs every step again under its old key. With decisions, that would send a refunded charge under its old key, and ship unpaid.
-  if (isAll && (decisions === undefined || !hasFailed)) return repeat(run);
+  if (isAll && (decisions === undefined || !hasFailed)) return repeatWithWarnings(run);
   const isPlain = decisions === undefined;
   const command = { kind: "retried", decisions, hasOuterReaction, isPlain, isAll } as const;
   try {
@@ -108,6 +113,20 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   }
   // The child's results are still from its earlier input, so the parent's next repair must begin it again.
   if (isAll) state.repeat = "cancelled";
+}
+
+/**
+ * Whether the question or warning about a whole `each` or loop above this child covers the child's repetition. It does not if the child has
+ * reacted to a failure, which the plan of that run could not see: the failed step would run, and the refunded charge before it would not.
+ */
+function isRepeatCovered(run: RunDraft): boolean {
+  if (run.state.isRepeatPlanned !== true) return false;
+  return !mayHaveFailed(run) || planGraphRepair(run, PLAIN_REPEAT).reaction === undefined;
+}
+
+function repeatWithWarnings(run: RunDraft): void {
+  for (const text of planGraphRepair(run, PLAIN_REPEAT).warnings) warnOfRepair(run.state, text);
+  repeat(run);
 }
 
 /**

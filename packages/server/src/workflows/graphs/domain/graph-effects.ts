@@ -4,7 +4,6 @@
  * defines the terms.
  */
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
-import type { Program } from "../../definitions/domain/program.ts";
 import { dangerOf, type Effect } from "../../repair-rules/domain/dangers.ts";
 import { canAnswer, type DecisionFor } from "../../repair-rules/domain/decisions.ts";
 import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
@@ -13,6 +12,7 @@ import { isAll, scopeOf } from "./commands.ts";
 import { keyOf, stepAddressOf } from "./keys.ts";
 import { isEnding, stepOf } from "./refusals.ts";
 import type { GraphRun } from "./graph-run.ts";
+import { forgottenReactionIn, hasStarted, reactionsAmong, startsWork } from "./reactions.ts";
 import { mayListChange, restartedBy } from "./restarted-steps.ts";
 import { isKeySpent } from "./spent-keys.ts";
 
@@ -28,6 +28,16 @@ export interface GraphEffect extends Effect {
   readonly isSettled: boolean;
   /** The step had begun, and an operator has skipped it or answered `happened`. The step counts as succeeded, because its effect may hold. */
   readonly isSkipped: boolean;
+  /** For a loop that starts from its beginning: see {@link forgottenReactionIn}. */
+  readonly forgottenReaction: number | undefined;
+}
+
+/** A step that may have reversed the other effects, or undefined if the run has no reaction. */
+export function reactionOf(effects: readonly GraphEffect[]): number | undefined {
+  return (
+    effects.find(({ isReaction }) => isReaction)?.step ??
+    effects.find(({ forgottenReaction }) => forgottenReaction !== undefined)?.forgottenReaction
+  );
 }
 
 /** The effects of a run, in the order of its steps. Call it before the repair changes the run. */
@@ -39,7 +49,9 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
   const discarded = restarted.union(new Set(continued));
   const reactions = reactionsAmong(
     run,
-    [...discarded].filter((step) => step !== named),
+    [...discarded].filter(
+      (step) => step !== named && (hasStarted(run, step) || isSkippedEffect(run, step)),
+    ),
   );
   const undone = new Set(run.state.undo?.undone);
   const reopenedLoops = new Set([...undone].flatMap((step) => run.loopsAround(step)));
@@ -60,7 +72,9 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     const isReaction = isCleanUp || reactions.has(step);
     // The operator has decided about the named step by naming it. A reaction inside that step may still have reversed earlier steps.
     const isNamed = isNamedStep(run, command, named, step);
-    if (isNamed && !isReaction) return [];
+    const startsAgain = action.kind === "loop" && restarted.has(step) && !isSkipped;
+    const forgottenReaction = startsAgain ? forgottenReactionIn(run, step) : undefined;
+    if (isNamed && !isReaction && forgottenReaction === undefined) return [];
     // A loop with an undone step must start again, even if it has succeeded. Such a loop counts as unfinished. Otherwise
     // `happened` would keep the loop without its undone steps, and `again` would give new keys to the steps whose effects still hold.
     const isReopened = reopenedLoops.has(step) && run.steps.get(step) === "succeeded";
@@ -82,6 +96,7 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
         ...{ step, address, isReaction, hasItemEffects, isSettled: isNamed || rerun.has(step) },
         hasSucceeded: progress === "succeeded",
         isSkipped,
+        forgottenReaction,
         isPartial: progress === "partial",
         isDiscarded: isCleanUp || (isSkipped ? losesSkip(step) : discarded.has(step)),
         // Baton continues only unfinished work by itself. A child run that has succeeded needs a question like any other effect, because
@@ -157,37 +172,12 @@ function wasUndone(run: GraphRun, undone: ReadonlySet<number>, step: number): bo
 }
 
 /**
- * The steps that have reacted, the steps inside them, and the steps that depend on them, such as a refund that follows an alert. A step that
- * only needs the block around a reaction would have run without that reaction too, so it is ordinary work.
- */
-function reactionsAmong(run: GraphRun, steps: readonly number[]): ReadonlySet<number> {
-  // The loop also visits the steps that it adds to the set.
-  const found = new Set(steps.filter((step) => hasReacted(run, step)));
-  for (const step of found)
-    for (const later of [...run.childrenOf(step), ...(run.graph.next[step] ?? [])])
-      found.add(later);
-  return found;
-}
-
-/** Whether a step has begun although, or because, a step before it has failed. */
-function hasReacted(run: GraphRun, step: number): boolean {
-  const { when, if: condition, action, reads = [] } = run.stepAt(step);
-  const hasRun = !["pending", "skipped", "blocked"].includes(run.steps.get(step));
-  if (!hasRun && !isSkippedEffect(run, step)) return false;
-  if (when === "failed" || when === "ended") return true;
-  // A condition that reads a failed optional step is another way to write `when: failed`.
-  const isConditional = condition !== undefined || action.kind === "switch";
-  return isConditional && reads.some((read) => run.steps.get(read) === "ignored");
-}
-
-/**
  * Whether a step counts as one effect. Waits and blocks do not, but the steps in a block do. A loop that has ended runs again only as a
  * whole, so it counts instead of its steps.
  */
 function isWork(run: GraphRun, step: number): boolean {
   const hasWork = (one: number): boolean =>
-    ["job", "run", "each"].includes(run.stepAt(one).action.kind) ||
-    run.childrenOf(one).some(hasWork);
+    startsWork(run, one) || run.childrenOf(one).some(hasWork);
   const isWhole = run.stepAt(step).action.kind === "loop" || run.childrenOf(step).length === 0;
   return isWhole && hasWork(step) && !isInEndedLoop(run, step);
 }
@@ -240,9 +230,8 @@ export function noteSkippedEffect(run: GraphRun, step: number): void {
     isWork(run, one) &&
     !undone.has(one) &&
     (run.steps.get(one) === "running" || progressOf(run, one, false) !== undefined);
-  const inside = Array.from({ length: run.endOf(step) - step }, (_, at) => step + at);
   const others = (state.skippedEffects ?? []).filter((one) => one !== step);
-  state.skippedEffects = inside.some(hasEffect) ? [...others, step] : others;
+  state.skippedEffects = [step, ...run.stepsIn(step)].some(hasEffect) ? [...others, step] : others;
 }
 
 function hasItemInDoubt(run: GraphRun, step: number): boolean {
@@ -261,14 +250,5 @@ function hasFinishedItems(run: GraphRun, step: number): boolean {
   const { started = 0, running = 0, failed = [], again = [] } = state.forks[step] ?? {};
   return (
     started > running + failed.length + again.length || (state.loops[step]?.iteration ?? 0) > 1
-  );
-}
-
-/** Whether any run of a program can have a reaction. */
-export function hasReactions({ steps, finallyFrom }: Program): boolean {
-  return steps.some(
-    ({ when, isOptional, compensates }, step) =>
-      compensates === undefined &&
-      (step >= finallyFrom || when !== undefined || isOptional === true),
   );
 }

@@ -25,7 +25,13 @@ import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts
 import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
 import { isAll, scopeOf } from "./commands.ts";
 import { hasLeftovers } from "./compensate.ts";
-import { canBeReversed, decisionAbout, effectsOf, type GraphEffect } from "./graph-effects.ts";
+import {
+  canBeReversed,
+  decisionAbout,
+  effectsOf,
+  reactionOf,
+  type GraphEffect,
+} from "./graph-effects.ts";
 import type { GraphRun } from "./graph-run.ts";
 import { interruptionOf } from "./interrupted-steps.ts";
 import { keyOf } from "./keys.ts";
@@ -70,14 +76,14 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
   // Executions of Conductor keep Conductor's rules, and a run with unfinished compensations only finishes those.
   const isExempt = run.facts.dialect.isRepairPlain || hasLeftovers(run.state);
   const effects = isExempt ? [] : effectsOf(run, command);
-  const nameOf = ({ step }: GraphEffect): string => run.stepAt(step).name;
-  const reaction = effects.find(({ isReaction }) => isReaction);
+  const reactionStep = reactionOf(effects);
+  const reaction = reactionStep === undefined ? undefined : run.stepAt(reactionStep).name;
   const decisionFor = decisionsOf(command, childId);
   const all = effects.flatMap((effect): Question[] => {
     const isExposed = command.hasOuterReaction === true && canBeReversed(effect);
     const danger = dangerOf(effect, reaction !== undefined || isExposed);
     if (danger === undefined || effect.isSettled) return [];
-    const name = nameOf(effect);
+    const { name } = run.stepAt(effect.step);
     const decision = decisionAbout(effect, name, reaction !== undefined, decisionFor);
     return [{ ...effect, name, danger, decision }];
   });
@@ -106,7 +112,7 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
   requireConsistent(run, answered, command, childId);
   return {
     command,
-    reaction: reaction && nameOf(reaction),
+    reaction,
     questions,
     permitted: new Set(questions.filter((one) => isPermitted(run, one)).map(({ step }) => step)),
     repeatedItems: answered.filter(repeatsUnderOldKeys),
@@ -116,7 +122,7 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
     ],
     warnings: [
       ...interruption.warnings,
-      ...(isPlain ? warningsOf(all, reaction && nameOf(reaction)) : []),
+      ...(isPlain ? warningsOf(all, reaction) : []),
       ...(isPlain ? all : questions.filter((one) => runsAgain(one) && !isRenewed(one)))
         .filter(
           (one) =>
@@ -191,14 +197,13 @@ function requireConsistent(
     if (repeatsUnderOldKeys(question) && hasSpentItems(run, question, questions))
       throw spentItemsRefusal(name);
     if (runsAgain(question)) continue;
-    const keys = question.isReaction ? "new" : "the old";
     // The reset of an earlier step also resets an unfinished `each`, loop or child run. Work that the operator wants to keep would then run
     // a second time.
     const isReset =
       isAll(command) || behind.has(step) || question.isReaction || question.repeatsItems === true;
     if (isPartial && isReset)
       throw new RefusedChange(
-        `Step ${name} cannot be kept: it is unfinished, and must start from its beginning. Answer "again" to repeat its finished work under ${keys} idempotency keys, or start a run for the work that is left.`,
+        `Step ${name} cannot be kept: it is unfinished, and must start from its beginning. ${restartAdvice(run, question)}`,
       );
     // A loop forgets its steps' results when it starts again. A step in doubt is kept by a skip, which fits only if the loop is still in its
     // first iteration, and so is no question itself.
@@ -206,7 +211,7 @@ function requireConsistent(
     const isLate = run.loopsAround(step).some((loop) => restarted.has(loop));
     if (question.isInRestartedLoop === true && (isLate || !isSkip))
       throw new RefusedChange(
-        `Step ${name} cannot be kept: its loop must start from its beginning. Answer "again" to repeat the step under ${keys} idempotency keys, or start a run for the work that is left.`,
+        `Step ${name} cannot be kept: its loop must start from its beginning. ${restartAdvice(run, question)}`,
       );
   }
   requireReversible(
@@ -216,6 +221,18 @@ function requireConsistent(
       .filter(({ danger }) => danger === "reaction")
       .map((one) => ({ name: one.name, isKept: !runsAgain(one) })),
   );
+}
+
+/** Which answer fits a step that cannot be kept. Under its old key, a service would ignore a charge that was refunded. */
+function restartAdvice(run: GraphRun, { danger, forgottenReaction }: Question): string {
+  const otherwise = "start a run for the work that is left.";
+  if (danger !== "maybe_reversed")
+    return `Answer "again" to repeat its finished work under ${danger === "reaction" ? "new" : "the old"} idempotency keys, or ${otherwise}`;
+  const inner =
+    forgottenReaction === undefined
+      ? ""
+      : `Its step ${run.stepAt(forgottenReaction).name} may have reversed some of its work. `;
+  return `${inner}Answer "again" to repeat its finished work under the old idempotency keys, but only if each reversed step in it has a question of its own. If all its work was reversed, answer "not happened". Otherwise ${otherwise}`;
 }
 
 /**

@@ -40,6 +40,11 @@ export class GraphRun<Facts extends PlanFacts = PlanFacts> {
     return step >= outer && step < this.endOf(outer);
   }
 
+  /** The steps inside a step, at any depth. */
+  stepsIn(outer: number): readonly number[] {
+    return Array.from({ length: this.endOf(outer) - outer - 1 }, (_, at) => outer + 1 + at);
+  }
+
   childrenOf(block: number): readonly number[] {
     return this.graph.children.get(block) ?? [];
   }

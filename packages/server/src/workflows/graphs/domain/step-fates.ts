@@ -5,7 +5,7 @@ import { dangerOf, needsNewKey } from "../../repair-rules/domain/dangers.ts";
 import { canAnswer, decisionsOf } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
-import { canBeReversed, decisionAbout, effectsOf } from "./graph-effects.ts";
+import { canBeReversed, decisionAbout, effectsOf, reactionOf } from "./graph-effects.ts";
 import type { GraphRun } from "./graph-run.ts";
 
 /**
@@ -47,7 +47,7 @@ export function fatesOf(
  */
 export function exposureOf(run: GraphRun, repair: Repair): (step: number) => boolean {
   const effects = effectsOf(run, repair);
-  const hasReaction = effects.some(({ isReaction }) => isReaction);
+  const hasReaction = reactionOf(effects) !== undefined;
   // An undone `each` is asked about only for its items in doubt, and its answer cannot renew the keys of single steps in the other items.
   const asked = new Set(effects.map(({ step }) => step)).difference(
     new Set(run.state.undo?.undone),
@@ -64,7 +64,7 @@ function answeredSteps(
   if (!canAnswer(repair)) return { repeated: [], renewed: [] };
   const decisionFor = decisionsOf(repair, childId);
   const effects = effectsOf(run, repair);
-  const hasReaction = effects.some(({ isReaction }) => isReaction);
+  const hasReaction = reactionOf(effects) !== undefined;
   const [repeated, renewed] = [new Array<number>(), new Array<number>()];
   for (const effect of effects) {
     const { step, hasSucceeded, isPartial, isReaction, isSettled } = effect;

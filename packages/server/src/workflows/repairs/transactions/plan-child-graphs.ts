@@ -4,9 +4,10 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";
-import { effectsOf, hasReactions } from "../../graphs/domain/graph-effects.ts";
+import { effectsOf, reactionOf } from "../../graphs/domain/graph-effects.ts";
 import { planGraphRepair, type GraphPlan } from "../../graphs/domain/graph-questions.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
+import { hasReactions } from "../../graphs/domain/reactions.ts";
 import { refusalOf } from "../../graphs/domain/refusals.ts";
 import { retryBelow } from "../../repair-rules/domain/children.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
@@ -74,7 +75,7 @@ export async function planChildGraphs(
     if (child.fate === "replaced") continue;
     // A child with unfinished compensations gets no questions. If its step is reset, the child finishes those compensations and begins
     // again at once, so it would repeat a refunded charge under the old key.
-    if (retry.isAll && hasLeftovers(run.state) && effectsOf(run, retry).some((e) => e.isReaction))
+    if (retry.isAll && hasLeftovers(run.state) && reactionOf(effectsOf(run, retry)) !== undefined)
       refuseLeftovers(top, repair, id);
     await requireRepeatableItems(tx, run, plan, id);
     refusal ??= refusalIn(run, retry, plan);

@@ -10,7 +10,8 @@ import { runFull } from "../../runs/store/run-read.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { isItem } from "../../decisions/transactions/advance-runs.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
-import { effectsOf, hasReactions } from "../../graphs/domain/graph-effects.ts";
+import { effectsOf, reactionOf } from "../../graphs/domain/graph-effects.ts";
+import { hasReactions } from "../../graphs/domain/reactions.ts";
 import { hasFailureWorkflow } from "./failure-workflows.ts";
 import { readGraph } from "./stored-graph.ts";
 import { summaryOf } from "./function-summary.ts";
@@ -54,7 +55,7 @@ export async function hasItemReacted(
   repair: Repair,
 ): Promise<boolean> {
   const item = isItem(top) ? await readGraph(tx, dependencies, top) : undefined;
-  return item !== undefined && effectsOf(item, repair).some((one) => one.isReaction);
+  return item !== undefined && reactionOf(effectsOf(item, repair)) !== undefined;
 }
 
 /** Whether a function above the child has reacted to its failure. The child gets a warning for each danger above it that raises no question. */

@@ -14,7 +14,6 @@ import {
   NO_EFFECTS,
   type Effects,
 } from "../../../engine/jobs/transactions/effects.ts";
-import { incidentNote } from "../../../engine/risks/store/risk.ts";
 import type { Approver } from "../../approvals/domain/approvers.ts";
 import { advanceRuns, isItem } from "../../decisions/transactions/advance-runs.ts";
 import { readmitTick } from "../../decisions/transactions/awaited-tick.ts";
@@ -23,6 +22,7 @@ import { childEnded } from "../../decisions/transactions/child-runs.ts";
 import { batchBudget, decideRun } from "../../decisions/transactions/decide-run.ts";
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
 import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
+import { noteWarnedRepair } from "../../decisions/transactions/warned-repair.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { stepOf } from "../../graphs/domain/refusals.ts";
 import {
@@ -106,9 +106,7 @@ async function repairIn(
     addingCount(repairCount),
   );
   const { state: after = {} } = (await runFull(tx, namespaceId, runId)) ?? {};
-  // A repair that went ahead in spite of a danger lists its run as a risk, because a script does not read warnings.
-  if ((after.repairWarningCount ?? 0) > (warnedCount ?? 0))
-    await incidentNote(tx, { kind: "repair_warned", namespaceId, subjects: [runId] });
+  await noteWarnedRepair(tx, row, warnedCount, after);
   if (repair.kind === "rerun" || repair.kind === "skipped") {
     // The failed children of the steps that this repair has replaced are marked as superseded, because a later retry of such a child would
     // do work that was skipped or repeated. `runIsSuperseded` also recognises a replacement with the same input by itself. So the mark is

@@ -5,7 +5,7 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import { waitsForEnd, waitsForFork } from "../../graphs/domain/commands.ts";
 import { STILL_STOPPING } from "../../graphs/domain/decided-repair.ts";
-import { hasReactions } from "../../graphs/domain/graph-effects.ts";
+import { hasReactions } from "../../graphs/domain/reactions.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { canAnswer, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";

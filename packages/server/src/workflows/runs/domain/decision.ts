@@ -98,7 +98,11 @@ export type RunEvent =
    * Like `continued`, but with another input: all steps of the run execute again, and those that were not undone keep their idempotency
    * keys.
    */
-  | { readonly kind: "repeated"; readonly requiresDecisions?: boolean }
+  | {
+      readonly kind: "repeated";
+      readonly requiresDecisions?: boolean;
+      readonly isRepeatPlanned?: boolean;
+    }
   /** An operator undoes or dismisses an unresolved step. A run that has ended is reopened for it, and ends again. */
   | { readonly kind: "resolved"; readonly name: string; readonly action: "undo" | "dismiss" }
   /** The parent of an item that has ended undoes it. */

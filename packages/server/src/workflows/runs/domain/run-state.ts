@@ -308,6 +308,8 @@ export interface RunState extends Inherited, RunNotices {
   keptWaiting?: number[];
   /** The run's latest repair, or the repair of the parent that has continued it, had `requiresDecisions`. The run passes that on to its children. */
   requiresDecisions?: true;
+  /** The run begins again as part of an `each` or loop above it, about which a repair has asked or warned. The run passes that on too. */
+  isRepeatPlanned?: true;
   /** In a child graph, the decisions that an operator gave when repairing a run above it. They are deleted when the child goes on. */
   fromParent?: {
     readonly decisions: readonly RetryDecision[];
