@@ -35,6 +35,8 @@ export class AnsweredRepair {
   readonly #answers = new Map<string, RetryDecision["answer"]>();
   /** The steps of functions for which the answer `happened` needs a result. */
   readonly #resultNames = new Set<string>();
+  /** The refusals that have advised `again` for a step only if nothing in it was refunded without a question. */
+  readonly #conditions = new Map<string, string>();
   #repairCount = 0;
 
   constructor(scene: Scene, id: string, rerunStep?: string) {
@@ -82,10 +84,23 @@ export class AnsweredRepair {
       const { steps, repairCount } = await planning;
       this.#repairCount = repairCount;
       const asked = steps.filter(({ action }) => action === "decide");
-      if (asked.length === 0) return undefined;
+      if (asked.length === 0) return this.#unmetCondition();
       for (const one of asked) this.#answers.set(one.step, this.#answerTo(one.step));
     }
     return "The questions do not end.";
+  }
+
+  /** A loop repeats its earlier iterations in one way, so no answer is true if only some of them were refunded. @returns that refusal */
+  #unmetCondition(): string | undefined {
+    const { root, books } = this.#scene;
+    const renewed = [...this.#answers].flatMap(([step, answer]) =>
+      answer === "not_happened" ? this.#resourcesOf(step) : [],
+    );
+    const isLost = (one: string) => books.refunded.has(one) && !renewed.includes(one);
+    const isLoop = (step: string) => lineTo(root, step.split("@")[0] ?? "").at(-1)?.kind === "loop";
+    return this.#conditions
+      .entries()
+      .find(([step]) => isLoop(step) && this.#resourcesOf(step).some(isLost))?.[1];
   }
 
   #decisions(): RetryDecision[] {
@@ -107,7 +122,7 @@ export class AnsweredRepair {
     const { root, books, calls } = this.#scene;
     const [name = "", runId = this.#id] = step.split("@");
     const { path = "" } =
-      calls.findLast((one) => one.name.startsWith(name) && one.runIds.includes(runId)) ?? {};
+      calls.findLast((one) => one.verb === "take" && one.name.startsWith(name) && one.runIds.includes(runId)) ?? {};
     const depth = lineTo(root, name).slice(0, -1).filter(isRepeated).length;
     return books.below(name, path.slice(0, 2 * depth));
   }
@@ -117,13 +132,11 @@ export class AnsweredRepair {
     const [, withoutResult] = /Give the result of (\w+)/.exec(refusal) ?? [];
     const [, replaced] = /continues no step "(.*?)"/.exec(refusal) ?? [];
     const [, unkept] = /Step (\S+) cannot be kept/.exec(refusal) ?? [];
-    // The plan cannot ask about the steps of this loop one by one, so a refund of some of them leaves no true answer.
-    const isRefunded = (one: string) => this.#scene.books.refunded.has(one);
-    if (/Its step \S+ may have reversed/.test(refusal))
-      if (this.#resourcesOf(unkept ?? "").some(isRefunded)) return false;
     if (withoutResult !== undefined) this.#resultNames.add(withoutResult);
     if (replaced !== undefined) this.#answers.delete(replaced);
     if (unkept !== undefined) this.#answers.set(unkept, "again");
+    if (unkept !== undefined && refusal.includes("only if each reversed step"))
+      this.#conditions.set(unkept, refusal);
     return (withoutResult ?? replaced ?? unkept) !== undefined;
   }
 }
