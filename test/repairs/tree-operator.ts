@@ -122,7 +122,9 @@ export class AnsweredRepair {
     const { root, books, calls } = this.#scene;
     const [name = "", runId = this.#id] = step.split("@");
     const { path = "" } =
-      calls.findLast((one) => one.verb === "take" && one.name.startsWith(name) && one.runIds.includes(runId)) ?? {};
+      calls.findLast(
+        (one) => one.verb === "take" && one.name.startsWith(name) && one.runIds.includes(runId),
+      ) ?? {};
     const depth = lineTo(root, name).slice(0, -1).filter(isRepeated).length;
     return books.below(name, path.slice(0, 2 * depth));
   }

@@ -97,9 +97,7 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
       "This repair names a step in finally, so no step before finally can run again. Retry the run, or rerun that earlier step.",
     );
   }
-  const restarted = restartedBy(run, command).union(
-    stepsFrom(run.program, isPlain ? [] : restartedSteps(all)),
-  );
+  const restarted = restartedBy(run, command, isPlain ? [] : restartedSteps(all));
   const questions = (isPlain ? [] : all).map((one) => ({
     ...one,
     isInRestartedLoop: run.loopsAround(one.step).some((loop) => restarted.has(loop)),

@@ -6,13 +6,20 @@ import { isAll, scopeOf } from "./commands.ts";
 import type { GraphRun } from "./graph-run.ts";
 
 /**
- * The steps that a repair starts from their beginning, whatever the answers are. A continued step is not among them, but the steps after it
+ * The steps that a repair starts from their beginning. A continued step is not among them, but the steps after it
  * are, and so are the steps after the blocks around it. A redrive names its step, but only continues it.
+ *
+ * @param answered the steps that the operator's answers start from their beginning
  */
-export function restartedBy(run: GraphRun, command: Repair): ReadonlySet<number> {
+export function restartedBy(
+  run: GraphRun,
+  command: Repair,
+  answered: readonly number[] = [],
+): ReadonlySet<number> {
   const { isFinally, reset, continued } = scopeOf(run, command);
   const restarted = new Set([
     ...reset,
+    ...answered,
     ...(command.kind === "skipped" ? [command.step] : []),
     ...stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []),
     ...(isFinally ? [] : run.childrenOf(FINALLY)),

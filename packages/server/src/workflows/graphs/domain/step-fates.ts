@@ -2,28 +2,56 @@
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Fate } from "../../repair-rules/domain/children.ts";
 import { dangerOf, needsNewKey } from "../../repair-rules/domain/dangers.ts";
-import { canAnswer, decisionsOf } from "../../repair-rules/domain/decisions.ts";
+import { canAnswer, decisionsOf, type DecisionFor } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
-import { canBeReversed, decisionAbout, effectsOf, reactionOf } from "./graph-effects.ts";
+import {
+  canBeReversed,
+  decisionAbout,
+  effectsOf,
+  reactionOf,
+  type GraphEffect,
+} from "./graph-effects.ts";
 import type { GraphRun } from "./graph-run.ts";
+import { restartedBy } from "./restarted-steps.ts";
+
+export interface StepFates {
+  /** What the repair and its decisions do with the failed and cancelled child runs of a step. Undefined if they stay as they are. */
+  readonly fateOf: (step: number) => Fate | undefined;
+  /**
+   * Whether a reaction of this run puts the effects of a step's failed children in question. Usually the step itself is asked about, which
+   * covers its children. An undone `each` and an optional step that has failed are no questions, although their children may have had effects.
+   */
+  readonly exposes: (step: number) => boolean;
+}
 
 /**
- * What a repair and its decisions do with the failed and cancelled child runs of each step. Call it before the repair changes the run.
+ * Call it before the repair changes the run.
  *
  * @param childId set if this run is below the repaired one
- * @returns a function that gives undefined for a step whose children stay as they are
  */
-export function fatesOf(
+export function fatesOf(run: GraphRun, repair: Repair, childId: string | undefined): StepFates {
+  const effects = effectsOf(run, repair);
+  const answered = answeredSteps(
+    run,
+    effects,
+    canAnswer(repair) ? decisionsOf(repair, childId) : undefined,
+  );
+  return { fateOf: fatesAfter(run, repair, answered), exposes: exposureOf(run, effects) };
+}
+
+/** The steps that the decisions of a repair make start from their beginning, and the unfinished steps that get a new key. */
+type AnsweredSteps = Readonly<Record<"repeated" | "renewed", readonly number[]>>;
+
+function fatesAfter(
   run: GraphRun,
   repair: Repair,
-  childId: string | undefined,
-): (step: number) => Fate | undefined {
-  const { isFinally, reset, continued } = scopeOf(run, repair);
-  const { repeated, renewed } = answeredSteps(run, repair, childId);
+  { repeated, renewed }: AnsweredSteps,
+): StepFates["fateOf"] {
+  const { continued } = scopeOf(run, repair);
   const skipped = repair.kind === "skipped" ? [repair.step] : [];
   const rerun = stepsFrom(run.program, repair.kind === "rerun" ? [repair.step] : []);
-  const restarted = stepsFrom(run.program, [...reset, ...repeated, ...skipped]);
+  const restarted = restartedBy(run, repair, repeated);
   const replacedBlocks = [...renewed, ...skipped];
   const [goesOn, undone] = [new Set(continued), new Set(run.state.undo?.undone)];
   return (owner) => {
@@ -36,17 +64,12 @@ export function fatesOf(
     const isUnfinished = ["failed", "cancelled", "ignored"].includes(run.steps.get(step));
     if (!isUnfinished && !undone.has(step)) return undefined;
     if (rerun.has(step) || replacedBlocks.some((one) => run.contains(one, step))) return "replaced";
-    if (restarted.has(step) || (!isFinally && run.isFinally(step))) return "reset";
+    if (restarted.has(step)) return "reset";
     return goesOn.has(step) ? "continued" : undefined;
   };
 }
 
-/**
- * Whether a reaction of this run puts the effects of a step's failed children in question. Usually the step itself is asked about, which
- * covers its children. An undone `each` and an optional step that has failed are no questions, although their children may have had effects.
- */
-export function exposureOf(run: GraphRun, repair: Repair): (step: number) => boolean {
-  const effects = effectsOf(run, repair);
+function exposureOf(run: GraphRun, effects: readonly GraphEffect[]): StepFates["exposes"] {
   const hasReaction = reactionOf(effects) !== undefined;
   // An undone `each` is asked about only for its items in doubt, and its answer cannot renew the keys of single steps in the other items.
   const asked = new Set(effects.map(({ step }) => step)).difference(
@@ -55,15 +78,13 @@ export function exposureOf(run: GraphRun, repair: Repair): (step: number) => boo
   return (step) => hasReaction && !asked.has(run.stepAt(step).compensates ?? step);
 }
 
-/** The steps that the decisions of a repair make start from their beginning, and the unfinished steps that get a new key. */
+/** @param decisionFor undefined for a plain repair */
 function answeredSteps(
   run: GraphRun,
-  repair: Repair,
-  childId: string | undefined,
-): Readonly<Record<"repeated" | "renewed", readonly number[]>> {
-  if (!canAnswer(repair)) return { repeated: [], renewed: [] };
-  const decisionFor = decisionsOf(repair, childId);
-  const effects = effectsOf(run, repair);
+  effects: readonly GraphEffect[],
+  decisionFor: DecisionFor | undefined,
+): AnsweredSteps {
+  if (decisionFor === undefined) return { repeated: [], renewed: [] };
   const hasReaction = reactionOf(effects) !== undefined;
   const [repeated, renewed] = [new Array<number>(), new Array<number>()];
   for (const effect of effects) {

@@ -5,7 +5,7 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
-import { exposureOf, fatesOf } from "../../graphs/domain/step-fates.ts";
+import { fatesOf } from "../../graphs/domain/step-fates.ts";
 import { retryBelow, type Fate } from "../../repair-rules/domain/children.ts";
 import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { runIsSuperseded } from "../../runs/store/run-command.ts";
@@ -156,7 +156,7 @@ function functionParent({ calls }: Summary): Parent {
 }
 
 function graphParent(run: GraphRun, repair: Repair, childId: string | undefined): Parent {
-  const [fateOf, exposes] = [fatesOf(run, repair, childId), exposureOf(run, repair)];
+  const { fateOf, exposes } = fatesOf(run, repair, childId);
   return {
     fateOf: (child) => fateOf(stepOf(child)),
     exposes: (child) => exposes(stepOf(child)),
