@@ -418,6 +418,8 @@ class Link:
         new.worker_id, new.pid = self._hello.worker_id, self._hello.pid
         new.connection, new.lease_ms = self._hello.connection, self._hello.lease_ms
         new.has_deadline = self._hello.has_deadline
+        # Until its first welcome, the worker must not take over the tasks of another application.
+        new.sources.is_tentative = self._hello.sources.is_tentative
         self._hello.CopyFrom(new)
         if self._attempts.is_taking:
             self._session.end(_RENEWED)
