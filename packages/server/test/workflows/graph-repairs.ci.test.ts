@@ -116,11 +116,15 @@ describe("the repairs of graphs", () => {
       await bench.over(id);
       const outerKind = at === 0 && story.afterCancel !== "none" ? story.afterCancel : "retry";
       const [kind, step] = isOuter ? [outerKind, "beside"] : [wish, "ship"];
-      const plan = await operations.runRepairPlan(id, { kind, step, decisions: { items: [] } });
+      const plan = await operations.runRepairPlan(id, {
+        kind,
+        step,
+        decisions: { items: [], requireDecisions: true },
+      });
       const { held } = judge(story, bench.calls);
       const asked = plan.steps.filter(({ action }) => action === "decide");
       const decisions = canAnswer
-        ? { items: asked.map((one) => answerTo(one.step, story, held)) }
+        ? { items: asked.map((one) => answerTo(one.step, story, held)), requireDecisions: true }
         : undefined;
       if (kind === "retry") await operations.runRetry(id, decisions);
       else if (kind === "skip") await operations.runSkip(id, step, decisions);
@@ -176,7 +180,7 @@ describe("the repairs of graphs", () => {
       message: /charge: A step that ran after the failure/,
     };
 
-    await assert.rejects(operations.runRetry(id, { items: [] }), refused);
+    await assert.rejects(operations.runRetry(id, { items: [], requireDecisions: true }), refused);
     await assert.rejects(operations.runRerun(id, "ship", undefined, { items: [] }), refused);
     await assert.rejects(operations.runSkip(id, "ship", { items: [] }), refused);
     const lopsided = [
@@ -230,7 +234,7 @@ describe("the repairs of graphs", () => {
     };
     const retry = async (id: string, answers: Record<string, string>) => {
       const items = Object.entries(answers).map(([step, answer]) => ({ step, answer }));
-      await bench.operations.runRetry(id, { items });
+      await bench.operations.runRetry(id, { items, requireDecisions: true });
       return (await bench.over(id)).state;
     };
     const countOf = (input: string) => bench.ran.filter((one) => one === input).length;
@@ -331,7 +335,7 @@ describe("the repairs of graphs", () => {
       const plan = await bench.operations.runRepairPlan(id, {
         kind,
         step: "ship",
-        decisions: { items: [] },
+        decisions: { items: [], requireDecisions: true },
       });
 
       assert.deepEqual(
@@ -344,7 +348,10 @@ describe("the repairs of graphs", () => {
     const id = await bench.start(paid, null, ["ship", "ship"]);
     await bench.over(id);
 
-    await bench.operations.runRetry(id, { items: [{ step: "*", answer: "happened" }] });
+    await bench.operations.runRetry(id, {
+      items: [{ step: "*", answer: "happened" }],
+      requireDecisions: true,
+    });
 
     await bench.over(id);
     assert.deepEqual(bench.ran, ["charge", "ship", "refund", "ship"]);
@@ -361,7 +368,7 @@ describe("the repairs of graphs", () => {
       await bench.over(id);
       const plan = await bench.operations.runRepairPlan(id, {
         kind: "retry",
-        decisions: { items: [] },
+        decisions: { items: [], requireDecisions: true },
       });
       assert.equal(plan.steps[0]?.danger, "in_doubt");
 

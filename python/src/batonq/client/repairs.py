@@ -57,7 +57,7 @@ async def retry(
         body = body_of(count | fields, **members)
         await run.api.call(Request("POST", f"{run.path}/retry", body, is_repeatable=False))
 
-    questions = _question_fields(run.api)
+    questions = _question_fields(run.api, decisions)
     try:
         await send(questions)
     except BatonError as error:
@@ -70,7 +70,7 @@ async def retry(
 
 async def plan_retry(run: Remote, decisions: Sequence[Decision] | None) -> RetryPlan:
     await run.locate()
-    fields = {"kind": "retry"} | _question_fields(run.api)
+    fields = {"kind": "retry"} | _question_fields(run.api, decisions)
     body = body_of(fields, **await _members(run.api, decisions))
     return view_of(RetryPlan, await run.api.call(Request("POST", f"{run.path}/repair-plan", body)))
 
@@ -101,8 +101,10 @@ async def plan_redrive(job: Remote) -> RetryPlan:
     return view_of(RetryPlan, await job.api.call(Request("GET", f"{job.path}/redrive-plan{query}")))
 
 
-def _question_fields(api: Api) -> dict[str, Any]:
-    return {"requireDecisions": True} if defaults_of(api.settings).asks_before_retry else {}
+def _question_fields(api: Api, decisions: Sequence[Decision] | None = None) -> dict[str, Any]:
+    """A list of decisions asks for every question, because no released client could send one."""
+    wants_all = decisions is not None or defaults_of(api.settings).asks_before_retry
+    return {"requireDecisions": True} if wants_all else {}
 
 
 def _count_fields(repair_count: object) -> dict[str, Any]:

@@ -19,13 +19,13 @@ export const decisionFields = {
   decisions: Type.Optional(
     Type.Array(Decision, {
       description:
-        "About the steps whose action in the plan of the repair is decide. Without this list, even an empty one, a repair only warns of some of these steps.",
+        "About the steps whose action in the plan of the repair is decide. Without this list, even an empty one, a repair only warns of some of these steps. For a graph, also send requireDecisions.",
     }),
   ),
   requireDecisions: Type.Optional(
     Type.Boolean({
       description:
-        "Counts as a list of decisions, and also asks about a random value that a repeated step may send as its key.",
+        "Counts as a list of decisions, and asks every question, also about the steps of graphs and about a random value that a repeated step may send as its key.",
     }),
   ),
 };

@@ -38,6 +38,10 @@ import { keyOf } from "./keys.ts";
 import { mayListChange, restartedBy } from "./restarted-steps.ts";
 import { spentAddresses } from "./spent-keys.ts";
 
+/** See repairs/transactions/released-callers.ts. */
+const UNAPPLIED_DECISIONS =
+  "The decisions do not apply to the steps of this graph, because a script may have meant them for functions. To apply them, send them with --require-decisions or a repair count.";
+
 /** An effect that needs a decision, with the decision if the caller has sent one. */
 export interface Question extends GraphEffect {
   readonly name: string;
@@ -120,7 +124,7 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
     ],
     warnings: [
       ...interruption.warnings,
-      ...(isPlain ? warningsOf(all, reaction) : []),
+      ...(isPlain ? warningsOf(all, reaction, command) : []),
       ...(isPlain ? all : questions.filter((one) => runsAgain(one) && !isRenewed(one)))
         .filter(
           (one) =>
@@ -287,7 +291,11 @@ function plannedQuestion(run: GraphRun, question: Question): PlannedStep {
  * The warnings of a plain repair. It is not refused, because released programs rely on such repairs, and an alert under `when: failed`
  * looks exactly like a refund.
  */
-function warningsOf(dangers: readonly Question[], reaction: string | undefined): readonly string[] {
+function warningsOf(
+  dangers: readonly Question[],
+  reaction: string | undefined,
+  { decisions = [] }: Repair,
+): readonly string[] {
   const exposed = dangers.filter(({ danger }) => danger === "maybe_reversed");
   const kept = exposed.findLast(({ isDiscarded }) => !isDiscarded) ?? exposed.at(-1);
   const repeated = dangers.filter(
@@ -300,5 +308,6 @@ function warningsOf(dangers: readonly Question[], reaction: string | undefined):
   return [
     ...(kept === undefined ? [] : [reversalText(reaction, kept.name)]),
     ...(repeated.length > 0 ? [repetitionText(repeated.map(({ name }) => name))] : []),
+    ...(dangers.length > 0 && decisions.length > 0 ? [UNAPPLIED_DECISIONS] : []),
   ];
 }

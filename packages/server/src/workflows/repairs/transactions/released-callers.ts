@@ -16,7 +16,7 @@ import { childrenByKind, type FailedChild, type Repairs } from "./child-fates.ts
  * this gets `requiresDecisions`, because its answers would otherwise be ignored wherever a script for 0.4 is spared the question.
  *
  * A list that may be meant for functions alone leaves the graphs to a plain repair. Otherwise `--not-happened '*'` would repeat the charge
- * of a graph, and a graph's alert would refuse the retry.
+ * of a graph, and a graph's alert would refuse the retry. That is so if one of the runs is a function, or if the list points to no step of a graph.
  */
 export async function repairsOfCaller(
   tx: Transaction,
@@ -30,16 +30,32 @@ export async function repairsOfCaller(
   const required = { ...repair, requiresDecisions: true };
   if (kind !== "retried" || repairCount !== undefined)
     return { repair: required, ofGraphs: required };
-  if (decisions.length === 0) return asGiven;
-  const { called } = await childrenByKind(tx, dependencies, top, asGiven);
+  const forFunctions = { repair, ofGraphs: { ...repair, isPlain: true } };
+  if (decisions.length === 0) return forFunctions;
+  const { called, graphs } = await childrenByKind(tx, dependencies, top, asGiven);
   const functionIds = new Set(called.map(({ id }) => id));
   if (top.state.function !== undefined) functionIds.add(top.id);
   const namesGraphStep = decisions.some(
     ({ step }) => !step.endsWith("*") && !functionIds.has(childIdOf(step) ?? top.id),
   );
   // A bulk retry gives one list to graphs and functions alike, so a name in it says nothing about the caller.
-  if (namesGraphStep) return isBulk === true ? asGiven : { repair: required, ofGraphs: required };
-  return functionIds.size === 0 ? asGiven : { repair, ofGraphs: { ...repair, isPlain: true } };
+  if (namesGraphStep && isBulk !== true) return { repair: required, ofGraphs: required };
+  if (functionIds.size > 0 && !namesGraphStep) return forFunctions;
+  const programs = await dependencies.programs.read(
+    tx,
+    [top, ...graphs].map((run) => run.program_id),
+  );
+  const names = programs.values().flatMap(({ steps }) => steps.map(({ name }) => name));
+  return names.some((name) => decisions.some(({ step }) => mayName(step, name)))
+    ? asGiven
+    : forFunctions;
+}
+
+/** Whether the name or pattern of a decision points to a step with this name, in any run. A bare `*` points to no step in particular. */
+function mayName(given: string, name: string): boolean {
+  if (given === "*") return false;
+  if (given === name || given.startsWith(`${name}@`)) return true;
+  return given.endsWith("*") && name.startsWith(given.slice(0, -1));
 }
 
 /** Whether the repair lists no questions of child functions. Such a function refuses by itself when the run comes to it. */
