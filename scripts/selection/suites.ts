@@ -136,6 +136,7 @@ export const SUITES: readonly Suite[] = [
       `${SERVER_TESTS}/{workflows,triage}/*.slow.test.ts`,
       `${SERVER_TESTS}/functions/{code-versions,function-commands,function-model,stalled-code,step-limits,unread-messages}.slow.test.ts`,
       "test/torture/workflows.slow.test.ts",
+      "test/repairs/slow-database.slow.test.ts",
     ],
     inputs: [
       `${SERVER}/{workflows,app,torture}/**`,
@@ -239,7 +240,7 @@ export const SUITES: readonly Suite[] = [
   {
     name: "older releases",
     tests: [
-      "test/upgrade/{rolling,deployment-rollback,kept-steps,decided-children,checked-repairs,managed-jobs,from-*,function-histories,untidy-programs,behaviour/*}.slow.test.ts",
+      "test/upgrade/{rolling,deployment-rollback,kept-steps,fixed-decisions,decided-children,checked-repairs,managed-jobs,from-*,function-histories,untidy-programs,behaviour/*}.slow.test.ts",
     ],
     inputs: [
       `{${SDK}/functions,${SERVER}/workflows}/**`,

@@ -91,6 +91,60 @@ describe("a child run that has refunded", () => {
     assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
   });
 
+  it("puts its parent's charge in question if it is an optional reaction that has failed", async (t) => {
+    const { name, step, start, stateOf, effects, runs } = await aShop(t, ["ship", "mail"]);
+    const steps = { back: step("refund"), mail: step("mail", { needs: ["back"] }) };
+    await baton.client.workflows.put({ name, steps });
+    const refund = { workflow: name, needs: ["ship"], when: "failed", optional: true };
+    const ship = step("ship", { needs: ["charge"] });
+    const id = await start({ steps: { charge: step("charge"), ship, refund } });
+    await stateOf(id);
+
+    await assert.rejects(runs.retry(id), /charge: A step that ran after the failure/);
+    await runs.retry(id, paidAgain);
+
+    assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
+  });
+
+  it("is asked about in one retry if many items have succeeded after their refunds", async (t) => {
+    const { step, start, stateOf, effects, runs } = await aShop(t, [
+      "ship",
+      "ship",
+      "ship",
+      "last 3",
+    ]);
+    const order = {
+      charge: step("charge"),
+      ship: step("ship", { needs: ["charge"] }),
+      refund: step("refund", { needs: ["ship"], when: "failed" }),
+    };
+    const steps = {
+      order: { steps: order, optional: true },
+      last: step("last ${index}", { needs: ["order"] }),
+    };
+    const orders = { each: [0, 1, 2, 3], parallelMax: 1, needs: ["reserve"], steps };
+    const id = await start({
+      steps: { reserve: step("reserve", { compensate: step("free") }), orders },
+    });
+    await stateOf(id);
+    const { steps: asked } = await runs.planRetry(id, deciding({ orders: "again" }));
+    const refunded = asked.filter(({ danger }) => danger === "reaction").map((one) => one.step);
+    assert.equal(refunded.length, 3);
+
+    const answers = refunded.flatMap((one) => [
+      [one, "again"],
+      [one.replace("refund", "charge"), "not_happened"],
+    ]);
+    await runs.retry(
+      id,
+      deciding({ orders: "again", "*": "happened", ...Object.fromEntries(answers) }),
+    );
+
+    assert.equal(await stateOf(id), "succeeded");
+    const countOf = (what: string) => effects.filter((one) => one === what).length;
+    assert.deepEqual(["charge", "refund", "ship"].map(countOf), [7, 3, 4]);
+  });
+
   it("puts the charge of a graph in between in question", async (t) => {
     const { name, step, start, stateOf, effects, runs } = await aShop(t, ["ship"]);
     const refund = step("refund", { needs: ["ship"], when: "failed" });

@@ -49,12 +49,13 @@ interface Play extends Scene {
 }
 
 export class TreeJudge {
-  readonly #baton = new TestedBaton();
+  readonly #baton: TestedBaton;
   readonly #plays = new Map<string, Play>();
   #client!: Client;
 
   /** Call it in a suite. */
-  constructor() {
+  constructor(baton = new TestedBaton()) {
+    this.#baton = baton;
     before(async () => {
       this.#client = createClient({ address: this.#baton.server.address });
       this.#baton.cleanup.after(() => this.#client.close());
@@ -92,13 +93,10 @@ export class TreeJudge {
     for (const graph of graphs) await workflows.put(graph);
     const { id } = await runs.start(workflow, input);
     let run = await this.#end(id);
-    let spareRetryCount = outages.length;
+    let spareRetryCount = hasParallel(story.root) ? outages.length : 0;
     while (run.state === "failed" && books.faults.length === 0) {
       // In a parallel tree, a repair can leave another failure, or can continue a function that was cancelled while it handled a failure.
-      // An item that has succeeded in spite of a failure shows its reaction only when it must begin again, and the next retry asks about it.
-      const isExpected =
-        hasParallel(story.root) || /needs this run to begin again/.test(run.error?.message ?? "");
-      const mayRetryAgain = books.failed.length === 0 && isExpected && spareRetryCount-- > 0;
+      const mayRetryAgain = books.failed.length === 0 && spareRetryCount-- > 0;
       if (books.failed.length === 0 && !mayRetryAgain) {
         if (!isDocumentedFailure(run, books, isPlain))
           books.faults.push(`a repair was accepted, and has not worked: ${run.error?.message}`);

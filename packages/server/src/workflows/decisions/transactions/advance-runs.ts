@@ -152,12 +152,12 @@ export async function advanceRuns(
     }
     // A debounced run starts only after the earlier runs with its debounce key have ended.
     const timed = own.state.delay?.afterIds === undefined ? own : await behindEarlierRuns(tx, own);
-    const { repairWarningCount: warnedCount } = timed.state;
+    const { repairWarningCount: warnedCount, repeat } = timed.state;
     const row = isPaused ? { ...timed, is_paused: true } : timed;
     const run = await decideRun(tx, dependencies, { row, program }, events, budget);
     advanced.push(run);
     // The plan of the parent's repair may not have foreseen that this child begins again.
-    if (events.some(({ kind }) => kind === "repeated"))
+    if (events.some(({ kind }) => kind === "repeated") || (isContinued && repeat !== undefined))
       await noteWarnedRepair(tx, read, warnedCount, run.state);
     // `ending` is set when a run begins to stop, as at a cancel, which a pause does not delay. If it was already in its `finally`, the
     // items of an `each` there have stopped under the inherited pause, so they are woken as after a resume. Otherwise the run would wait

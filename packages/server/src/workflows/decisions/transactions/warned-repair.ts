@@ -12,5 +12,5 @@ export async function noteWarnedRepair(
   after: RunNotices,
 ): Promise<void> {
   if ((after.repairWarningCount ?? 0) > (countBefore ?? 0))
-    await incidentNote(tx, { kind: "repair_warned", namespaceId, subjects: [id] });
+    await incidentNote(tx.unawaited(), { kind: "repair_warned", namespaceId, subjects: [id] });
 }

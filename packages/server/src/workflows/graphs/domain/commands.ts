@@ -198,7 +198,8 @@ export function waitsForFork(run: GraphRun, { kind }: Repair): boolean {
  */
 function isUnchanged(run: RunDraft, command: Repair): boolean {
   if (command.kind === "retried") {
-    return run.state.isClosing === true && isOver(run, FINALLY) && willSucceed(run);
+    const hasSucceeded = run.state.isClosing === true && isOver(run, FINALLY) && willSucceed(run);
+    return hasSucceeded && !isAll(command);
   }
   if (command.kind !== "skipped") return false;
   const state = run.steps.get(command.step);

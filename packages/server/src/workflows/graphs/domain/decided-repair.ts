@@ -18,7 +18,7 @@ import {
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";
-import { noteSkippedEffect } from "./graph-effects.ts";
+import { hasReactedToFailure, noteSkippedEffect } from "./graph-effects.ts";
 import {
   answerOf,
   isRenewed,
@@ -31,13 +31,10 @@ import {
 } from "./graph-questions.ts";
 import { renew } from "./keys.ts";
 import { planRetry } from "./plan-retry.ts";
-import { mayHaveFailed } from "./reactions.ts";
 import { refusalOf, willSucceed } from "./refusals.ts";
 import { releaseKept, resetSteps } from "./reset-steps.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { freeKey } from "./spent-keys.ts";
-
-const PLAIN_REPEAT: Repair = { ...PLAIN_RETRY, isAll: true };
 
 export const STILL_STOPPING = "The run is still stopping. Wait for its end, and decide then.";
 
@@ -90,14 +87,17 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   const isAll = isRepeated || state.repeat !== undefined;
   const { hasOuterReaction } = state.fromParent ?? {};
   const stored = takeParentDecisions(run);
-  // A child that is live or has succeeded has no failure to end with. If it has decisions, it was retried directly, and they are out of date.
-  const hasFailed = state.isClosed === true && !willSucceed(run);
-  if (isAll && stored === undefined && isRepeatCovered(run)) return repeat(run);
+  // A child that is live has no end to go on from. Nor has one that has succeeded, unless the parent's repair has planned its repetition.
+  const isDecided = isAll && (stored?.length ?? 0) > 0;
+  const canRetry = state.isClosed === true && (isDecided || !willSucceed(run));
+  // The question or warning about a whole `each` or loop above this child covers the child, except for a reaction to a failure.
+  const isCovered = isAll && stored === undefined && state.isRepeatPlanned === true;
+  if (isCovered && !hasReactedToFailure(run)) return repeat(run);
   const unforeseen = unforeseenQuestions(run, isAll);
-  if (isAll && !hasFailed && unforeseen.length > 0) return failInsteadOfRepeat(run, unforeseen);
-  const decisions = stored ?? (hasFailed && unforeseen.length > 0 ? [] : undefined);
+  if (isAll && !canRetry && unforeseen.length > 0) return failInsteadOfRepeat(run, unforeseen);
+  const decisions = stored ?? (canRetry && unforeseen.length > 0 ? [] : undefined);
   // `repeat` runs every step again under its old key. With decisions, that would send a refunded charge under its old key, and ship unpaid.
-  if (isAll && (decisions === undefined || !hasFailed)) return repeatWithWarnings(run);
+  if (isAll && (decisions === undefined || !canRetry)) return repeatWithWarnings(run);
   const isPlain = decisions === undefined;
   const command = { kind: "retried", decisions, hasOuterReaction, isPlain, isAll } as const;
   try {
@@ -115,17 +115,9 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   if (isAll) state.repeat = "cancelled";
 }
 
-/**
- * Whether the question or warning about a whole `each` or loop above this child covers the child's repetition. It does not if the child has
- * reacted to a failure, which the plan of that run could not see: the failed step would run, and the refunded charge before it would not.
- */
-function isRepeatCovered(run: RunDraft): boolean {
-  if (run.state.isRepeatPlanned !== true) return false;
-  return !mayHaveFailed(run) || planGraphRepair(run, PLAIN_REPEAT).reaction === undefined;
-}
-
 function repeatWithWarnings(run: RunDraft): void {
-  for (const text of planGraphRepair(run, PLAIN_REPEAT).warnings) warnOfRepair(run.state, text);
+  const { warnings } = planGraphRepair(run, { ...PLAIN_RETRY, isAll: true });
+  for (const text of warnings) warnOfRepair(run.state, text);
   repeat(run);
 }
 

@@ -7,7 +7,7 @@ import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import { dangerOf, type Effect } from "../../repair-rules/domain/dangers.ts";
 import { canAnswer, type DecisionFor } from "../../repair-rules/domain/decisions.ts";
 import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
-import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
+import { FAILED_STEP_PATTERN, type Repair, type StepAddress } from "../../runs/domain/run-state.ts";
 import { isAll, scopeOf } from "./commands.ts";
 import { keyOf, stepAddressOf } from "./keys.ts";
 import { isEnding, stepOf } from "./refusals.ts";
@@ -38,6 +38,17 @@ export function reactionOf(effects: readonly GraphEffect[]): number | undefined 
     effects.find(({ isReaction }) => isReaction)?.step ??
     effects.find(({ forgottenReaction }) => forgottenReaction !== undefined)?.forgottenReaction
   );
+}
+
+/**
+ * Whether a run that begins again has reacted to the failure of a step. The run may have succeeded anyway, if that step was optional. A `finally`
+ * after success does not count, because the repetition then sends every request under its old key, and changes nothing.
+ */
+export function hasReactedToFailure(run: GraphRun): boolean {
+  const effects = effectsOf(run, { kind: "retried", isAll: true });
+  if (new RegExp(FAILED_STEP_PATTERN).test(run.steps.toString()))
+    return reactionOf(effects) !== undefined;
+  return effects.some(({ forgottenReaction }) => forgottenReaction !== undefined);
 }
 
 /** The effects of a run, in the order of its steps. Call it before the repair changes the run. */
@@ -202,7 +213,9 @@ function progressOf(
   if (state !== "failed" && state !== "cancelled" && state !== "ignored") return undefined;
   if (run.stepAt(step).action.kind === "job")
     return isInDoubt(run, stepAddressOf(run, step)) ? "in_doubt" : undefined;
+  // The run forgets the child of an optional step that has failed. That child may have refunded before its failure.
   const hasBegun =
+    (state === "ignored" && isReaction) ||
     hasFinishedItems(run, step) ||
     (forks[step]?.started ?? 0) > 0 ||
     children?.[step] !== undefined;

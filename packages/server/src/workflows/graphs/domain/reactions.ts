@@ -28,7 +28,7 @@ export function forgottenReactionIn(run: GraphRun, loop: number): number | undef
   const iteration = run.state.loops[loop]?.iteration;
   // The steps of a loop that has ended still have the states of its last iteration.
   const last = iteration === undefined ? inside.filter((step) => hasStarted(run, step)) : [];
-  // An iteration can only have succeeded in spite of a failure if the failed step was optional, or inside an optional block.
+  // Without a repair, which has asked or warned already, an iteration survives a failure only in an optional step or block.
   const isOptional = (step: number): boolean => run.stepAt(step).isOptional === true;
   const earlier =
     iteration !== 1 && inside.some(isOptional)
@@ -38,13 +38,24 @@ export function forgottenReactionIn(run: GraphRun, loop: number): number | undef
   return inside.find((step) => reactions.has(step) && startsWork(run, step));
 }
 
-/** Whether a step of the run has failed, or may have failed in an iteration that its loop has forgotten. The run may have succeeded anyway. */
-export function mayHaveFailed(run: GraphRun): boolean {
-  return run.program.steps.some(
-    ({ isOptional }, step) =>
-      ["failed", "ignored", "cancelled"].includes(run.steps.get(step)) ||
-      (isOptional === true && run.loopsAround(step).length > 0),
+/**
+ * Whether a run of a program may have reacted to the failure of one of its steps. A search can leave all other runs unread.
+ *
+ * @param hasFailedStep the run's state shows such a failure. Otherwise only an iteration that a loop has forgotten can have had one.
+ */
+export function mayReactToFailure(
+  { steps, finallyFrom }: Program,
+  hasFailedStep: boolean,
+): boolean {
+  const canReact = steps.some(
+    ({ when, if: condition, action, compensates }, step) =>
+      compensates === undefined &&
+      (step >= finallyFrom || (when ?? condition) !== undefined || action.kind === "switch"),
   );
+  const canForget =
+    steps.some(({ action }) => action.kind === "loop") &&
+    steps.some(({ isOptional }) => isOptional === true);
+  return canReact && (hasFailedStep || canForget);
 }
 
 /** Whether any run of a program can have a reaction. */

@@ -37,11 +37,20 @@ export function fatesOf(run: GraphRun, repair: Repair, childId: string | undefin
     effects,
     canAnswer(repair) ? decisionsOf(repair, childId) : undefined,
   );
+  // As in `planGraphRepair`, such an answer widens a retry of `finally` to the whole run.
+  if (answered.repeatsMainStep && repair.kind === "retried" && scopeOf(run, repair).isFinally)
+    return fatesOf(run, { ...repair, repeatsMainStep: true }, childId);
   return { fateOf: fatesAfter(run, repair, answered), exposes: exposureOf(run, effects) };
 }
 
-/** The steps that the decisions of a repair make start from their beginning, and the unfinished steps that get a new key. */
-type AnsweredSteps = Readonly<Record<"repeated" | "renewed", readonly number[]>>;
+interface AnsweredSteps {
+  /** The steps that the decisions of a repair make start from their beginning. */
+  readonly repeated: readonly number[];
+  /** The unfinished steps that get a new key. */
+  readonly renewed: readonly number[];
+  /** A decision names a step before `finally` in full, and repeats it. A pattern may turn out to answer no question. */
+  readonly repeatsMainStep: boolean;
+}
 
 function fatesAfter(
   run: GraphRun,
@@ -84,7 +93,7 @@ function answeredSteps(
   effects: readonly GraphEffect[],
   decisionFor: DecisionFor | undefined,
 ): AnsweredSteps {
-  if (decisionFor === undefined) return { repeated: [], renewed: [] };
+  if (decisionFor === undefined) return { repeated: [], renewed: [], repeatsMainStep: false };
   const hasReaction = reactionOf(effects) !== undefined;
   const [repeated, renewed] = [new Array<number>(), new Array<number>()];
   for (const effect of effects) {
@@ -101,5 +110,8 @@ function answeredSteps(
     repeated.push(step);
     if (isPartial && needsNewKey({ hasSucceeded, danger }, answer)) renewed.push(step);
   }
-  return { repeated, renewed };
+  const isNamed = (step: number): boolean =>
+    decisionFor({ name: run.stepAt(step).name, isAsked: false, hasSucceeded: true }) !== undefined;
+  const repeatsMainStep = repeated.some((step) => !run.isFinally(step) && isNamed(step));
+  return { repeated, renewed, repeatsMainStep };
 }

@@ -14,6 +14,7 @@ import { runsFailedBelow, type FailedBelow } from "../../runs/store/run-tree.ts"
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { summaryBelow, summaryOf, type Summary } from "./function-summary.ts";
+import { mapChildren } from "./map-children.ts";
 import { readGraph } from "./stored-graph.ts";
 
 /** The most parents whose states one repair reads here. The children of further parents count as continued. */
@@ -90,15 +91,20 @@ async function failedChildrenOf(
   };
   addChildren(top.id, await readTop(tx, dependencies, top, repairs));
   let readCount = 0;
-  // The loop also visits the runs that it adds.
-  for (const child of found) {
-    if (!byParent.has(child.id)) continue;
-    readCount += 1;
-    const parent =
-      readCount > PARENTS_MAX
+  // Each round reads the runs that the round before it has added, which are one level further down.
+  for (let from = 0; from < found.length;) {
+    const level = found.slice(from).filter(({ id }) => byParent.has(id));
+    from = found.length;
+    const parents = await mapChildren(level, async (child) => {
+      readCount += 1;
+      return readCount > PARENTS_MAX
         ? UNREAD
-        : await readBetween(tx, dependencies, top, { child, ...repairs });
-    if (parent !== undefined) addChildren(child.id, parent, child);
+        : readBetween(tx, dependencies, top, { child, ...repairs });
+    });
+    for (const [at, child] of level.entries()) {
+      const parent = parents[at];
+      if (parent !== undefined) addChildren(child.id, parent, child);
+    }
   }
   return found;
 }
@@ -112,7 +118,7 @@ async function failedChildrenOf(
 export async function readChild(
   tx: Transaction,
   top: RunRow,
-  { id, isCalled }: FailedChild,
+  { id, isCalled }: Pick<FailedChild, "id" | "isCalled">,
 ): Promise<Awaited<ReturnType<typeof runFull>>> {
   if (!isCalled && (await runIsSuperseded(tx, id))) return undefined;
   return runFull(tx, top.namespace_id, id);

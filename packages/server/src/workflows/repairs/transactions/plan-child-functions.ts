@@ -8,6 +8,7 @@ import { runFinishedStateSet } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { readChild, type FailedChild } from "./child-fates.ts";
 import { summaryBelow, summaryOf, type Row, type Summary } from "./function-summary.ts";
+import { mapChildren } from "./map-children.ts";
 
 /** Bounds the child functions that one repair plans, because each needs a read of its whole history. */
 const CHILDREN_MAX = 1_000;
@@ -24,16 +25,17 @@ export interface Relative extends Summary, Pick<FailedChild, "callerIds" | "fate
  * @returns the plans of those functions
  * @throws RefusedChange
  */
-export async function planChildFunctions(
+export function planChildFunctions(
   tx: Transaction,
   runs: ReadonlyMap<string, Relative>,
   repair: Repair,
   isExposed: (id: string) => boolean,
 ): Promise<readonly Summary[]> {
-  const plans: Summary[] = [];
-  for (const [id, one] of runs) {
-    // The repaired run itself has no callers.
-    if (one.callerIds.length === 0 || one.fate === "replaced") continue;
+  // The repaired run itself has no callers.
+  const continued = [...runs].filter(
+    ([, one]) => one.callerIds.length > 0 && one.fate !== "replaced",
+  );
+  return mapChildren(continued, async ([id, one]) => {
     // A refund in a caller or in a run below may have reversed this child's charge, which its own history does not show. So the child is
     // planned again, and asks about every effect. Otherwise it would keep the charge, and ship unpaid.
     const hasOuterReaction =
@@ -44,10 +46,9 @@ export async function planChildFunctions(
     // Contradictory decisions about a child must refuse the parent's repair here. The child itself would refuse them only later, when the
     // parent has already repeated its own steps.
     if (plan.refusal !== undefined) throw plan.refusal;
-    plans.push(plan);
     await handDown(tx, one.row, plan, hasOuterReaction);
-  }
-  return plans;
+    return plan;
+  });
 }
 
 /**
@@ -72,12 +73,12 @@ export async function functionsBelow(
     const summary = await summaryOf(tx, top, repair);
     found.set(top.id, { ...summary, row: top, callerIds: [], fate: "continued" });
   }
-  for (const child of children.slice(0, CHILDREN_MAX)) {
-    const { id, callerIds, fate } = child;
+  const relatives = await mapChildren(children.slice(0, CHILDREN_MAX), async (child) => {
+    const { callerIds, fate } = child;
     const row = await readChild(tx, top, child);
-    if (row === undefined) continue;
-    found.set(id, { ...(await summaryBelow(tx, row, repair, fate)), row, callerIds, fate });
-  }
+    return row ? { ...(await summaryBelow(tx, row, repair, fate)), row, callerIds, fate } : [];
+  });
+  for (const one of relatives.flat()) found.set(one.row.id, one);
   return found;
 }
 
@@ -100,5 +101,5 @@ async function handDown(
   };
   const stored = { ...state, function: own };
   if (decidesValues) warnOfNewerServer(stored);
-  await runFinishedStateSet(tx, id, JSON.stringify(stored));
+  await runFinishedStateSet(tx.unawaited(), id, JSON.stringify(stored));
 }

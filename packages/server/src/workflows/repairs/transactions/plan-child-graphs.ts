@@ -11,17 +11,16 @@ import { hasReactions } from "../../graphs/domain/reactions.ts";
 import { refusalOf } from "../../graphs/domain/refusals.ts";
 import { retryBelow } from "../../repair-rules/domain/children.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
-import { warnOfNewerServer } from "../../repair-rules/domain/decided-child.ts";
-import { canAnswer, nameInChild, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
-import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
-import type { Repair, RunState } from "../../runs/domain/run-state.ts";
+import { canAnswer, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
 import { warn } from "../../runs/domain/unresolved.ts";
-import { runFinishedStateSet } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { readChild, type FailedChild } from "./child-fates.ts";
-import { requireRepeatableItems } from "./repeated-items.ts";
-import { readGraph, type GraphRow } from "./stored-graph.ts";
+import { handDown, type ChildAnswers } from "./decided-graph.ts";
+import { mapChildren } from "./map-children.ts";
+import { planRepeatedItems } from "./repeated-items.ts";
+import { readGraph } from "./stored-graph.ts";
 
 /** The most child graphs that one repair plans, apart from the graphs above a reaction. Each needs a read of its state. */
 const CHILDREN_MAX = 1_000;
@@ -31,8 +30,7 @@ export interface ChildGraphs {
   readonly reactedId: string | undefined;
   /** The runs above those graphs. */
   readonly aboveReaction: ReadonlySet<string>;
-  readonly questions: readonly PlannedStep[];
-  readonly decisions: readonly RetryDecision[];
+  readonly answers: readonly ChildAnswers[];
 }
 
 interface Below {
@@ -52,45 +50,72 @@ export async function planChildGraphs(
 ): Promise<ChildGraphs> {
   const chosen = await chooseGraphs(tx, dependencies, top, { repair, children, isNearReaction });
   const aboveReaction = new Set<string>();
-  const questions: (readonly PlannedStep[])[] = [];
-  const decisions: RetryDecision[] = [];
-  let reactedId: string | undefined;
-  let warning: string | undefined;
-  let refusal: string | undefined;
+  const plans = new Map<FailedChild, ChildPlan | undefined>();
   // Children come before their parents, because a refund in a child puts the charge of each graph above it in question.
-  for (const child of children.toReversed()) {
-    const { id } = child;
-    const hasOuterReaction = aboveReaction.has(id) || isNearReaction(child);
-    if (!chosen.has(child) && !aboveReaction.has(id)) continue;
-    const row = await readChild(tx, top, child);
-    const run = row && (await readGraph(tx, dependencies, row));
-    if (row === undefined || run === undefined) continue;
-    const retry = { ...retryBelow(repair, child.fate, row.state), hasOuterReaction };
-    const plan = planGraphRepair(run, retry, id);
-    if (plan.reaction !== undefined) {
-      reactedId = id;
-      for (const callerId of child.callerIds) aboveReaction.add(callerId);
-    }
-    // A replaced child runs nothing again. It is planned only because its reaction may have reversed the effects of the runs above it.
-    if (child.fate === "replaced") continue;
-    // A child with unfinished compensations gets no questions. If its step is reset, the child finishes those compensations and begins
-    // again at once, so it would repeat a refunded charge under the old key.
-    if (retry.isAll && hasLeftovers(run.state) && reactionOf(effectsOf(run, retry)) !== undefined)
-      refuseLeftovers(top, repair, id);
-    await requireRepeatableItems(tx, run, plan, id);
-    refusal ??= refusalIn(run, retry, plan);
-    const own = [...new Set(plan.questions.flatMap(({ decision }) => decision ?? []))];
-    decisions.push(...own);
-    questions.push(plan.undecided.map((one) => ({ ...one, step: nameInChild(one.step, id) })));
-    if (own.length > 0) await handDown(tx, row, own, hasOuterReaction);
-    if (plan.warnings[0] !== undefined) warning = `In the child run ${id}: ${plan.warnings[0]}`;
+  for (const level of Map.groupBy(children, ({ callerIds }) => callerIds.length)
+    .values()
+    .toArray()
+    .toReversed()) {
+    const wanted = level.filter((child) => chosen.has(child) || aboveReaction.has(child.id));
+    await mapChildren(wanted, async (child) => {
+      const hasOuterReaction = aboveReaction.has(child.id) || isNearReaction(child);
+      const plan = await planChild(tx, dependencies, top, { repair, child, hasOuterReaction });
+      plans.set(child, plan);
+      if (plan?.hasReaction) for (const callerId of child.callerIds) aboveReaction.add(callerId);
+    });
   }
+  const planned = children.flatMap((child) => plans.get(child) ?? []);
+  const warning = planned.find((one) => one.warning !== undefined)?.warning;
+  const refusal = planned.findLast((one) => one.refusal !== undefined)?.refusal;
   // Each child gets its own warnings when it goes on, so one example is enough for their parent. With `requiresDecisions`, such a child
   // refuses instead of going on.
   if (warning !== undefined && repair.requiresDecisions !== true) warnOfRepair(top.state, warning);
   // A child that cannot go on gives only a warning. Its parent may tolerate the child's failure, or may have other children that can go on.
   if (refusal !== undefined) warn(top.state, refusal);
-  return { reactedId, aboveReaction, questions: questions.toReversed().flat(), decisions };
+  const reactedId = children.find((child) => plans.get(child)?.hasReaction)?.id;
+  return { reactedId, aboveReaction, answers: planned.flatMap(({ answers }) => answers) };
+}
+
+/** What is needed of a child's plan. The states of all children would not fit in memory. */
+interface ChildPlan {
+  readonly hasReaction: boolean;
+  /** Those of the child, and of the succeeded runs below it that begin again. */
+  readonly answers: readonly ChildAnswers[];
+  readonly warning?: string | undefined;
+  readonly refusal?: string | undefined;
+}
+
+/** @returns undefined if the child is superseded, or is no graph @throws RefusedChange */
+async function planChild(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RunRow,
+  {
+    repair,
+    child,
+    hasOuterReaction,
+  }: { readonly repair: Repair; readonly child: FailedChild; readonly hasOuterReaction: boolean },
+): Promise<ChildPlan | undefined> {
+  const { id, fate } = child;
+  const row = await readChild(tx, top, child);
+  const run = row && (await readGraph(tx, dependencies, row));
+  if (row === undefined || run === undefined) return undefined;
+  const retry = { ...retryBelow(repair, fate, row.state), hasOuterReaction };
+  const plan = planGraphRepair(run, retry, id);
+  const hasReaction = plan.reaction !== undefined;
+  // A replaced child runs nothing again. It is planned only because its reaction may have reversed the effects of the runs above it.
+  if (fate === "replaced") return { hasReaction, answers: [] };
+  // A child with unfinished compensations gets no questions. If its step is reset, the child finishes those compensations and begins
+  // again at once, so it would repeat a refunded charge under the old key.
+  if (retry.isAll && hasLeftovers(run.state) && reactionOf(effectsOf(run, retry)) !== undefined)
+    refuseLeftovers(top, repair, id);
+  const items = await planRepeatedItems(tx, dependencies, top, { run, plan });
+  return {
+    hasReaction,
+    answers: [await handDown(tx, row, plan), ...items],
+    warning: plan.warnings[0] && `In the child run ${id}: ${plan.warnings[0]}`,
+    refusal: refusalIn(run, retry, plan),
+  };
 }
 
 /**
@@ -135,20 +160,4 @@ function refuseLeftovers(top: RunRow, repair: Repair, childId: string): void {
     top.state,
     `${fact} If one of its steps has reversed another, that effect is missing.`,
   );
-}
-
-/** Stores a child's decisions in its state, where its retry finds them when the parent continues it. */
-async function handDown(
-  tx: Transaction,
-  { id, state }: GraphRow,
-  decisions: readonly RetryDecision[],
-  hasOuterReaction: boolean,
-): Promise<void> {
-  const { executions = 0 } = state;
-  const stored: Partial<RunState> = {
-    ...state,
-    fromParent: { decisions, hasOuterReaction, executions, needsNewerServer: true },
-  };
-  warnOfNewerServer(stored);
-  await runFinishedStateSet(tx, id, JSON.stringify(stored));
 }

@@ -25,7 +25,7 @@ import { planChildGraphs } from "./plan-child-graphs.ts";
 import { historyOf, type Summary } from "./function-summary.ts";
 import { functionsBelow, planChildFunctions, type Relative } from "./plan-child-functions.ts";
 import { guardGraphAbove, hasItemReacted, hasReactionAbove } from "./plan-parents.ts";
-import { requireRepeatableItems } from "./repeated-items.ts";
+import { planRepeatedItems } from "./repeated-items.ts";
 import { guardStoppingChildren } from "./stopping-children.ts";
 import { readGraph } from "./stored-graph.ts";
 
@@ -89,14 +89,16 @@ export async function planRelatives(
     );
   if (!asksFunctions) return { questions: [], repair, exposesOwner };
   const functions = await planChildFunctions(tx, family.functions, repair, isExposed);
-  requireTaken(repair, [graphs, ...functions]);
   const ofTop = isGraph ? ofGraphs : repair;
   const own = asksTop && isExposed(top.id) ? { ...ofTop, hasOuterReaction: true } : ofTop;
-  if (own.decisions?.some(({ answer }) => answer === "again") === true) {
-    const run = await readGraph(tx, dependencies, top);
-    if (run !== undefined) await requireRepeatableItems(tx, run, planGraphRepair(run, own));
-  }
-  const questions = [graphs, ...functions].flatMap((one) => one.questions);
+  const mayRepeatItems = own.decisions?.some(({ answer }) => answer === "again") === true;
+  const run = mayRepeatItems ? await readGraph(tx, dependencies, top) : undefined;
+  const items =
+    run &&
+    (await planRepeatedItems(tx, dependencies, top, { run, plan: planGraphRepair(run, own) }));
+  const answers = [...graphs.answers, ...(items ?? []), ...functions];
+  requireTaken(repair, answers);
+  const questions = answers.flatMap((one) => one.questions);
   return { questions, repair: own, exposesOwner };
 }
 

@@ -50,6 +50,9 @@ const LETTERS = {
   cancelled: "c",
 } as const satisfies Readonly<Record<StepState, string>>;
 
+/** Matches the stored `RunState.steps` of a graph in which a step has failed or was cancelled. */
+export const FAILED_STEP_PATTERN = `[${LETTERS.failed}${LETTERS.ignored}${LETTERS.cancelled}]`;
+
 const LETTER_CODES = STEP_STATES.map((state) => LETTERS[state].charCodeAt(0));
 const STATE_OF_CODE = new Map(
   LETTER_CODES.map((code, index) => [code, STEP_STATES[index] ?? "pending"]),

@@ -11,6 +11,7 @@ import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.
 import type { Db } from "../../../db/db.ts";
 import { readableJson, sql, type Statement } from "../../../db/sql.ts";
 import { isRunPaused } from "./run.ts";
+import { FAILED_STEP_PATTERN } from "../domain/run-state.ts";
 
 /** A subquery of all live and finished runs, with their parents and the steps that started them. */
 export const ALL_RUNS = sql`(
@@ -155,16 +156,30 @@ export async function runProgramsBelow(
   return rows.map((row) => row.program_id);
 }
 
-/** Whether a succeeded child of the steps from `first` to before `end`, or a run below such a child, has spent a key: see `RunState.spent`. */
-export async function runHasSpentBelow(
+export interface SucceededBelow {
+  readonly id: string;
+  readonly program_id: number;
+  /** See `RunState.spent`. */
+  readonly has_spent: boolean | null;
+  /** A step of this graph has failed or was cancelled, even if the step is optional. */
+  readonly has_failed_step: boolean;
+}
+
+/**
+ * The succeeded children of the steps from `first` to before `end`, and the finished runs below those children. The statement needs no limit,
+ * because the number of a run's descendants is bounded.
+ */
+export function runsBelowSucceeded(
   db: Db,
   id: string,
   first: number,
   end: number,
-): Promise<boolean> {
+): Promise<readonly SucceededBelow[]> {
+  const state = readableJson(sql`state`);
   // `spent` has a list of ranges for each name, and keeps the name when its last range is freed.
-  const columns = sql`id, ${readableJson(sql`state`)} ->> 'spent' like '%[[%' as has_spent`;
-  const rows = await db.query(sql`
+  const columns = sql`id, program_id, ${state} ->> 'spent' like '%[[%' as has_spent,
+                      coalesce(${state} ->> 'steps' ~ ${FAILED_STEP_PATTERN}, false) as has_failed_step`;
+  return db.query(sql`
     with recursive below as (
       select ${columns}
         from baton.run_finished
@@ -175,8 +190,7 @@ export async function runHasSpentBelow(
         from below
        cross join lateral (select ${columns} from baton.run_finished where parent_id = below.id offset 0) as child
     )
-    select from below where has_spent limit 1`);
-  return rows.length > 0;
+    select id, program_id::integer, has_spent, has_failed_step from below order by id`);
 }
 
 /**
