@@ -106,43 +106,63 @@ describe("a child run that has refunded", () => {
     assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
   });
 
-  it("is asked about in one retry if many items have succeeded after their refunds", async (t) => {
-    const { step, start, stateOf, effects, runs } = await aShop(t, [
-      "ship",
-      "ship",
-      "ship",
-      "last 3",
-    ]);
+  /** Three items have succeeded although `ship` has failed, the fourth has failed, and the step before their `each` was undone. */
+  async function reactedItems(t: TestContext, reaction: string) {
+    const shop = await aShop(t, ["ship", "ship", "ship", "last 3"]);
+    const { step } = shop;
     const order = {
       charge: step("charge"),
       ship: step("ship", { needs: ["charge"] }),
-      refund: step("refund", { needs: ["ship"], when: "failed" }),
+      react: step(reaction, { needs: ["ship"], when: "failed" }),
     };
     const steps = {
       order: { steps: order, optional: true },
       last: step("last ${index}", { needs: ["order"] }),
     };
     const orders = { each: [0, 1, 2, 3], parallelMax: 1, needs: ["reserve"], steps };
-    const id = await start({
+    const id = await shop.start({
       steps: { reserve: step("reserve", { compensate: step("free") }), orders },
     });
-    await stateOf(id);
-    const { steps: asked } = await runs.planRetry(id, deciding({ orders: "again" }));
-    const refunded = asked.filter(({ danger }) => danger === "reaction").map((one) => one.step);
-    assert.equal(refunded.length, 3);
+    await shop.stateOf(id);
+    const countsOf = (...wanted: string[]) =>
+      wanted.map((what) => shop.effects.filter((one) => one === what).length);
+    return { ...shop, id, countsOf };
+  }
 
-    const answers = refunded.flatMap((one) => [
-      [one, "again"],
-      [one.replace("refund", "charge"), "not_happened"],
-    ]);
-    await runs.retry(
-      id,
-      deciding({ orders: "again", "*": "happened", ...Object.fromEntries(answers) }),
+  it("keeps its each from starting again under the old keys, although it has succeeded", async (t) => {
+    const { id, runs, countsOf } = await reactedItems(t, "refund");
+    const answers = { orders: "again", "charge*": "happened", "ship*": "happened" } as const;
+
+    const { steps } = await runs.planRetry(id, deciding(answers));
+
+    assert.equal(steps.filter(({ danger }) => danger === "reaction").length, 3);
+    await assert.rejects(
+      runs.retry(id, deciding({ ...answers, "react*": "again" })),
+      /work that react@\S+ has reversed would be missing/,
     );
+    assert.deepEqual(countsOf("charge", "refund", "ship"), [4, 3, 1]);
+  });
 
-    assert.equal(await stateOf(id), "succeeded");
-    const countOf = (what: string) => effects.filter((one) => one === what).length;
-    assert.deepEqual(["charge", "refund", "ship"].map(countOf), [7, 3, 4]);
+  it("begins again with its each if the operator says that its reaction was only an alert", async (t) => {
+    const { id, runs, stateOf, countsOf } = await reactedItems(t, "alert");
+
+    await runs.retry(id, deciding({ orders: "again", "*": "happened" }));
+
+    assert.deepEqual(
+      [await stateOf(id), countsOf("charge", "alert", "ship")],
+      ["succeeded", [4, 3, 4]],
+    );
+  });
+
+  it("gets a warning if a script starts its each again, although it has succeeded", async (t) => {
+    const { id, runs, stateOf } = await reactedItems(t, "refund");
+
+    await baton.client.runs.retry(id);
+
+    await stateOf(id);
+    const items = await Array.fromAsync(runs.list({ parentId: id }));
+    const warnings = await Promise.all(items.map(async (one) => (await runs.get(one.id)).warnings));
+    assert.equal(warnings.filter((own) => /Step react had reacted/.test(own.join())).length, 3);
   });
 
   it("puts the charge of a graph in between in question", async (t) => {
@@ -667,6 +687,16 @@ describe("a child run that has refunded", () => {
       await baton.client.runs.retry(childId);
 
       assert.deepEqual([await stateOf(childId), effects], ["succeeded", ["alert", "ship"]]);
+    });
+
+    it("is told that its pattern has not reached a child graph", async (t) => {
+      const { name, start, stateOf, runs } = await aShop(t, ["ship"]);
+      const id = await start({ steps: { order: { workflow: name } } });
+      await stateOf(id);
+
+      await baton.client.runs.retry(id, deciding({ "*": "not_happened" }));
+
+      assert.match((await runs.wait(id)).warnings.join(), /The decisions do not apply/);
     });
 
     it("does not repeat the step of a graph by a pattern for its child function", async (t) => {

@@ -129,11 +129,21 @@ export class AnsweredRepair {
     return books.below(name, path.slice(0, 2 * depth));
   }
 
+  /** @returns whether the reaction of a succeeded item has released nothing that is still missing */
+  #keepIfHarmless(reaction: string): boolean {
+    this.#answers.set(reaction, "happened");
+    const { books } = this.#scene;
+    const name = /^after_(n\d)/.exec(reaction)?.[1] ?? "n";
+    return !books.below(name, "").some((one) => books.refunded.has(one));
+  }
+
   /** @returns whether the refusal has said what to change */
   #followAdvice(refusal: string): boolean {
     const [, withoutResult] = /Give the result of (\w+)/.exec(refusal) ?? [];
     const [, replaced] = /continues no step "(.*?)"/.exec(refusal) ?? [];
     const [, unkept] = /Step (\S+) cannot be kept/.exec(refusal) ?? [];
+    const [, reaction] = /If (\S+) has reversed nothing/.exec(refusal) ?? [];
+    if (reaction !== undefined) return this.#keepIfHarmless(reaction);
     if (withoutResult !== undefined) this.#resultNames.add(withoutResult);
     if (replaced !== undefined) this.#answers.delete(replaced);
     if (unkept !== undefined) this.#answers.set(unkept, "again");

@@ -124,9 +124,18 @@ const EXAMPLES: Record<string, Partial<Story> & Pick<Story, "root"> & { isGivenU
           branch("items", [optional(branch(kind, [job, job], "refund")), job]),
         ]),
         outages: [refused(4), refused(0)],
+        isGivenUp: true,
       },
     ]),
   ),
+  "an optional function whose work a later child has rolled back": {
+    root: branch("graph", [
+      job,
+      optional(branch("function", [job, job])),
+      branch("graph", [job], "rollback"),
+    ]),
+    outages: [refused(1), refused(0)],
+  },
   "a child that would refuse the retry of its parent": {
     root: branch("graph", [undone, branch("graph", [leaf("once", true)])]),
     outages: [lost(0)],

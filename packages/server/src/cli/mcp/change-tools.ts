@@ -77,7 +77,14 @@ function retrying(given: z.infer<typeof Decisions>): Action {
     read: async (client, id) => {
       const run = await readRun(client, id);
       if (!states.includes(run.state ?? "")) return run;
-      const plan = await client.runs.planRetry(id, { decisions: decisionsOf(id) });
+      const decisions = decisionsOf(id);
+      const first = await client.runs.planRetry(id, { decisions });
+      // `apply` sends the count, with which decisions reach further steps. The user must see the plan that will be carried out.
+      const { repairCount } = first;
+      const plan =
+        decisions.length === 0
+          ? first
+          : await client.runs.planRetry(id, { decisions, repairCount });
       const steps = plan.steps.slice(0, STEPS_MAX).map((step) => {
         const danger = DANGERS.find((one) => one === step.danger);
         return { ...step, ...(danger && DANGER_TEXTS[danger]) };
@@ -86,7 +93,7 @@ function retrying(given: z.infer<typeof Decisions>): Action {
       return {
         ...run,
         steps,
-        repairCount: plan.repairCount,
+        repairCount,
         ...(plan.warnings.length > 0 && { warnings: plan.warnings }),
         ...(steps.some(({ action }) => action === "decide") && { refusal }),
       };

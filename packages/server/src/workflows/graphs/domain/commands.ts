@@ -198,8 +198,7 @@ export function waitsForFork(run: GraphRun, { kind }: Repair): boolean {
  */
 function isUnchanged(run: RunDraft, command: Repair): boolean {
   if (command.kind === "retried") {
-    const hasSucceeded = run.state.isClosing === true && isOver(run, FINALLY) && willSucceed(run);
-    return hasSucceeded && !isAll(command);
+    return run.state.isClosing === true && isOver(run, FINALLY) && willSucceed(run);
   }
   if (command.kind !== "skipped") return false;
   const state = run.steps.get(command.step);

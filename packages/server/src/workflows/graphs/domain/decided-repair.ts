@@ -18,7 +18,7 @@ import {
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";
-import { hasReactedToFailure, noteSkippedEffect } from "./graph-effects.ts";
+import { noteSkippedEffect, reactionToFailure } from "./graph-effects.ts";
 import {
   answerOf,
   isRenewed,
@@ -87,17 +87,19 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   const isAll = isRepeated || state.repeat !== undefined;
   const { hasOuterReaction } = state.fromParent ?? {};
   const stored = takeParentDecisions(run);
-  // A child that is live has no end to go on from. Nor has one that has succeeded, unless the parent's repair has planned its repetition.
-  const isDecided = isAll && (stored?.length ?? 0) > 0;
-  const canRetry = state.isClosed === true && (isDecided || !willSucceed(run));
-  // The question or warning about a whole `each` or loop above this child covers the child, except for a reaction to a failure.
-  const isCovered = isAll && stored === undefined && state.isRepeatPlanned === true;
-  if (isCovered && !hasReactedToFailure(run)) return repeat(run);
+  // A child that is live or has succeeded has no failure to end with. If it has decisions, it was retried directly, and they are out of date.
+  const hasFailed = state.isClosed === true && !willSucceed(run);
+  if (isRepeated && stored === undefined && state.isRepeatPlanned === true) {
+    // The question or warning about a whole `each` or loop above this child covers the child. Only a repair that takes answers has also asked
+    // about the child's reaction.
+    const isUnasked = state.requiresDecisions !== true && reactionToFailure(run) !== undefined;
+    return isUnasked ? repeatWithWarnings(run) : repeat(run);
+  }
   const unforeseen = unforeseenQuestions(run, isAll);
-  if (isAll && !canRetry && unforeseen.length > 0) return failInsteadOfRepeat(run, unforeseen);
-  const decisions = stored ?? (canRetry && unforeseen.length > 0 ? [] : undefined);
+  if (isAll && !hasFailed && unforeseen.length > 0) return failInsteadOfRepeat(run, unforeseen);
+  const decisions = stored ?? (hasFailed && unforeseen.length > 0 ? [] : undefined);
   // `repeat` runs every step again under its old key. With decisions, that would send a refunded charge under its old key, and ship unpaid.
-  if (isAll && (decisions === undefined || !canRetry)) return repeatWithWarnings(run);
+  if (isAll && (decisions === undefined || !hasFailed)) return repeatWithWarnings(run);
   const isPlain = decisions === undefined;
   const command = { kind: "retried", decisions, hasOuterReaction, isPlain, isAll } as const;
   try {

@@ -41,14 +41,15 @@ export function reactionOf(effects: readonly GraphEffect[]): number | undefined 
 }
 
 /**
- * Whether a run that begins again has reacted to the failure of a step. The run may have succeeded anyway, if that step was optional. A `finally`
+ * In a run that begins again, a step that has reacted to the failure of another. The run may have succeeded anyway, if that step was optional. A `finally`
  * after success does not count, because the repetition then sends every request under its old key, and changes nothing.
  */
-export function hasReactedToFailure(run: GraphRun): boolean {
+export function reactionToFailure(run: GraphRun): number | undefined {
   const effects = effectsOf(run, { kind: "retried", isAll: true });
-  if (new RegExp(FAILED_STEP_PATTERN).test(run.steps.toString()))
-    return reactionOf(effects) !== undefined;
-  return effects.some(({ forgottenReaction }) => forgottenReaction !== undefined);
+  const hasFailedStep = new RegExp(FAILED_STEP_PATTERN).test(run.steps.toString());
+  return hasFailedStep
+    ? reactionOf(effects)
+    : effects.find((one) => one.forgottenReaction !== undefined)?.forgottenReaction;
 }
 
 /** The effects of a run, in the order of its steps. Call it before the repair changes the run. */

@@ -39,8 +39,8 @@ import { mayListChange, restartedBy } from "./restarted-steps.ts";
 import { spentAddresses } from "./spent-keys.ts";
 
 /** See repairs/transactions/released-callers.ts. */
-const UNAPPLIED_DECISIONS =
-  "The decisions do not apply to the steps of this graph, because a script may have meant them for functions. To apply them, send them with --require-decisions or a repair count.";
+export const UNAPPLIED_DECISIONS =
+  "The decisions do not apply to the steps of graphs, because a script may have meant them for functions. To apply them, send both the dry run and the repair with --require-decisions or a repair count.";
 
 /** An effect that needs a decision, with the decision if the caller has sent one. */
 export interface Question extends GraphEffect {

@@ -13,6 +13,7 @@ import {
   type GraphEffect,
 } from "./graph-effects.ts";
 import type { GraphRun } from "./graph-run.ts";
+import { isTolerated } from "./refusals.ts";
 import { restartedBy } from "./restarted-steps.ts";
 
 export interface StepFates {
@@ -23,6 +24,8 @@ export interface StepFates {
    * covers its children. An undone `each` and an optional step that has failed are no questions, although their children may have had effects.
    */
   readonly exposes: (step: number) => boolean;
+  /** Whether the run had gone on behind a step that has failed children, because the step is optional, or has been undone since. */
+  readonly isPassed: (step: number) => boolean;
 }
 
 /**
@@ -40,7 +43,11 @@ export function fatesOf(run: GraphRun, repair: Repair, childId: string | undefin
   // As in `planGraphRepair`, such an answer widens a retry of `finally` to the whole run.
   if (answered.repeatsMainStep && repair.kind === "retried" && scopeOf(run, repair).isFinally)
     return fatesOf(run, { ...repair, repeatsMainStep: true }, childId);
-  return { fateOf: fatesAfter(run, repair, answered), exposes: exposureOf(run, effects) };
+  const isPassed = (step: number): boolean =>
+    run.steps.get(step) === "ignored" ||
+    isTolerated(run, step) ||
+    run.stepAt(step).compensates !== undefined;
+  return { fateOf: fatesAfter(run, repair, answered), exposes: exposureOf(run, effects), isPassed };
 }
 
 interface AnsweredSteps {

@@ -304,7 +304,8 @@ async function optionsOf(
   context: WorkflowContext,
   given: GivenDecisions | undefined,
 ): Promise<RepairOptions> {
-  // A caller that sends no list may be a released program that cannot answer questions. An empty list says that the caller can.
+  // A caller that sends no list may be a released program that cannot answer questions. With a list, even an empty one, the caller can
+  // answer about functions. released-callers.ts decides whether that also holds for graphs.
   if (given === undefined) return { isPlain: true };
   const requiresDecisions = given.requireDecisions;
   if (given.items.length === 0) return { requiresDecisions };

@@ -5,7 +5,7 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
-import { fatesOf } from "../../graphs/domain/step-fates.ts";
+import { fatesOf, type StepFates } from "../../graphs/domain/step-fates.ts";
 import { retryBelow, type Fate } from "../../repair-rules/domain/children.ts";
 import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { runIsSuperseded } from "../../runs/store/run-command.ts";
@@ -20,10 +20,20 @@ import { readGraph } from "./stored-graph.ts";
 /** The most parents whose states one repair reads here. The children of further parents count as continued. */
 const PARENTS_MAX = 1_000;
 
+/** A step of a run above a child. The child lies below that step. */
+interface Place {
+  readonly runId: string;
+  readonly step: number;
+  /** See `StepFates.isPassed`. */
+  readonly isPassed: boolean;
+}
+
 export interface FailedChild extends FailedBelow {
   readonly fate: Fate;
   /** The runs above the child, up to the repaired one. */
   readonly callerIds: readonly string[];
+  /** The steps of those runs, in the same order. */
+  readonly places: readonly Place[];
   /** The step of the repaired run under which the child lies. */
   readonly topStep: number;
   /** Whether the child's parent is a function. That function's history names the current child of each call, so the child is not superseded. */
@@ -38,7 +48,7 @@ type FateOf = (child: FailedBelow) => Fate | undefined;
 interface Parent {
   readonly fateOf: FateOf;
   readonly isFunction: boolean;
-  readonly exposes?: (child: FailedBelow) => boolean;
+  readonly graph?: StepFates;
 }
 
 /** A repair, and the form in which graphs get it. The two differ if its decisions are only for functions. */
@@ -76,7 +86,7 @@ async function failedChildrenOf(
   const found: FailedChild[] = [];
   const addChildren = (
     id: string,
-    { fateOf, isFunction, exposes }: Parent,
+    { fateOf, isFunction, graph }: Parent,
     above?: FailedChild,
   ): void => {
     const callerIds = [id, ...(above?.callerIds ?? [])];
@@ -84,9 +94,14 @@ async function failedChildrenOf(
       const own = fateOf(child);
       if (own === undefined) continue;
       const fate = above?.fate === "replaced" ? "replaced" : own;
-      const topStep = above?.topStep ?? stepOf(child);
-      const isBelowReaction = above?.isBelowReaction === true || exposes?.(child) === true;
-      found.push({ ...child, fate, callerIds, topStep, isCalled: isFunction, isBelowReaction });
+      const step = stepOf(child);
+      const place = { runId: id, step, isPassed: graph?.isPassed(step) === true };
+      found.push({
+        ...{ ...child, fate, callerIds, isCalled: isFunction },
+        places: [place, ...(above?.places ?? [])],
+        topStep: above?.topStep ?? step,
+        isBelowReaction: above?.isBelowReaction === true || graph?.exposes(step) === true,
+      });
     }
   };
   addChildren(top.id, await readTop(tx, dependencies, top, repairs));
@@ -162,12 +177,8 @@ function functionParent({ calls }: Summary): Parent {
 }
 
 function graphParent(run: GraphRun, repair: Repair, childId: string | undefined): Parent {
-  const { fateOf, exposes } = fatesOf(run, repair, childId);
-  return {
-    fateOf: (child) => fateOf(stepOf(child)),
-    exposes: (child) => exposes(stepOf(child)),
-    isFunction: false,
-  };
+  const graph = fatesOf(run, repair, childId);
+  return { fateOf: (child) => graph.fateOf(stepOf(child)), graph, isFunction: false };
 }
 
 function stepOf(child: FailedBelow): number {

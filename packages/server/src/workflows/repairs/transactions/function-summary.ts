@@ -15,14 +15,19 @@ import type { RunRow } from "../../runs/store/run.ts";
 
 export type Row = Pick<RunRow, "id" | "state" | "generation">;
 
+export interface ChildAnswers {
+  /** The questions without a decision, named as `STEP@RUN`. */
+  readonly questions: readonly PlannedStep[];
+  /** The decisions that the child has taken. */
+  readonly decisions: readonly RetryDecision[];
+}
+
 /** What is needed of a plan. The histories of all children would not fit in memory. */
-export interface Summary {
+export interface Summary extends ChildAnswers {
   readonly hasReaction: boolean;
   /** It goes on only because the retry is a plain one. */
   readonly isPlain: boolean;
   readonly requiresDecisions: boolean | undefined;
-  readonly questions: readonly PlannedStep[];
-  readonly decisions: readonly RetryDecision[];
   /** Whether one of the decisions is about a `ctx.uuid` or `ctx.random`. */
   readonly decidesValues: boolean;
   /** The fates of the child runs of its discarded calls. */

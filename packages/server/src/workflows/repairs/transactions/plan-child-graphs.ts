@@ -5,66 +5,78 @@ import type { Transaction } from "../../../db/transaction.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";
 import { effectsOf, reactionOf } from "../../graphs/domain/graph-effects.ts";
-import { planGraphRepair, type GraphPlan } from "../../graphs/domain/graph-questions.ts";
+import {
+  planGraphRepair,
+  UNAPPLIED_DECISIONS,
+  type GraphPlan,
+} from "../../graphs/domain/graph-questions.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
 import { hasReactions } from "../../graphs/domain/reactions.ts";
 import { refusalOf } from "../../graphs/domain/refusals.ts";
-import { retryBelow } from "../../repair-rules/domain/children.ts";
+import { PLAIN_RETRY, retryBelow } from "../../repair-rules/domain/children.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
-import { canAnswer, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
-import type { Repair } from "../../runs/domain/run-state.ts";
+import { warnOfNewerServer } from "../../repair-rules/domain/decided-child.ts";
+import { canAnswer, nameInChild, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
+import type { Repair, RunState } from "../../runs/domain/run-state.ts";
 import { warn } from "../../runs/domain/unresolved.ts";
+import { runFinishedStateSet } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { readChild, type FailedChild } from "./child-fates.ts";
-import { handDown, type ChildAnswers } from "./decided-graph.ts";
+import type { ChildAnswers } from "./function-summary.ts";
 import { mapChildren } from "./map-children.ts";
 import { planRepeatedItems } from "./repeated-items.ts";
-import { readGraph } from "./stored-graph.ts";
+import { readGraph, type GraphRow } from "./stored-graph.ts";
 
-/** The most child graphs that one repair plans, apart from the graphs above a reaction. Each needs a read of its state. */
+/** The most child graphs that one repair plans, apart from the graphs above or beside a reaction. Each needs a read of its state. */
 const CHILDREN_MAX = 1_000;
 
 export interface ChildGraphs {
-  /** The id of a child graph that has reacted to its failure, which a warning names as an example. Undefined if no child graph has. */
-  readonly reactedId: string | undefined;
-  /** The runs above those graphs. */
-  readonly aboveReaction: ReadonlySet<string>;
-  readonly answers: readonly ChildAnswers[];
+  /** The graphs whose own steps or reactions matter to the repair. */
+  readonly chosen: ReadonlySet<FailedChild>;
+  /** Those of them that have reacted to their failures. */
+  readonly reacted: readonly FailedChild[];
 }
 
 interface Below {
   readonly repair: Repair;
   /** The children that are no functions, each before its own children. */
   readonly children: readonly FailedChild[];
-  /** Whether a run above this child, or a function below it, has a reaction. */
+  /** Whether a reaction in another run puts this child's effects in question. */
   readonly isNearReaction: (child: FailedChild) => boolean;
 }
 
-/** Gives each graph its decisions, and the repaired run their warnings. @throws RefusedChange */
+/** Finds the reactions in the child graphs. That comes before any plan, because a refund in one child puts the charges of other runs in question. */
+export async function surveyChildGraphs(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RunRow,
+  below: Below,
+): Promise<ChildGraphs> {
+  const chosen = await chooseGraphs(tx, dependencies, top, below);
+  const reacted = await mapChildren([...chosen], async (child) => {
+    if (!hasReactions(await dependencies.programs.get(tx, child.program_id))) return [];
+    const row = await readChild(tx, top, child);
+    const run = row && (await readGraph(tx, dependencies, row));
+    const plan = run && planGraphRepair(run, retryBelow(PLAIN_RETRY, child.fate, run.state));
+    return plan?.reaction === undefined ? [] : child;
+  });
+  return { chosen, reacted: reacted.flat() };
+}
+
+/** Gives each of these graphs its decisions, and the repaired run their warnings. @throws RefusedChange */
 export async function planChildGraphs(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
   { repair, children, isNearReaction }: Below,
-): Promise<ChildGraphs> {
-  const chosen = await chooseGraphs(tx, dependencies, top, { repair, children, isNearReaction });
-  const aboveReaction = new Set<string>();
-  const plans = new Map<FailedChild, ChildPlan | undefined>();
-  // Children come before their parents, because a refund in a child puts the charge of each graph above it in question.
-  for (const level of Map.groupBy(children, ({ callerIds }) => callerIds.length)
-    .values()
-    .toArray()
-    .toReversed()) {
-    const wanted = level.filter((child) => chosen.has(child) || aboveReaction.has(child.id));
-    await mapChildren(wanted, async (child) => {
-      const hasOuterReaction = aboveReaction.has(child.id) || isNearReaction(child);
-      const plan = await planChild(tx, dependencies, top, { repair, child, hasOuterReaction });
-      plans.set(child, plan);
-      if (plan?.hasReaction) for (const callerId of child.callerIds) aboveReaction.add(callerId);
-    });
-  }
-  const planned = children.flatMap((child) => plans.get(child) ?? []);
+): Promise<readonly ChildAnswers[]> {
+  // A replaced child runs nothing again.
+  const continued = children.filter(({ fate }) => fate !== "replaced");
+  const plans = await mapChildren(continued, (child) =>
+    planChild(tx, dependencies, top, { repair, child, hasOuterReaction: isNearReaction(child) }),
+  );
+  const planned = plans.filter((plan) => plan !== undefined);
   const warning = planned.find((one) => one.warning !== undefined)?.warning;
   const refusal = planned.findLast((one) => one.refusal !== undefined)?.refusal;
   // Each child gets its own warnings when it goes on, so one example is enough for their parent. With `requiresDecisions`, such a child
@@ -72,13 +84,14 @@ export async function planChildGraphs(
   if (warning !== undefined && repair.requiresDecisions !== true) warnOfRepair(top.state, warning);
   // A child that cannot go on gives only a warning. Its parent may tolerate the child's failure, or may have other children that can go on.
   if (refusal !== undefined) warn(top.state, refusal);
-  const reactedId = children.find((child) => plans.get(child)?.hasReaction)?.id;
-  return { reactedId, aboveReaction, answers: planned.flatMap(({ answers }) => answers) };
+  if (planned.some(({ ignoresDecisions }) => ignoresDecisions))
+    warn(top.state, UNAPPLIED_DECISIONS);
+  return planned.flatMap(({ answers }) => answers);
 }
 
 /** What is needed of a child's plan. The states of all children would not fit in memory. */
 interface ChildPlan {
-  readonly hasReaction: boolean;
+  readonly ignoresDecisions: boolean;
   /** Those of the child, and of the succeeded runs below it that begin again. */
   readonly answers: readonly ChildAnswers[];
   readonly warning?: string | undefined;
@@ -102,16 +115,13 @@ async function planChild(
   if (row === undefined || run === undefined) return undefined;
   const retry = { ...retryBelow(repair, fate, row.state), hasOuterReaction };
   const plan = planGraphRepair(run, retry, id);
-  const hasReaction = plan.reaction !== undefined;
-  // A replaced child runs nothing again. It is planned only because its reaction may have reversed the effects of the runs above it.
-  if (fate === "replaced") return { hasReaction, answers: [] };
   // A child with unfinished compensations gets no questions. If its step is reset, the child finishes those compensations and begins
   // again at once, so it would repeat a refunded charge under the old key.
   if (retry.isAll && hasLeftovers(run.state) && reactionOf(effectsOf(run, retry)) !== undefined)
     refuseLeftovers(top, repair, id);
   const items = await planRepeatedItems(tx, dependencies, top, { run, plan });
   return {
-    hasReaction,
+    ignoresDecisions: plan.warnings.includes(UNAPPLIED_DECISIONS),
     answers: [await handDown(tx, row, plan), ...items],
     warning: plan.warnings[0] && `In the child run ${id}: ${plan.warnings[0]}`,
     refusal: refusalIn(run, retry, plan),
@@ -160,4 +170,25 @@ function refuseLeftovers(top: RunRow, repair: Repair, childId: string): void {
     top.state,
     `${fact} If one of its steps has reversed another, that effect is missing.`,
   );
+}
+
+/** Stores the decisions that a child's plan has used in the child's state, where its retry finds them when the parent continues it. */
+async function handDown(
+  tx: Transaction,
+  { id, state }: GraphRow,
+  plan: GraphPlan,
+): Promise<ChildAnswers> {
+  const decisions = [...new Set(plan.questions.flatMap(({ decision }) => decision ?? []))];
+  if (decisions.length > 0) {
+    const { executions = 0 } = state;
+    const { hasOuterReaction = false } = plan.command;
+    const stored: Partial<RunState> = {
+      ...state,
+      fromParent: { decisions, hasOuterReaction, executions, needsNewerServer: true },
+    };
+    warnOfNewerServer(stored);
+    await runFinishedStateSet(tx.unawaited(), id, JSON.stringify(stored));
+  }
+  const questions = plan.undecided.map((one) => ({ ...one, step: nameInChild(one.step, id) }));
+  return { questions, decisions };
 }

@@ -18,11 +18,12 @@ import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { areEffectsGuarded } from "../../functions/store/function-record.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
+import { besideReactions } from "./beside-reactions.ts";
 import { childrenByKind, type FailedChild, type Repairs } from "./child-fates.ts";
 import { runsNearFailureWorkflows, type RevivedRun } from "./failure-workflows.ts";
 import { askedFunctions, repairsOfCaller, skipsFunctions } from "./released-callers.ts";
-import { planChildGraphs } from "./plan-child-graphs.ts";
-import { historyOf, type Summary } from "./function-summary.ts";
+import { planChildGraphs, surveyChildGraphs } from "./plan-child-graphs.ts";
+import { historyOf, type ChildAnswers } from "./function-summary.ts";
 import { functionsBelow, planChildFunctions, type Relative } from "./plan-child-functions.ts";
 import { guardGraphAbove, hasItemReacted, hasReactionAbove } from "./plan-parents.ts";
 import { planRepeatedItems } from "./repeated-items.ts";
@@ -63,11 +64,7 @@ export async function planRelatives(
       : called;
   const family = await readFamily(tx, dependencies, top, { repair, ofGraphs });
   const asksGraphs = canAnswer(ofGraphs);
-  const graphs = await planChildGraphs(tx, dependencies, top, {
-    repair: ofGraphs,
-    children: family.graphs,
-    isNearReaction: (child) => isNearReaction(family, child),
-  });
+  const graphs = await planGraphs(tx, dependencies, top, { repair: ofGraphs, family });
   const exposesOwner =
     (family.reactedId ?? graphs.reactedId) !== undefined ||
     given.hasOuterReaction === true ||
@@ -78,7 +75,7 @@ export async function planRelatives(
   const isExposed = (id: string): boolean =>
     family.isBelowReaction ||
     family.exposedIds.has(id) ||
-    (asksGraphs && (graphs.aboveReaction.has(id) || family.belowGraphReaction.has(id)));
+    (asksGraphs && (graphs.exposedIds.has(id) || family.belowGraphReaction.has(id)));
   const asksTop = isGraph ? asksGraphs : asksFunctions;
   const unaskedId =
     (asksTop ? undefined : family.reactedId) ?? (asksGraphs ? undefined : graphs.reactedId);
@@ -102,9 +99,48 @@ export async function planRelatives(
   return { questions, repair: own, exposesOwner };
 }
 
+interface PlannedGraphs {
+  /** The id of a child graph that has reacted to its failure, which a warning names as an example. Undefined if no child graph has. */
+  readonly reactedId: string | undefined;
+  /** The runs above those graphs, and the runs beside any reaction. */
+  readonly exposedIds: ReadonlySet<string>;
+  readonly answers: readonly ChildAnswers[];
+}
+
+async function planGraphs(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RunRow,
+  { repair, family }: { readonly repair: Repair; readonly family: Family },
+): Promise<PlannedGraphs> {
+  const { called, graphs, functions } = family;
+  const { chosen, reacted } = await surveyChildGraphs(tx, dependencies, top, {
+    ...{ repair, children: graphs },
+    isNearReaction: (child) => isNearReaction(family, child),
+  });
+  const isBeside = besideReactions([
+    ...reacted,
+    ...called.filter(({ id }) => functions.get(id)?.hasReaction),
+  ]);
+  // Scripts for release 0.4 know no questions about the children beside a reaction.
+  const beside = repair.requiresDecisions === true ? [...called, ...graphs].filter(isBeside) : [];
+  const exposedIds = new Set([
+    ...reacted.flatMap(({ callerIds }) => callerIds),
+    ...beside.map(({ id }) => id),
+  ]);
+  const answers = await planChildGraphs(tx, dependencies, top, {
+    repair,
+    children: graphs.filter((child) => chosen.has(child) || exposedIds.has(child.id)),
+    isNearReaction: (child) => exposedIds.has(child.id) || isNearReaction(family, child),
+  });
+  return { reactedId: reacted[0]?.id, exposedIds, answers };
+}
+
 /** The runs around a repaired one, and the reactions of the functions among them. */
 interface Family {
   readonly functions: ReadonlyMap<string, Relative>;
+  /** The failed children that are functions. */
+  readonly called: readonly FailedChild[];
   /** The failed children that are no functions. */
   readonly graphs: readonly FailedChild[];
   /** A function above the repaired run has a reaction. */
@@ -138,7 +174,7 @@ async function readFamily(
   const belowGraphReaction = new Set(
     called.filter((one) => one.isBelowReaction).map(({ id }) => id),
   );
-  return { functions, graphs, isBelowReaction, reactedId, exposedIds, belowGraphReaction };
+  return { functions, called, graphs, isBelowReaction, reactedId, exposedIds, belowGraphReaction };
 }
 
 /** Whether a run above a child graph, or a function below it, has a reaction that puts the child's effects in question. */
@@ -154,10 +190,7 @@ function isNearReaction(family: Family, child: FailedChild): boolean {
 }
 
 /** Refuses a decision about a child's step that no plan has used, so that a wrong run id or step name is not ignored. */
-function requireTaken(
-  { decisions = [], isBulk }: Repair,
-  runs: readonly Pick<Summary, "decisions">[],
-): void {
+function requireTaken({ decisions = [], isBulk }: Repair, runs: readonly ChildAnswers[]): void {
   const taken = new Set(runs.flatMap((one) => one.decisions));
   const left = decisions.find(
     (one) => !taken.has(one) && !one.step.endsWith("*") && !namesOwnStep(one.step),

@@ -3,33 +3,29 @@
  * begin again too, although they have succeeded. That answer does not fit two kinds of such children:
  *
  * - A job with `idempotent: false` would fail on its spent key. The repair would be accepted and do nothing, and an optional step would hide that.
- * - A child that has refunded a charge in an optional step would send the charge under its refunded key, and then ship unpaid.
+ * - A child that has refunded a charge after an optional step had failed would send the charge under its refunded key, and then ship unpaid.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import { hasReactedToFailure } from "../../graphs/domain/graph-effects.ts";
-import {
-  planGraphRepair,
-  spentItemsRefusal,
-  type GraphPlan,
-} from "../../graphs/domain/graph-questions.ts";
+import { reactionToFailure } from "../../graphs/domain/graph-effects.ts";
+import { spentItemsRefusal, type GraphPlan } from "../../graphs/domain/graph-questions.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
 import { mayReactToFailure } from "../../graphs/domain/reactions.ts";
-import { retryBelow } from "../../repair-rules/domain/children.ts";
-import { nameInChild } from "../../repair-rules/domain/decisions.ts";
+import { decisionsOf, nameInChild } from "../../repair-rules/domain/decisions.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
-import { runsBelowSucceeded } from "../../runs/store/run-tree.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
+import { runsBelowSucceeded, type SucceededBelow } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { readChild } from "./child-fates.ts";
-import { handDown, type ChildAnswers } from "./decided-graph.ts";
+import type { ChildAnswers } from "./function-summary.ts";
 import { mapChildren } from "./map-children.ts";
 import { readGraph } from "./stored-graph.ts";
 
-/** The most children of one step that are searched for reactions. Each needs a read of its state. */
+/** The most children of one run that are searched for reactions. Each needs a read of its state. */
 const CHILDREN_MAX = 1_000;
 
 /**
- * Refuses the first kind of children, and asks about the steps of the second.
+ * Refuses the first kind of children. For the second kind, it asks whether the reaction was harmless, and refuses if it was not.
  *
  * @param run `top` itself, or a graph below it
  * @throws RefusedChange
@@ -41,27 +37,63 @@ export async function planRepeatedItems(
   { run, plan }: { readonly run: GraphRun; readonly plan: GraphPlan },
 ): Promise<readonly ChildAnswers[]> {
   const { id } = run.facts;
-  // A loop and a step inside it can both be repeated, and then have the same children.
-  const suspectIds = new Set<string>();
+  /** The name of the repeated step, by the id of its child. A loop comes before its steps, and stays the name for their children. */
+  const suspects = new Map<string, string>();
   for (const { step, name: own } of plan.repeatedItems) {
     const name = id === top.id ? own : nameInChild(own, id);
     const children = await runsBelowSucceeded(tx, id, step, run.endOf(step));
     if (children.some((child) => child.has_spent)) throw spentItemsRefusal(name);
-    for (const child of children) {
-      const program = await dependencies.programs.get(tx, child.program_id);
-      if (mayReactToFailure(program, child.has_failed_step)) suspectIds.add(child.id);
-    }
-    if (suspectIds.size > CHILDREN_MAX)
+    for (const childId of await suspectsAmong(tx, dependencies, children))
+      if (!suspects.has(childId)) suspects.set(childId, name);
+    if (suspects.size > CHILDREN_MAX)
       throw new RefusedChange(
-        `More than ${CHILDREN_MAX} finished child runs of step ${name} may have reversed their own work, which is too many to check. Answer "not happened" to run all of the step under new keys, or start a run for the work that is left.`,
+        `More than ${CHILDREN_MAX} finished child runs of step ${name} may have reversed their own work, which is too many to check. ${newKeysAdvice(name)}`,
       );
   }
-  const answers = await mapChildren([...suspectIds], async (childId) => {
+  const answers = await mapChildren([...suspects], async ([childId, name]) => {
     const row = await readChild(tx, top, { id: childId, isCalled: false });
     const child = row && (await readGraph(tx, dependencies, row));
-    if (row === undefined || child === undefined || !hasReactedToFailure(child)) return [];
-    const retry = retryBelow(plan.command, "reset", row.state);
-    return handDown(tx, row, planGraphRepair(child, retry, childId));
+    return child === undefined ? [] : askAboutReaction(child, plan.command, name);
   });
   return answers.flat();
+}
+
+/** The graphs that may have reacted to a failure. A function is not reset with its parent, so the runs below a function do not begin again. */
+async function suspectsAmong(
+  tx: Transaction,
+  { programs }: RunDependencies,
+  children: readonly SucceededBelow[],
+): Promise<readonly string[]> {
+  const [leftIds, suspectIds] = [new Set<string>(), new Array<string>()];
+  for (const child of children) {
+    const program = await programs.get(tx, child.program_id);
+    if (program.isFunction === true || leftIds.has(child.parent_id)) leftIds.add(child.id);
+    else if (mayReactToFailure(program, child.has_failed_step)) suspectIds.push(child.id);
+  }
+  return suspectIds;
+}
+
+/** @param repeated the name of the `each` or loop above the child @throws RefusedChange */
+function askAboutReaction(
+  child: GraphRun,
+  repair: Repair,
+  repeated: string,
+): readonly ChildAnswers[] {
+  const reaction = reactionToFailure(child);
+  if (reaction === undefined) return [];
+  const { name } = child.stepAt(reaction);
+  const step = nameInChild(name, child.facts.id);
+  const hasSucceeded = true;
+  const decision = decisionsOf(repair, child.facts.id)({ name, isAsked: true, hasSucceeded });
+  if (decision?.answer === "happened") return [{ questions: [], decisions: [decision] }];
+  if (decision !== undefined)
+    throw new RefusedChange(
+      `Step ${repeated} would repeat its finished work under the old idempotency keys, so work that ${step} has reversed would be missing. If ${step} has reversed nothing, answer "happened" for it. ${newKeysAdvice(repeated)}`,
+    );
+  const question = { step, action: "decide", isNewKey: false, danger: "reaction" } as const;
+  return [{ questions: [{ ...question, hasSucceeded }], decisions: [] }];
+}
+
+function newKeysAdvice(repeated: string): string {
+  return `To run all of ${repeated} under new keys, answer "not happened" for that step. Otherwise start a run for the work that is left.`;
 }

@@ -158,6 +158,7 @@ export async function runProgramsBelow(
 
 export interface SucceededBelow {
   readonly id: string;
+  readonly parent_id: string;
   readonly program_id: number;
   /** See `RunState.spent`. */
   readonly has_spent: boolean | null;
@@ -166,7 +167,7 @@ export interface SucceededBelow {
 }
 
 /**
- * The succeeded children of the steps from `first` to before `end`, and the finished runs below those children. The statement needs no limit,
+ * The succeeded children of the steps from `first` to before `end`, and the finished runs below those children. Parents come first. The statement needs no limit,
  * because the number of a run's descendants is bounded.
  */
 export function runsBelowSucceeded(
@@ -177,20 +178,20 @@ export function runsBelowSucceeded(
 ): Promise<readonly SucceededBelow[]> {
   const state = readableJson(sql`state`);
   // `spent` has a list of ranges for each name, and keeps the name when its last range is freed.
-  const columns = sql`id, program_id, ${state} ->> 'spent' like '%[[%' as has_spent,
+  const columns = sql`id, parent_id, program_id, ${state} ->> 'spent' like '%[[%' as has_spent,
                       coalesce(${state} ->> 'steps' ~ ${FAILED_STEP_PATTERN}, false) as has_failed_step`;
   return db.query(sql`
     with recursive below as (
-      select ${columns}
+      select ${columns}, 0 as depth
         from baton.run_finished
        where parent_id = ${id} and outcome = 'succeeded'
          and parent_step % ${STEP_NUMBERS}::integer >= ${first}::integer and parent_step % ${STEP_NUMBERS}::integer < ${end}::integer
       union all
-      select child.*
+      select child.*, below.depth + 1
         from below
        cross join lateral (select ${columns} from baton.run_finished where parent_id = below.id offset 0) as child
     )
-    select id, program_id::integer, has_spent, has_failed_step from below order by id`);
+    select id, parent_id, program_id::integer, has_spent, has_failed_step from below order by depth, id`);
 }
 
 /**
