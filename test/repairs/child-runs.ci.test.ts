@@ -154,6 +154,27 @@ describe("a child run that has refunded", () => {
     );
   });
 
+  it("is asked about its failure workflow if the item above it has succeeded, and begins again", async (t) => {
+    const { name, step, start, stateOf, runs } = await aShop(t, ["ship", "last 1"]);
+    const { workflows } = baton.client;
+    await workflows.put({ name: `${name}-refund`, steps: { refund: step("refund") } });
+    const order = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
+    await workflows.put({ name, steps: order, onFailure: `${name}-refund` });
+    const steps = {
+      order: { workflow: name, optional: true },
+      last: step("last ${index}", { needs: ["order"] }),
+    };
+    const orders = { each: [0, 1], parallelMax: 1, needs: ["reserve"], steps };
+    const id = await start({
+      steps: { reserve: step("reserve", { compensate: step("free") }), orders },
+    });
+    await stateOf(id);
+
+    const retry = runs.retry(id, deciding({ orders: "again", "order@*": "happened" }));
+
+    await assert.rejects(retry, /onFailure@/);
+  });
+
   it("gets a warning if a script starts its each again, although it has succeeded", async (t) => {
     const { id, runs, stateOf } = await reactedItems(t, "refund");
 

@@ -6,6 +6,7 @@
  * - A child that has refunded a charge after an optional step had failed would send the charge under its refunded key, and then ship unpaid.
  */
 import type { Transaction } from "../../../db/transaction.ts";
+import type { Program } from "../../definitions/domain/program.ts";
 import { reactionToFailure } from "../../graphs/domain/graph-effects.ts";
 import { spentItemsRefusal, type GraphPlan } from "../../graphs/domain/graph-questions.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
@@ -17,6 +18,7 @@ import { runsBelowSucceeded, type SucceededBelow } from "../../runs/store/run-tr
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { readChild } from "./child-fates.ts";
+import { hasFailureWorkflow } from "./failure-workflows.ts";
 import type { ChildAnswers } from "./function-summary.ts";
 import { mapChildren } from "./map-children.ts";
 import { readGraph } from "./stored-graph.ts";
@@ -37,54 +39,80 @@ export async function planRepeatedItems(
   { run, plan }: { readonly run: GraphRun; readonly plan: GraphPlan },
 ): Promise<readonly ChildAnswers[]> {
   const { id } = run.facts;
-  /** The name of the repeated step, by the id of its child. A loop comes before its steps, and stays the name for their children. */
-  const suspects = new Map<string, string>();
+  // A loop and a step inside it can both be repeated, and then have the same children.
+  const suspects = new Map<string, { readonly child: SucceededBelow; readonly name: string }>();
   for (const { step, name: own } of plan.repeatedItems) {
     const name = id === top.id ? own : nameInChild(own, id);
     const children = await runsBelowSucceeded(tx, id, step, run.endOf(step));
     if (children.some((child) => child.has_spent)) throw spentItemsRefusal(name);
-    for (const childId of await suspectsAmong(tx, dependencies, children))
-      if (!suspects.has(childId)) suspects.set(childId, name);
+    for (const child of await suspectsAmong(tx, dependencies, children))
+      if (!suspects.has(child.id)) suspects.set(child.id, { child, name });
     if (suspects.size > CHILDREN_MAX)
       throw new RefusedChange(
         `More than ${CHILDREN_MAX} finished child runs of step ${name} may have reversed their own work, which is too many to check. ${newKeysAdvice(name)}`,
       );
   }
-  const answers = await mapChildren([...suspects], async ([childId, name]) => {
-    const row = await readChild(tx, top, { id: childId, isCalled: false });
-    const child = row && (await readGraph(tx, dependencies, row));
-    return child === undefined ? [] : askAboutReaction(child, plan.command, name);
+  const answers = await mapChildren([...suspects.values()], async ({ child, name }) => {
+    const reaction = await reactionIn(tx, dependencies, top, child);
+    return reaction === undefined
+      ? []
+      : askAbout({ childId: child.id, reaction, repeated: name }, plan.command);
   });
   return answers.flat();
 }
 
-/** The graphs that may have reacted to a failure. A function is not reset with its parent, so the runs below a function do not begin again. */
+/** The runs that may have reacted to a failure. A function is not reset with its parent, so the runs below a function do not begin again. */
 async function suspectsAmong(
   tx: Transaction,
   { programs }: RunDependencies,
   children: readonly SucceededBelow[],
-): Promise<readonly string[]> {
-  const [leftIds, suspectIds] = [new Set<string>(), new Array<string>()];
+): Promise<readonly SucceededBelow[]> {
+  const [leftIds, suspects] = [new Set<string>(), new Array<SucceededBelow>()];
   for (const child of children) {
     const program = await programs.get(tx, child.program_id);
-    if (program.isFunction === true || leftIds.has(child.parent_id)) leftIds.add(child.id);
-    else if (mayReactToFailure(program, child.has_failed_step)) suspectIds.push(child.id);
+    const isBelowFunction = leftIds.has(child.parent_id);
+    if (isBelowFunction || program.isFunction === true) leftIds.add(child.id);
+    const mayHaveReacted =
+      hasFollower(child, program) || mayReactToFailure(program, child.has_failed_step);
+    if (mayHaveReacted && !isBelowFunction) suspects.push(child);
   }
-  return suspectIds;
+  return suspects;
 }
 
-/** @param repeated the name of the `each` or loop above the child @throws RefusedChange */
-function askAboutReaction(
-  child: GraphRun,
+function hasFollower({ outcome }: SucceededBelow, program: Program): boolean {
+  return outcome === "failed" && hasFailureWorkflow(program);
+}
+
+/** The name of a reaction in a run. The workflow that a failure has started is no step, so it is called `onFailure`. */
+async function reactionIn(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RunRow,
+  child: SucceededBelow,
+): Promise<string | undefined> {
+  const row = await readChild(tx, top, { id: child.id, isCalled: false });
+  if (row === undefined) return undefined;
+  if (hasFollower(child, await dependencies.programs.get(tx, child.program_id))) return "onFailure";
+  const run = await readGraph(tx, dependencies, row);
+  const step = run && reactionToFailure(run);
+  return step === undefined ? undefined : run?.stepAt(step).name;
+}
+
+interface ItemReaction {
+  readonly childId: string;
+  readonly reaction: string;
+  /** The name of the `each` or loop above the child. */
+  readonly repeated: string;
+}
+
+/** @throws RefusedChange */
+function askAbout(
+  { childId, reaction: name, repeated }: ItemReaction,
   repair: Repair,
-  repeated: string,
 ): readonly ChildAnswers[] {
-  const reaction = reactionToFailure(child);
-  if (reaction === undefined) return [];
-  const { name } = child.stepAt(reaction);
-  const step = nameInChild(name, child.facts.id);
+  const step = nameInChild(name, childId);
   const hasSucceeded = true;
-  const decision = decisionsOf(repair, child.facts.id)({ name, isAsked: true, hasSucceeded });
+  const decision = decisionsOf(repair, childId)({ name, isAsked: true, hasSucceeded });
   if (decision?.answer === "happened") return [{ questions: [], decisions: [decision] }];
   if (decision !== undefined)
     throw new RefusedChange(
