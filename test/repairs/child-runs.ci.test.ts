@@ -108,12 +108,14 @@ describe("a child run that has refunded", () => {
 
   /** Three items have succeeded although `ship` has failed, the fourth has failed, and the step before their `each` was undone. */
   async function reactedItems(t: TestContext, reaction: string) {
-    const shop = await aShop(t, ["ship", "ship", "ship", "last 3"]);
+    const failing = ["ship", "ship", "ship", "last 3"];
+    const shop = await aShop(t, failing);
     const { step } = shop;
     const order = {
       charge: step("charge"),
       ship: step("ship", { needs: ["charge"] }),
       react: step(reaction, { needs: ["ship"], when: "failed" }),
+      notify: step("notify", { needs: ["ship"], when: "failed" }),
     };
     const steps = {
       order: { steps: order, optional: true },
@@ -126,7 +128,7 @@ describe("a child run that has refunded", () => {
     await shop.stateOf(id);
     const countsOf = (...wanted: string[]) =>
       wanted.map((what) => shop.effects.filter((one) => one === what).length);
-    return { ...shop, id, countsOf };
+    return { ...shop, id, failing, countsOf };
   }
 
   it("keeps its each from starting again under the old keys, although it has succeeded", async (t) => {
@@ -135,7 +137,7 @@ describe("a child run that has refunded", () => {
 
     const { steps } = await runs.planRetry(id, deciding(answers));
 
-    assert.equal(steps.filter(({ danger }) => danger === "reaction").length, 3);
+    assert.equal(steps.filter(({ danger }) => danger === "reaction").length, 6);
     await assert.rejects(
       runs.retry(id, deciding({ ...answers, "react*": "again" })),
       /work that react@\S+ has reversed would be missing/,
@@ -173,6 +175,18 @@ describe("a child run that has refunded", () => {
     const retry = runs.retry(id, deciding({ orders: "again", "order@*": "happened" }));
 
     await assert.rejects(retry, /onFailure@/);
+  });
+
+  it("fails instead of shipping if an earlier plain retry has reset its each", async (t) => {
+    const { id, runs, stateOf, failing, countsOf } = await reactedItems(t, "refund");
+    failing.push("reserve");
+    await baton.client.runs.retry(id);
+    await stateOf(id);
+
+    await runs.retry(id, deciding({ "*": "happened" }));
+
+    assert.deepEqual([await stateOf(id), countsOf("charge", "ship")], ["failed", [4, 1]]);
+    await assert.rejects(runs.retry(id), /react@/);
   });
 
   it("gets a warning if a script starts its each again, although it has succeeded", async (t) => {

@@ -18,7 +18,7 @@ import {
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";
-import { noteSkippedEffect, reactionToFailure } from "./graph-effects.ts";
+import { noteSkippedEffect, reactionsToFailure } from "./graph-effects.ts";
 import {
   answerOf,
   isRenewed,
@@ -89,12 +89,7 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   const stored = takeParentDecisions(run);
   // A child that is live or has succeeded has no failure to end with. If it has decisions, it was retried directly, and they are out of date.
   const hasFailed = state.isClosed === true && !willSucceed(run);
-  if (isRepeated && stored === undefined && state.isRepeatPlanned === true) {
-    // The question or warning about a whole `each` or loop above this child covers the child. Only a repair that takes answers has also asked
-    // about the child's reaction.
-    const isUnasked = state.requiresDecisions !== true && reactionToFailure(run) !== undefined;
-    return isUnasked ? repeatWithWarnings(run) : repeat(run);
-  }
+  if (isRepeated && stored === undefined && isRepeatCovered(run, hasFailed)) return repeat(run);
   const unforeseen = unforeseenQuestions(run, isAll);
   if (isAll && !hasFailed && unforeseen.length > 0) return failInsteadOfRepeat(run, unforeseen);
   const decisions = stored ?? (hasFailed && unforeseen.length > 0 ? [] : undefined);
@@ -115,6 +110,17 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   }
   // The child's results are still from its earlier input, so the parent's next repair must begin it again.
   if (isAll) state.repeat = "cancelled";
+}
+
+/**
+ * Whether the question or warning about a whole `each` or loop above this child covers the child's repetition. A child that has reacted to a failure
+ * needs the operator's word too. Otherwise its failed step would run, and the refunded charge before that step would not.
+ */
+function isRepeatCovered(run: RunDraft, hasFailed: boolean): boolean {
+  const { isRepeatPlanned, harmlessAt, executions } = run.state;
+  if (isRepeatPlanned !== true) return false;
+  const hasFollower = hasFailed && run.program.onFailure !== undefined;
+  return harmlessAt === executions || (!hasFollower && reactionsToFailure(run).size === 0);
 }
 
 function repeatWithWarnings(run: RunDraft): void {

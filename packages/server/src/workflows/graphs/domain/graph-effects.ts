@@ -12,7 +12,7 @@ import { isAll, scopeOf } from "./commands.ts";
 import { keyOf, stepAddressOf } from "./keys.ts";
 import { isEnding, stepOf } from "./refusals.ts";
 import type { GraphRun } from "./graph-run.ts";
-import { forgottenReactionIn, hasStarted, reactionsAmong, startsWork } from "./reactions.ts";
+import { forgottenReactionsIn, hasStarted, reactionsAmong, startsWork } from "./reactions.ts";
 import { mayListChange, restartedBy } from "./restarted-steps.ts";
 import { isKeySpent } from "./spent-keys.ts";
 
@@ -28,28 +28,32 @@ export interface GraphEffect extends Effect {
   readonly isSettled: boolean;
   /** The step had begun, and an operator has skipped it or answered `happened`. The step counts as succeeded, because its effect may hold. */
   readonly isSkipped: boolean;
-  /** For a loop that starts from its beginning: see {@link forgottenReactionIn}. */
-  readonly forgottenReaction: number | undefined;
+  /** For a loop that starts from its beginning: see {@link forgottenReactionsIn}. */
+  readonly forgottenReactions: readonly number[];
 }
 
 /** A step that may have reversed the other effects, or undefined if the run has no reaction. */
 export function reactionOf(effects: readonly GraphEffect[]): number | undefined {
-  return (
-    effects.find(({ isReaction }) => isReaction)?.step ??
-    effects.find(({ forgottenReaction }) => forgottenReaction !== undefined)?.forgottenReaction
-  );
+  return reactionsOf(effects)[0];
+}
+
+function reactionsOf(effects: readonly GraphEffect[]): readonly number[] {
+  return [
+    ...effects.filter(({ isReaction }) => isReaction).map(({ step }) => step),
+    ...effects.flatMap(({ forgottenReactions }) => forgottenReactions),
+  ];
 }
 
 /**
- * In a run that begins again, a step that has reacted to the failure of another. The run may have succeeded anyway, if that step was optional. A `finally`
+ * In a run that begins again, the steps that have reacted to the failure of another. The run may have succeeded anyway, if that step was optional. A `finally`
  * after success does not count, because the repetition then sends every request under its old key, and changes nothing.
  */
-export function reactionToFailure(run: GraphRun): number | undefined {
+export function reactionsToFailure(run: GraphRun): ReadonlySet<number> {
   const effects = effectsOf(run, { kind: "retried", isAll: true });
   const hasFailedStep = new RegExp(FAILED_STEP_PATTERN).test(run.steps.toString());
-  return hasFailedStep
-    ? reactionOf(effects)
-    : effects.find((one) => one.forgottenReaction !== undefined)?.forgottenReaction;
+  return new Set(
+    hasFailedStep ? reactionsOf(effects) : effects.flatMap((one) => one.forgottenReactions),
+  );
 }
 
 /** The effects of a run, in the order of its steps. Call it before the repair changes the run. */
@@ -85,8 +89,8 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
     // The operator has decided about the named step by naming it. A reaction inside that step may still have reversed earlier steps.
     const isNamed = isNamedStep(run, command, named, step);
     const startsAgain = action.kind === "loop" && restarted.has(step) && !isSkipped;
-    const forgottenReaction = startsAgain ? forgottenReactionIn(run, step) : undefined;
-    if (isNamed && !isReaction && forgottenReaction === undefined) return [];
+    const forgottenReactions = startsAgain ? forgottenReactionsIn(run, step) : [];
+    if (isNamed && !isReaction && forgottenReactions.length === 0) return [];
     // A loop with an undone step must start again, even if it has succeeded. Such a loop counts as unfinished. Otherwise
     // `happened` would keep the loop without its undone steps, and `again` would give new keys to the steps whose effects still hold.
     const isReopened = reopenedLoops.has(step) && run.steps.get(step) === "succeeded";
@@ -108,7 +112,7 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
         ...{ step, address, isReaction, hasItemEffects, isSettled: isNamed || rerun.has(step) },
         hasSucceeded: progress === "succeeded",
         isSkipped,
-        forgottenReaction,
+        forgottenReactions,
         isPartial: progress === "partial",
         isDiscarded: isCleanUp || (isSkipped ? losesSkip(step) : discarded.has(step)),
         // Baton continues only unfinished work by itself. A child run that has succeeded needs a question like any other effect, because

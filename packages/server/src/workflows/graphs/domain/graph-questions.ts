@@ -23,6 +23,7 @@ import {
 import { NO_INTERRUPTION } from "../../repair-rules/domain/interruptions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
+import { stepsText } from "../../runs/domain/unresolved.ts";
 import { isAll, scopeOf } from "./commands.ts";
 import { hasLeftovers } from "./compensate.ts";
 import {
@@ -226,14 +227,12 @@ function requireConsistent(
 }
 
 /** Which answer fits a step that cannot be kept. Under its old key, a service would ignore a charge that was refunded. */
-function restartAdvice(run: GraphRun, { danger, forgottenReaction }: Question): string {
+function restartAdvice(run: GraphRun, { danger, forgottenReactions }: Question): string {
   const otherwise = "start a run for the work that is left.";
   if (danger !== "maybe_reversed")
     return `Answer "again" to repeat its finished work under ${danger === "reaction" ? "new" : "the old"} idempotency keys, or ${otherwise}`;
-  const inner =
-    forgottenReaction === undefined
-      ? ""
-      : `Its step ${run.stepAt(forgottenReaction).name} may have reversed some of its work. `;
+  const names = stepsText(forgottenReactions.map((step) => ({ step: run.stepAt(step).name })));
+  const inner = names && `These steps in it may have reversed some of its work: ${names}. `;
   return `${inner}Answer "again" to repeat its finished work under the old idempotency keys, but only if each reversed step in it has a question of its own. If all its work was reversed, answer "not happened". Otherwise ${otherwise}`;
 }
 

@@ -20,10 +20,10 @@ export function reactionsAmong(run: GraphRun, begun: readonly number[]): Readonl
 }
 
 /**
- * A step that may have reacted in a loop, and that cannot be asked about by itself. A loop forgets its earlier iterations, and once it has ended,
+ * The steps that may have reacted in a loop, and that cannot be asked about by themselves. A loop forgets its earlier iterations, and once it has ended,
  * it also forgets which iteration was its last. So the plan does not know which keys such a reaction has reversed.
  */
-export function forgottenReactionIn(run: GraphRun, loop: number): number | undefined {
+export function forgottenReactionsIn(run: GraphRun, loop: number): readonly number[] {
   const inside = run.stepsIn(loop);
   const iteration = run.state.loops[loop]?.iteration;
   // The steps of a loop that has ended still have the states of its last iteration.
@@ -35,7 +35,7 @@ export function forgottenReactionIn(run: GraphRun, loop: number): number | undef
       ? inside.filter((step) => isAfterFailure(run, step, isOptional))
       : [];
   const reactions = reactionsAmong(run, last).union(withFollowers(run, earlier));
-  return inside.find((step) => reactions.has(step) && startsWork(run, step));
+  return inside.filter((step) => reactions.has(step) && startsWork(run, step));
 }
 
 /**

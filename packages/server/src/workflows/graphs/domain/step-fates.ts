@@ -16,6 +16,12 @@ import type { GraphRun } from "./graph-run.ts";
 import { isTolerated } from "./refusals.ts";
 import { restartedBy } from "./restarted-steps.ts";
 
+export interface StepPlace {
+  readonly step: number;
+  /** The run had gone on behind this step although it has failed children, because the step is optional, or has been undone since. */
+  readonly isPassed: boolean;
+}
+
 export interface StepFates {
   /** What the repair and its decisions do with the failed and cancelled child runs of a step. Undefined if they stay as they are. */
   readonly fateOf: (step: number) => Fate | undefined;
@@ -24,8 +30,8 @@ export interface StepFates {
    * covers its children. An undone `each` and an optional step that has failed are no questions, although their children may have had effects.
    */
   readonly exposes: (step: number) => boolean;
-  /** Whether the run had gone on behind a step that has failed children, because the step is optional, or has been undone since. */
-  readonly isPassed: (step: number) => boolean;
+  /** The step for which a child's step counts. An undone item belongs to the compensation of its `each`, and counts for that `each`. */
+  readonly placeOf: (step: number) => StepPlace;
 }
 
 /**
@@ -43,11 +49,17 @@ export function fatesOf(run: GraphRun, repair: Repair, childId: string | undefin
   // As in `planGraphRepair`, such an answer widens a retry of `finally` to the whole run.
   if (answered.repeatsMainStep && repair.kind === "retried" && scopeOf(run, repair).isFinally)
     return fatesOf(run, { ...repair, repeatsMainStep: true }, childId);
-  const isPassed = (step: number): boolean =>
-    run.steps.get(step) === "ignored" ||
-    isTolerated(run, step) ||
-    run.stepAt(step).compensates !== undefined;
-  return { fateOf: fatesAfter(run, repair, answered), exposes: exposureOf(run, effects), isPassed };
+  return {
+    fateOf: fatesAfter(run, repair, answered),
+    exposes: exposureOf(run, effects),
+    placeOf: (step) => placeOf(run, step),
+  };
+}
+
+function placeOf(run: GraphRun, step: number): StepPlace {
+  const { compensates } = run.stepAt(step);
+  if (compensates !== undefined) return { step: compensates, isPassed: true };
+  return { step, isPassed: run.steps.get(step) === "ignored" || isTolerated(run, step) };
 }
 
 interface AnsweredSteps {

@@ -5,7 +5,7 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
-import { fatesOf, type StepFates } from "../../graphs/domain/step-fates.ts";
+import { fatesOf, type StepFates, type StepPlace } from "../../graphs/domain/step-fates.ts";
 import { retryBelow, type Fate } from "../../repair-rules/domain/children.ts";
 import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { runIsSuperseded } from "../../runs/store/run-command.ts";
@@ -21,11 +21,8 @@ import { readGraph } from "./stored-graph.ts";
 const PARENTS_MAX = 1_000;
 
 /** A step of a run above a child. The child lies below that step. */
-interface Place {
+interface Place extends StepPlace {
   readonly runId: string;
-  readonly step: number;
-  /** See `StepFates.isPassed`. */
-  readonly isPassed: boolean;
 }
 
 export interface FailedChild extends FailedBelow {
@@ -95,7 +92,7 @@ async function failedChildrenOf(
       if (own === undefined) continue;
       const fate = above?.fate === "replaced" ? "replaced" : own;
       const step = stepOf(child);
-      const place = { runId: id, step, isPassed: graph?.isPassed(step) === true };
+      const place = { runId: id, ...(graph?.placeOf(step) ?? { step, isPassed: false }) };
       found.push({
         ...{ ...child, fate, callerIds, isCalled: isFunction },
         places: [place, ...(above?.places ?? [])],

@@ -7,21 +7,25 @@
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import type { Program } from "../../definitions/domain/program.ts";
-import { reactionToFailure } from "../../graphs/domain/graph-effects.ts";
+import { reactionsToFailure } from "../../graphs/domain/graph-effects.ts";
 import { spentItemsRefusal, type GraphPlan } from "../../graphs/domain/graph-questions.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
 import { mayReactToFailure } from "../../graphs/domain/reactions.ts";
 import { decisionsOf, nameInChild } from "../../repair-rules/domain/decisions.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
-import { runsBelowSucceeded, type SucceededBelow } from "../../runs/store/run-tree.ts";
+import {
+  runFinishedStateSet,
+  runsBelowSucceeded,
+  type SucceededBelow,
+} from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { readChild } from "./child-fates.ts";
 import { hasFailureWorkflow } from "./failure-workflows.ts";
 import type { ChildAnswers } from "./function-summary.ts";
 import { mapChildren } from "./map-children.ts";
-import { readGraph } from "./stored-graph.ts";
+import { readGraph, type GraphRow } from "./stored-graph.ts";
 
 /** The most children of one run that are searched for reactions. Each needs a read of its state. */
 const CHILDREN_MAX = 1_000;
@@ -53,15 +57,24 @@ export async function planRepeatedItems(
       );
   }
   const answers = await mapChildren([...suspects.values()], async ({ child, name }) => {
-    const reaction = await reactionIn(tx, dependencies, top, child);
-    return reaction === undefined
-      ? []
-      : askAbout({ childId: child.id, reaction, repeated: name }, plan.command);
+    const row = await readChild(tx, top, { id: child.id, isCalled: false });
+    if (row === undefined) return [];
+    const own = (await reactionsIn(tx, dependencies, child, row)).map((reaction) =>
+      askAbout({ childId: child.id, reaction, repeated: name }, plan.command),
+    );
+    const isHarmless = own.length > 0 && own.every(({ questions }) => questions.length === 0);
+    // Without this mark, the child refuses to begin again.
+    const marked = { ...row.state, harmlessAt: row.state.executions };
+    if (isHarmless) await runFinishedStateSet(tx.unawaited(), child.id, JSON.stringify(marked));
+    return own;
   });
   return answers.flat();
 }
 
-/** The runs that may have reacted to a failure. A function is not reset with its parent, so the runs below a function do not begin again. */
+/**
+ * The runs that may have reacted to a failure. The runs below a function are left out, because they begin again only if they get another input. Such
+ * a run then has unforeseen questions.
+ */
 async function suspectsAmong(
   tx: Transaction,
   { programs }: RunDependencies,
@@ -83,19 +96,18 @@ function hasFollower({ outcome }: SucceededBelow, program: Program): boolean {
   return outcome === "failed" && hasFailureWorkflow(program);
 }
 
-/** The name of a reaction in a run. The workflow that a failure has started is no step, so it is called `onFailure`. */
-async function reactionIn(
+/** The names of the reactions in a run. The workflow that a failure has started is no step, so it is called `onFailure`. */
+async function reactionsIn(
   tx: Transaction,
   dependencies: RunDependencies,
-  top: RunRow,
   child: SucceededBelow,
-): Promise<string | undefined> {
-  const row = await readChild(tx, top, { id: child.id, isCalled: false });
-  if (row === undefined) return undefined;
-  if (hasFollower(child, await dependencies.programs.get(tx, child.program_id))) return "onFailure";
+  row: GraphRow,
+): Promise<readonly string[]> {
   const run = await readGraph(tx, dependencies, row);
-  const step = run && reactionToFailure(run);
-  return step === undefined ? undefined : run?.stepAt(step).name;
+  const names =
+    run === undefined ? [] : [...reactionsToFailure(run)].map((step) => run.stepAt(step).name);
+  const program = await dependencies.programs.get(tx, child.program_id);
+  return hasFollower(child, program) ? [...names, "onFailure"] : names;
 }
 
 interface ItemReaction {
@@ -109,17 +121,17 @@ interface ItemReaction {
 function askAbout(
   { childId, reaction: name, repeated }: ItemReaction,
   repair: Repair,
-): readonly ChildAnswers[] {
+): ChildAnswers {
   const step = nameInChild(name, childId);
   const hasSucceeded = true;
   const decision = decisionsOf(repair, childId)({ name, isAsked: true, hasSucceeded });
-  if (decision?.answer === "happened") return [{ questions: [], decisions: [decision] }];
+  if (decision?.answer === "happened") return { questions: [], decisions: [decision] };
   if (decision !== undefined)
     throw new RefusedChange(
       `Step ${repeated} would repeat its finished work under the old idempotency keys, so work that ${step} has reversed would be missing. If ${step} has reversed nothing, answer "happened" for it. ${newKeysAdvice(repeated)}`,
     );
   const question = { step, action: "decide", isNewKey: false, danger: "reaction" } as const;
-  return [{ questions: [{ ...question, hasSucceeded }], decisions: [] }];
+  return { questions: [{ ...question, hasSucceeded }], decisions: [] };
 }
 
 function newKeysAdvice(repeated: string): string {

@@ -313,6 +313,8 @@ export interface RunState extends Inherited, RunNotices {
   requiresDecisions?: true;
   /** The run begins again as part of an `each` or loop above it, about which a repair has asked or warned. The run passes that on too. */
   isRepeatPlanned?: true;
+  /** An operator has said that this child's reactions have reversed nothing. That holds only while the run has this number of `executions`. */
+  harmlessAt?: number;
   /** In a child graph, the decisions that an operator gave when repairing a run above it. They are deleted when the child goes on. */
   fromParent?: {
     readonly decisions: readonly RetryDecision[];
