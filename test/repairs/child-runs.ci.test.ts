@@ -3,51 +3,16 @@
  * ship unpaid.
  */
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { describe, it, type TestContext } from "node:test";
 
-import { createClient, durable, Fatal, task, type RetryDecision, type Task } from "@baton/sdk/v2";
+import { durable, type Task } from "@baton/sdk/v2";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";
+import { aShop, deciding } from "./a-shop.ts";
 
 describe("a child run that has refunded", () => {
   const baton = new TestedBaton();
-  let count = 0;
-
-  /** Each input in `failing` fails once, each in `hanging` runs once until its cancel, and each in `gates` waits for its promise. */
-  async function aShop(t: TestContext, failing: string[], hanging: string[] = []) {
-    const name = `order-${(count += 1)}`;
-    const [calls, effects, keys] = [new Array<string>(), new Array<string>(), new Set<unknown>()];
-    const gates = new Map<string, Promise<unknown>>();
-    const take = (list: string[], what: string) =>
-      list.includes(what) && list.splice(list.indexOf(what), 1);
-    const act = task({
-      name: `act-${count}`,
-      run: async (what: string, { idempotencyKey, signal }) => {
-        calls.push(what);
-        await gates.get(what);
-        if (take(failing, what)) throw new Fatal("Down.");
-        if (take(hanging, what)) throw (await once(signal, "abort"), signal.reason);
-        if (!keys.has(idempotencyKey)) effects.push(what);
-        keys.add(idempotencyKey);
-        return calls.length;
-      },
-    });
-    const client = createClient({ address: baton.server.address });
-    t.after(() => client.close());
-    const step = (input: string, more: object = {}) => ({ task: act.name, input, ...more });
-    await baton.worker({ tasks: [act] });
-    const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
-    const refund = step("refund", { needs: ["ship"], when: "failed" });
-    await client.workflows.put({ name, steps: { ...steps, refund } });
-    const start = async (graph: object) => {
-      await client.workflows.put({ name: `${name}-parent`, steps: {}, ...graph });
-      return (await client.runs.start(`${name}-parent`, null)).id;
-    };
-    const stateOf = async (id: string) => (await client.runs.wait(id)).state;
-    return { name, act, step, start, stateOf, calls, effects, gates, runs: client.runs };
-  }
 
   const childOf = async (parentId: string) =>
     (await Array.fromAsync(baton.client.runs.list({ parentId })))[0]?.id ?? "";
@@ -66,9 +31,6 @@ describe("a child run that has refunded", () => {
     return (await baton.client.runs.start(name, null)).id;
   }
 
-  const deciding = (answers: Record<string, RetryDecision["answer"]>) => ({
-    decisions: Object.entries(answers).map(([step, answer]) => ({ step, answer })),
-  });
   const paidAgain = deciding({ "charge*": "not_happened", "refund*": "again" });
   const unshipped = deciding({
     "charge*": "not_happened",
@@ -79,7 +41,7 @@ describe("a child run that has refunded", () => {
   const ofOrder = (effects: string[]) => effects.filter((one) => PAID.includes(one));
 
   it("is asked about if its optional step runs again behind an undone step", async (t) => {
-    const { name, step, start, stateOf, effects, runs } = await aShop(t, ["ship", "mail"]);
+    const { name, step, start, stateOf, effects, runs } = await aShop(baton, t, ["ship", "mail"]);
     const reserve = step("reserve", { compensate: step("free") });
     const order = { workflow: name, needs: ["reserve"], optional: true };
     const id = await start({ steps: { reserve, order, mail: step("mail", { needs: ["order"] }) } });
@@ -92,7 +54,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("puts its parent's charge in question if it is an optional reaction that has failed", async (t) => {
-    const { name, step, start, stateOf, effects, runs } = await aShop(t, ["ship", "mail"]);
+    const { name, step, start, stateOf, effects, runs } = await aShop(baton, t, ["ship", "mail"]);
     const steps = { back: step("refund"), mail: step("mail", { needs: ["back"] }) };
     await baton.client.workflows.put({ name, steps });
     const refund = { workflow: name, needs: ["ship"], when: "failed", optional: true };
@@ -106,102 +68,8 @@ describe("a child run that has refunded", () => {
     assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
   });
 
-  /** Three items have succeeded although `ship` has failed, the fourth has failed, and the step before their `each` was undone. */
-  async function reactedItems(t: TestContext, reaction: string) {
-    const failing = ["ship", "ship", "ship", "last 3"];
-    const shop = await aShop(t, failing);
-    const { step } = shop;
-    const order = {
-      charge: step("charge"),
-      ship: step("ship", { needs: ["charge"] }),
-      react: step(reaction, { needs: ["ship"], when: "failed" }),
-      notify: step("notify", { needs: ["ship"], when: "failed" }),
-    };
-    const steps = {
-      order: { steps: order, optional: true },
-      last: step("last ${index}", { needs: ["order"] }),
-    };
-    const orders = { each: [0, 1, 2, 3], parallelMax: 1, needs: ["reserve"], steps };
-    const id = await shop.start({
-      steps: { reserve: step("reserve", { compensate: step("free") }), orders },
-    });
-    await shop.stateOf(id);
-    const countsOf = (...wanted: string[]) =>
-      wanted.map((what) => shop.effects.filter((one) => one === what).length);
-    return { ...shop, id, failing, countsOf };
-  }
-
-  it("keeps its each from starting again under the old keys, although it has succeeded", async (t) => {
-    const { id, runs, countsOf } = await reactedItems(t, "refund");
-    const answers = { orders: "again", "charge*": "happened", "ship*": "happened" } as const;
-
-    const { steps } = await runs.planRetry(id, deciding(answers));
-
-    assert.equal(steps.filter(({ danger }) => danger === "reaction").length, 6);
-    await assert.rejects(
-      runs.retry(id, deciding({ ...answers, "react*": "again" })),
-      /work that react@\S+ has reversed would be missing/,
-    );
-    assert.deepEqual(countsOf("charge", "refund", "ship"), [4, 3, 1]);
-  });
-
-  it("begins again with its each if the operator says that its reaction was only an alert", async (t) => {
-    const { id, runs, stateOf, countsOf } = await reactedItems(t, "alert");
-
-    await runs.retry(id, deciding({ orders: "again", "*": "happened" }));
-
-    assert.deepEqual(
-      [await stateOf(id), countsOf("charge", "alert", "ship")],
-      ["succeeded", [4, 3, 4]],
-    );
-  });
-
-  it("is asked about its failure workflow if the item above it has succeeded, and begins again", async (t) => {
-    const { name, step, start, stateOf, runs } = await aShop(t, ["ship", "last 1"]);
-    const { workflows } = baton.client;
-    await workflows.put({ name: `${name}-refund`, steps: { refund: step("refund") } });
-    const order = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
-    await workflows.put({ name, steps: order, onFailure: `${name}-refund` });
-    const steps = {
-      order: { workflow: name, optional: true },
-      last: step("last ${index}", { needs: ["order"] }),
-    };
-    const orders = { each: [0, 1], parallelMax: 1, needs: ["reserve"], steps };
-    const id = await start({
-      steps: { reserve: step("reserve", { compensate: step("free") }), orders },
-    });
-    await stateOf(id);
-
-    const retry = runs.retry(id, deciding({ orders: "again", "order@*": "happened" }));
-
-    await assert.rejects(retry, /onFailure@/);
-  });
-
-  it("fails instead of shipping if an earlier plain retry has reset its each", async (t) => {
-    const { id, runs, stateOf, failing, countsOf } = await reactedItems(t, "refund");
-    failing.push("reserve");
-    await baton.client.runs.retry(id);
-    await stateOf(id);
-
-    await runs.retry(id, deciding({ "*": "happened" }));
-
-    assert.deepEqual([await stateOf(id), countsOf("charge", "ship")], ["failed", [4, 1]]);
-    await assert.rejects(runs.retry(id), /react@/);
-  });
-
-  it("gets a warning if a script starts its each again, although it has succeeded", async (t) => {
-    const { id, runs, stateOf } = await reactedItems(t, "refund");
-
-    await baton.client.runs.retry(id);
-
-    await stateOf(id);
-    const items = await Array.fromAsync(runs.list({ parentId: id }));
-    const warnings = await Promise.all(items.map(async (one) => (await runs.get(one.id)).warnings));
-    assert.equal(warnings.filter((own) => /Step react had reacted/.test(own.join())).length, 3);
-  });
-
   it("puts the charge of a graph in between in question", async (t) => {
-    const { name, step, start, stateOf, effects, runs } = await aShop(t, ["ship"]);
+    const { name, step, start, stateOf, effects, runs } = await aShop(baton, t, ["ship"]);
     const refund = step("refund", { needs: ["ship"], when: "failed" });
     const { workflows } = baton.client;
     await workflows.put({ name: `${name}-ship`, steps: { ship: step("ship"), refund } });
@@ -217,7 +85,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("is asked about in the rerun of an earlier step of a function", async (t) => {
-    const { name, act, stateOf, effects, runs } = await aShop(t, ["ship"]);
+    const { name, act, stateOf, effects, runs } = await aShop(baton, t, ["ship"]);
     const parent = durable({
       name: `${name}-function`,
       run: async (_: null, ctx) => {
@@ -236,7 +104,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("is asked about in a skip beside it, if it is a cancelled function", async (t) => {
-    const shop = await aShop(t, ["mail"], ["ship"]);
+    const shop = await aShop(baton, t, ["mail"], ["ship"]);
     const { name, act, step, start, stateOf, calls, effects, runs } = shop;
     const child = durable({
       name: `${name}-function`,
@@ -262,7 +130,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("refuses a retry of its parent that would wait for the end of the refund", async (t) => {
-    const { name, step, start, stateOf, calls, gates, runs } = await aShop(t, [], ["ship"]);
+    const { name, step, start, stateOf, calls, gates, runs } = await aShop(baton, t, [], ["ship"]);
     const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
     await baton.client.workflows.put({ name, steps, finally: { refund: step("refund") } });
     const refund = Promise.withResolvers<void>();
@@ -280,7 +148,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("does not go on unasked when another item is retried", async (t) => {
-    const shop = await aShop(t, ["ship 1"], ["ship 2"]);
+    const shop = await aShop(baton, t, ["ship 1"], ["ship 2"]);
     const { step, start, stateOf, calls, effects, gates, runs } = shop;
     const steps = {
       charge: step("charge ${input}"),
@@ -308,7 +176,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("does not repeat a mail unasked when a function gives it another input", async (t) => {
-    const { name, act, step, stateOf, calls, runs } = await aShop(t, ["ship"]);
+    const { name, act, step, stateOf, calls, runs } = await aShop(baton, t, ["ship"]);
     const steps = { mail: step("mail"), ship: step("ship", { needs: ["mail"] }) };
     await baton.client.workflows.put({ name, steps });
     const parent = durable({
@@ -332,7 +200,7 @@ describe("a child run that has refunded", () => {
 
   for (const failing of ["ship", "bill"])
     it(`warns if a script gives it another input after ${failing} has failed, and it mails again`, async (t) => {
-      const { name, act, step, stateOf, calls, runs } = await aShop(t, [failing]);
+      const { name, act, step, stateOf, calls, runs } = await aShop(baton, t, [failing]);
       const steps = { mail: step("mail"), ship: step("ship", { needs: ["mail"] }) };
       await baton.client.workflows.put({ name, steps });
       const parent = durable({
@@ -359,7 +227,7 @@ describe("a child run that has refunded", () => {
     });
 
   it("fails instead of mailing again if it has succeeded, and gets another input", async (t) => {
-    const { name, act, step, stateOf, calls, runs } = await aShop(t, ["ship"]);
+    const { name, act, step, stateOf, calls, runs } = await aShop(baton, t, ["ship"]);
     await baton.client.workflows.put({ name, steps: { mail: step("mail") } });
     const parent = durable({
       name: `${name}-function`,
@@ -383,7 +251,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("is asked about its charge if the function above it has refunded", async (t) => {
-    const { name, act, step, stateOf, effects, runs } = await aShop(t, ["ship"]);
+    const { name, act, step, stateOf, effects, runs } = await aShop(baton, t, ["ship"]);
     const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
     await baton.client.workflows.put({ name, steps });
     const parent = durable({
@@ -405,7 +273,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("is asked about in the rerun of a function that has caught its failure", async (t) => {
-    const { name, act, stateOf, effects, runs } = await aShop(t, ["ship"]);
+    const { name, act, stateOf, effects, runs } = await aShop(baton, t, ["ship"]);
     const parent = durable({
       name: `${name}-function`,
       run: async (_: null, ctx) => {
@@ -424,7 +292,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("cannot be retried alone if it is an item, and its owner has charged", async (t) => {
-    const { step, start, stateOf, effects, runs } = await aShop(t, ["ship"]);
+    const { step, start, stateOf, effects, runs } = await aShop(baton, t, ["ship"]);
     const refund = step("refund", { needs: ["ship"], when: "failed" });
     const parcels = { each: [1], needs: ["charge"], steps: { ship: step("ship"), refund } };
     const id = await start({ steps: { charge: step("charge"), parcels } });
@@ -439,7 +307,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("asks before an each behind an undone step repeats its succeeded items", async (t) => {
-    const { step, start, stateOf, calls, runs } = await aShop(t, ["mail 2"]);
+    const { step, start, stateOf, calls, runs } = await aShop(baton, t, ["mail 2"]);
     const steps = { mail: step("mail ${item}") };
     const mails = { each: [1, 2], parallelMax: 1, needs: ["reserve"], steps };
     const reserve = step("reserve", { compensate: step("free") });
@@ -455,7 +323,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("asks an item about its charge if a function above its owner has refunded", async (t) => {
-    const { name, act, step, stateOf, runs } = await aShop(t, ["ship"]);
+    const { name, act, step, stateOf, runs } = await aShop(baton, t, ["ship"]);
     const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
     await baton.client.workflows.put({ name, steps: { orders: { each: [1], steps } } });
     const parent = durable({
@@ -474,7 +342,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("asks before an answer makes an each repeat its succeeded items", async (t) => {
-    const { step, start, stateOf, effects, runs } = await aShop(t, ["ship 2"]);
+    const { step, start, stateOf, effects, runs } = await aShop(baton, t, ["ship 2"]);
     const refund = step("refund", { needs: ["ship"], when: "failed" });
     const steps = { ship: step("ship ${item}"), refund };
     const parcels = { each: [1, 2], parallelMax: 1, needs: ["charge"], steps };
@@ -490,7 +358,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("repeats a failed optional each that is not idempotent only under new keys", async (t) => {
-    const { step, start, stateOf, effects, runs } = await aShop(t, ["mail 2", "ship"]);
+    const { step, start, stateOf, effects, runs } = await aShop(baton, t, ["mail 2", "ship"]);
     const each = { each: [1, 2], parallelMax: 1, idempotent: false, optional: true };
     const mails = step("mail ${item}", { ...each, needs: ["reserve"] });
     const reserve = step("reserve", { compensate: step("free") });
@@ -506,7 +374,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("asks about the mails of items that have succeeded and were undone", async (t) => {
-    const { step, start, stateOf, calls, runs } = await aShop(t, ["pay"]);
+    const { step, start, stateOf, calls, runs } = await aShop(baton, t, ["pay"]);
     const book = step("book", { compensate: step("unbook") });
     const rooms = { each: [1], steps: { book, mail: step("mail", { needs: ["book"] }) } };
     const id = await start({ steps: { rooms, pay: step("pay", { needs: ["rooms"] }) } });
@@ -520,7 +388,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("refuses an item of an item if the outermost run has refunded", async (t) => {
-    const { step, start, stateOf, runs } = await aShop(t, ["ship"]);
+    const { step, start, stateOf, runs } = await aShop(baton, t, ["ship"]);
     const parcels = { each: [1], steps: { ship: step("ship") } };
     const orders = { each: [1], needs: ["charge"], steps: { parcels } };
     const refund = step("refund", { needs: ["orders"], when: "failed" });
@@ -531,7 +399,7 @@ describe("a child run that has refunded", () => {
   });
 
   it("warns if it is retried alone, and a graph two levels above it has refunded", async (t) => {
-    const { name, step, start, stateOf, runs } = await aShop(t, ["ship"]);
+    const { name, step, start, stateOf, runs } = await aShop(baton, t, ["ship"]);
     const { workflows } = baton.client;
     await workflows.put({ name: `${name}-ship`, steps: { ship: step("ship") } });
     await workflows.put({ name, steps: { delivery: { workflow: `${name}-ship` } } });
@@ -546,7 +414,12 @@ describe("a child run that has refunded", () => {
   });
 
   it("cannot be retried as an item while a child of its owner is still refunding", async (t) => {
-    const { name, step, start, stateOf, calls, gates, runs } = await aShop(t, ["pack"], ["ship"]);
+    const { name, step, start, stateOf, calls, gates, runs } = await aShop(
+      baton,
+      t,
+      ["pack"],
+      ["ship"],
+    );
     const steps = { ship: step("ship") };
     await baton.client.workflows.put({ name, steps, finally: { refund: step("refund") } });
     const refund = Promise.withResolvers<void>();
@@ -569,7 +442,7 @@ describe("a child run that has refunded", () => {
 
   describe("in the workflow of onFailure", () => {
     async function anOrderWithFollower(t: TestContext, kind: "graph" | "function") {
-      const shop = await aShop(t, ["ship"]);
+      const shop = await aShop(baton, t, ["ship"]);
       const { name, step, act } = shop;
       const onFailure = `${name}-refund`;
       await baton.client.workflows.put({ name: onFailure, steps: { refund: step("refund") } });
@@ -628,7 +501,7 @@ describe("a child run that has refunded", () => {
 
   describe("and a script for release 0.4", () => {
     async function aRefundingFunction(t: TestContext, failing: string[]) {
-      const shop = await aShop(t, failing);
+      const shop = await aShop(baton, t, failing);
       const child = durable({
         name: `${shop.name}-function`,
         run: async (_: null, ctx) => {
@@ -695,7 +568,7 @@ describe("a child run that has refunded", () => {
     });
 
     it("retries an item plainly, although a function above its owner has sent an alert", async (t) => {
-      const { name, act, step, stateOf, effects, runs } = await aShop(t, ["ship"]);
+      const { name, act, step, stateOf, effects, runs } = await aShop(baton, t, ["ship"]);
       const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
       await baton.client.workflows.put({ name, steps: { orders: { each: [1], steps } } });
       const id = await startAlerting(`${name}-function`, name, act);
@@ -712,7 +585,7 @@ describe("a child run that has refunded", () => {
     });
 
     it("retries a Conductor workflow plainly, although the function above it has sent an alert", async (t) => {
-      const { name, act, step, stateOf, effects } = await aShop(t, ["ship"]);
+      const { name, act, step, stateOf, effects } = await aShop(baton, t, ["ship"]);
       const definition = { name, dialect: "conductor", steps: { ship: step("ship") } };
       await baton.client.workflows.put(definition);
       const id = await startAlerting(`${name}-function`, name, act);
@@ -725,7 +598,7 @@ describe("a child run that has refunded", () => {
     });
 
     it("is told that its pattern has not reached a child graph", async (t) => {
-      const { name, start, stateOf, runs } = await aShop(t, ["ship"]);
+      const { name, start, stateOf, runs } = await aShop(baton, t, ["ship"]);
       const id = await start({ steps: { order: { workflow: name } } });
       await stateOf(id);
 

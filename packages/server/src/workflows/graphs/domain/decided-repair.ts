@@ -5,7 +5,7 @@
 import { RefusedChange, UnchangedRun } from "../../runs/domain/decision.ts";
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import { PLAIN_RETRY } from "../../repair-rules/domain/children.ts";
-import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
+import { repeatedReversalText, warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import {
   warnOfRefusal,
   withdrawNewerServerWarning,
@@ -18,7 +18,7 @@ import {
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";
-import { noteSkippedEffect, reactionsToFailure } from "./graph-effects.ts";
+import { noteSkippedEffect } from "./graph-effects.ts";
 import {
   answerOf,
   isRenewed,
@@ -29,6 +29,7 @@ import {
   type GraphPlan,
   type Question,
 } from "./graph-questions.ts";
+import { reactionsToFailure } from "./handled-failures.ts";
 import { renew } from "./keys.ts";
 import { planRetry } from "./plan-retry.ts";
 import { refusalOf, willSucceed } from "./refusals.ts";
@@ -89,7 +90,8 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   const stored = takeParentDecisions(run);
   // A child that is live or has succeeded has no failure to end with. If it has decisions, it was retried directly, and they are out of date.
   const hasFailed = state.isClosed === true && !willSucceed(run);
-  if (isRepeated && stored === undefined && isRepeatCovered(run, hasFailed)) return repeat(run);
+  if (isRepeated && stored === undefined && state.isRepeatPlanned === true)
+    return repeatAsPart(run, hasFailed);
   const unforeseen = unforeseenQuestions(run, isAll);
   if (isAll && !hasFailed && unforeseen.length > 0) return failInsteadOfRepeat(run, unforeseen);
   const decisions = stored ?? (hasFailed && unforeseen.length > 0 ? [] : undefined);
@@ -113,14 +115,26 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
 }
 
 /**
- * Whether the question or warning about a whole `each` or loop above this child covers the child's repetition. A child that has reacted to a failure
- * needs the operator's word too. Otherwise its failed step would run, and the refunded charge before that step would not.
+ * Repeats a child as part of an `each` or loop above it. The question or warning about that whole step covers the child, except for the child's
+ * reactions to a failure. The operator must have cleared those.
  */
-function isRepeatCovered(run: RunDraft, hasFailed: boolean): boolean {
-  const { isRepeatPlanned, harmlessAt, executions } = run.state;
-  if (isRepeatPlanned !== true) return false;
-  const hasFollower = hasFailed && run.program.onFailure !== undefined;
-  return harmlessAt === executions || (!hasFollower && reactionsToFailure(run).size === 0);
+function repeatAsPart(run: RunDraft, hasFailed: boolean): void {
+  const { state } = run;
+  const reactions = state.harmlessAt === state.executions ? [] : reactionsToFailure(run);
+  if (reactions.length === 0) return repeat(run);
+  if (state.requiresDecisions !== true) {
+    warnOfRepair(state, repeatedReversalText(reactions));
+    return repeat(run);
+  }
+  const questions = reactions.map((step): PlannedStep => ({
+    step,
+    action: "decide",
+    isNewKey: false,
+    danger: "reaction",
+  }));
+  if (!hasFailed) return failInsteadOfRepeat(run, questions);
+  warnOfRefusal(state, new UndecidedRepair(questions));
+  state.repeat = "cancelled";
 }
 
 function repeatWithWarnings(run: RunDraft): void {

@@ -7,7 +7,7 @@ import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import { dangerOf, type Effect } from "../../repair-rules/domain/dangers.ts";
 import { canAnswer, type DecisionFor } from "../../repair-rules/domain/decisions.ts";
 import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
-import { FAILED_STEP_PATTERN, type Repair, type StepAddress } from "../../runs/domain/run-state.ts";
+import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
 import { isAll, scopeOf } from "./commands.ts";
 import { keyOf, stepAddressOf } from "./keys.ts";
 import { isEnding, stepOf } from "./refusals.ts";
@@ -37,23 +37,11 @@ export function reactionOf(effects: readonly GraphEffect[]): number | undefined 
   return reactionsOf(effects)[0];
 }
 
-function reactionsOf(effects: readonly GraphEffect[]): readonly number[] {
+export function reactionsOf(effects: readonly GraphEffect[]): readonly number[] {
   return [
     ...effects.filter(({ isReaction }) => isReaction).map(({ step }) => step),
     ...effects.flatMap(({ forgottenReactions }) => forgottenReactions),
   ];
-}
-
-/**
- * In a run that begins again, the steps that have reacted to the failure of another. The run may have succeeded anyway, if that step was optional. A `finally`
- * after success does not count, because the repetition then sends every request under its old key, and changes nothing.
- */
-export function reactionsToFailure(run: GraphRun): ReadonlySet<number> {
-  const effects = effectsOf(run, { kind: "retried", isAll: true });
-  const hasFailedStep = new RegExp(FAILED_STEP_PATTERN).test(run.steps.toString());
-  return new Set(
-    hasFailedStep ? reactionsOf(effects) : effects.flatMap((one) => one.forgottenReactions),
-  );
 }
 
 /** The effects of a run, in the order of its steps. Call it before the repair changes the run. */

@@ -99,6 +99,10 @@ export function reversalText(reaction: string | undefined, kept: string): string
   return `${step} had reacted to the end of the run. If it has reversed ${kept} or an earlier step, the run goes on without that effect.`;
 }
 
+export function repeatedReversalText(reactions: readonly string[]): string {
+  return `This run begins again under its old idempotency keys, although these steps had reacted to a failure: ${stepsText(reactions.map((step) => ({ step })))}. If they have reversed an effect, the run goes on without that effect.`;
+}
+
 export function repetitionText(names: readonly string[]): string {
   return `These steps had succeeded, and run again under their old idempotency keys: ${stepsText(names.map((step) => ({ step })))}. If a service ignores the key, the effect is repeated.`;
 }

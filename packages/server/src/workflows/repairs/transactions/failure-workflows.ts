@@ -3,7 +3,7 @@
  * at its steps. It counts as a reaction in the run that has failed.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import type { Program } from "../../definitions/domain/program.ts";
+import { hasFailureWorkflow } from "../../graphs/domain/handled-failures.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { warn } from "../../runs/domain/unresolved.ts";
@@ -13,11 +13,6 @@ import type { FailedChild } from "./child-fates.ts";
 
 /** The repaired run, with the outcome that it had before it was revived. */
 export type RevivedRun = RunRow & { readonly hadFailed: boolean };
-
-/** The failure workflows of Conductor's executions keep Conductor's rules, and raise no questions. */
-export function hasFailureWorkflow({ onFailure, dialect }: Program): boolean {
-  return onFailure !== undefined && dialect === undefined;
-}
 
 /**
  * The runs whose effects a failure workflow may have reversed: each run that has started one, and the runs above and below it.

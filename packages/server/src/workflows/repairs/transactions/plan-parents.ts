@@ -12,7 +12,7 @@ import { isItem } from "../../decisions/transactions/advance-runs.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { effectsOf, reactionOf } from "../../graphs/domain/graph-effects.ts";
 import { hasReactions } from "../../graphs/domain/reactions.ts";
-import { hasFailureWorkflow } from "./failure-workflows.ts";
+import { hasFailureWorkflow } from "../../graphs/domain/handled-failures.ts";
 import { readGraph } from "./stored-graph.ts";
 import { summaryOf } from "./function-summary.ts";
 

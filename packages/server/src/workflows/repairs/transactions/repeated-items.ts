@@ -6,10 +6,13 @@
  * - A child that has refunded a charge after an optional step had failed would send the charge under its refunded key, and then ship unpaid.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import type { Program } from "../../definitions/domain/program.ts";
-import { reactionsToFailure } from "../../graphs/domain/graph-effects.ts";
 import { spentItemsRefusal, type GraphPlan } from "../../graphs/domain/graph-questions.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
+import {
+  FAILURE_WORKFLOW,
+  hasFailureWorkflow,
+  reactionsToFailure,
+} from "../../graphs/domain/handled-failures.ts";
 import { mayReactToFailure } from "../../graphs/domain/reactions.ts";
 import { decisionsOf, nameInChild } from "../../repair-rules/domain/decisions.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
@@ -22,10 +25,9 @@ import {
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { readChild } from "./child-fates.ts";
-import { hasFailureWorkflow } from "./failure-workflows.ts";
 import type { ChildAnswers } from "./function-summary.ts";
 import { mapChildren } from "./map-children.ts";
-import { readGraph, type GraphRow } from "./stored-graph.ts";
+import { readGraph } from "./stored-graph.ts";
 
 /** The most children of one run that are searched for reactions. Each needs a read of its state. */
 const CHILDREN_MAX = 1_000;
@@ -59,7 +61,10 @@ export async function planRepeatedItems(
   const answers = await mapChildren([...suspects.values()], async ({ child, name }) => {
     const row = await readChild(tx, top, { id: child.id, isCalled: false });
     if (row === undefined) return [];
-    const own = (await reactionsIn(tx, dependencies, child, row)).map((reaction) =>
+    const graph = await readGraph(tx, dependencies, row);
+    // A function is a suspect only for its failure workflow. If one of its own steps has reacted, it refuses by itself.
+    const reactions = graph === undefined ? [FAILURE_WORKFLOW] : reactionsToFailure(graph);
+    const own = reactions.map((reaction) =>
       askAbout({ childId: child.id, reaction, repeated: name }, plan.command),
     );
     const isHarmless = own.length > 0 && own.every(({ questions }) => questions.length === 0);
@@ -85,29 +90,13 @@ async function suspectsAmong(
     const program = await programs.get(tx, child.program_id);
     const isBelowFunction = leftIds.has(child.parent_id);
     if (isBelowFunction || program.isFunction === true) leftIds.add(child.id);
+    const hasFollower = child.outcome === "failed" && hasFailureWorkflow(program);
+    const isOwnGraph = program.isFunction !== true && program.dialect === undefined;
     const mayHaveReacted =
-      hasFollower(child, program) || mayReactToFailure(program, child.has_failed_step);
+      hasFollower || (isOwnGraph && mayReactToFailure(program, child.has_failed_step));
     if (mayHaveReacted && !isBelowFunction) suspects.push(child);
   }
   return suspects;
-}
-
-function hasFollower({ outcome }: SucceededBelow, program: Program): boolean {
-  return outcome === "failed" && hasFailureWorkflow(program);
-}
-
-/** The names of the reactions in a run. The workflow that a failure has started is no step, so it is called `onFailure`. */
-async function reactionsIn(
-  tx: Transaction,
-  dependencies: RunDependencies,
-  child: SucceededBelow,
-  row: GraphRow,
-): Promise<readonly string[]> {
-  const run = await readGraph(tx, dependencies, row);
-  const names =
-    run === undefined ? [] : [...reactionsToFailure(run)].map((step) => run.stepAt(step).name);
-  const program = await dependencies.programs.get(tx, child.program_id);
-  return hasFollower(child, program) ? [...names, "onFailure"] : names;
 }
 
 interface ItemReaction {

@@ -1,0 +1,41 @@
+/**
+ * A child can begin again as part of a whole `each` or loop, under its old idempotency keys. If the child has refunded a charge after a failure, its
+ * failed step would then run, and the charge would not. The plan of the repair and the child itself both use the list of this file. If the two lists
+ * differed, the child would refuse for a reason that the operator was never asked about.
+ */
+import type { Program } from "../../definitions/domain/program.ts";
+import { FAILED_STEP_PATTERN } from "../../runs/domain/run-state.ts";
+import { effectsOf, reactionsOf } from "./graph-effects.ts";
+import type { GraphRun } from "./graph-run.ts";
+import { mayReactToFailure } from "./reactions.ts";
+import { willSucceed } from "./refusals.ts";
+
+/** The workflow that a failure has started is no step, so questions use this name for it. */
+export const FAILURE_WORKFLOW = "onFailure";
+
+/** The failure workflows of Conductor's executions keep Conductor's rules, and raise no questions. */
+export function hasFailureWorkflow({ onFailure, dialect }: Program): boolean {
+  return onFailure !== undefined && dialect === undefined;
+}
+
+/**
+ * The names of a run's reactions to a failure. The run may have succeeded anyway, if the failed step was optional. A `finally` after success does
+ * not count, because the repetition then sends every request under its old key, and changes nothing.
+ */
+export function reactionsToFailure(run: GraphRun): readonly string[] {
+  const { program, state } = run;
+  const hasFailed =
+    state.isClosed === true && !willSucceed(run) && state.ending?.state !== "cancelled";
+  const names = [...reactedSteps(run)].map((step) => run.stepAt(step).name);
+  return hasFailed && hasFailureWorkflow(program) ? [...names, FAILURE_WORKFLOW] : names;
+}
+
+function reactedSteps(run: GraphRun): ReadonlySet<number> {
+  const hasFailedStep = new RegExp(FAILED_STEP_PATTERN).test(run.steps.toString());
+  if (run.facts.dialect.isRepairPlain || !mayReactToFailure(run.program, hasFailedStep))
+    return new Set();
+  const effects = effectsOf(run, { kind: "retried", isAll: true });
+  return new Set(
+    hasFailedStep ? reactionsOf(effects) : effects.flatMap((one) => one.forgottenReactions),
+  );
+}

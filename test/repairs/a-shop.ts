@@ -1,0 +1,52 @@
+/** A task that records its effects by their idempotency keys, and a graph that charges, ships, and refunds if it cannot ship. */
+import { once } from "node:events";
+import type { TestContext } from "node:test";
+
+import { createClient, Fatal, task, type RetryDecision } from "@baton/sdk/v2";
+
+import type { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
+
+let count = 0;
+
+/** Each input in `failing` fails once, each in `hanging` runs once until its cancel, and each in `gates` waits for its promise. */
+export async function aShop(
+  baton: TestedBaton,
+  t: TestContext,
+  failing: string[],
+  hanging: string[] = [],
+) {
+  const name = `order-${(count += 1)}`;
+  const [calls, effects, keys] = [new Array<string>(), new Array<string>(), new Set<unknown>()];
+  const gates = new Map<string, Promise<unknown>>();
+  const take = (list: string[], what: string) =>
+    list.includes(what) && list.splice(list.indexOf(what), 1);
+  const act = task({
+    name: `act-${count}`,
+    run: async (what: string, { idempotencyKey, signal }) => {
+      calls.push(what);
+      await gates.get(what);
+      if (take(failing, what)) throw new Fatal("Down.");
+      if (take(hanging, what)) throw (await once(signal, "abort"), signal.reason);
+      if (!keys.has(idempotencyKey)) effects.push(what);
+      keys.add(idempotencyKey);
+      return calls.length;
+    },
+  });
+  const client = createClient({ address: baton.server.address });
+  t.after(() => client.close());
+  const step = (input: string, more: object = {}) => ({ task: act.name, input, ...more });
+  await baton.worker({ tasks: [act] });
+  const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
+  const refund = step("refund", { needs: ["ship"], when: "failed" });
+  await client.workflows.put({ name, steps: { ...steps, refund } });
+  const start = async (graph: object) => {
+    await client.workflows.put({ name: `${name}-parent`, steps: {}, ...graph });
+    return (await client.runs.start(`${name}-parent`, null)).id;
+  };
+  const stateOf = async (id: string) => (await client.runs.wait(id)).state;
+  return { name, act, step, start, stateOf, calls, effects, gates, runs: client.runs };
+}
+
+export const deciding = (answers: Record<string, RetryDecision["answer"]>) => ({
+  decisions: Object.entries(answers).map(([step, answer]) => ({ step, answer })),
+});

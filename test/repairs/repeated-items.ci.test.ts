@@ -1,0 +1,182 @@
+/** An `each` or a loop starts again under its old keys, because the step before it was undone. A refunded item must not ship unpaid. */
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+
+import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
+import { aShop, deciding } from "./a-shop.ts";
+
+describe("an each or a loop with succeeded children", () => {
+  const baton = new TestedBaton();
+
+  /** Three items have succeeded although `ship` has failed, the fourth has failed, and the step before their `each` was undone. */
+  async function reactedItems(t: TestContext, reaction: string) {
+    const failing = ["ship", "ship", "ship", "last 3"];
+    const shop = await aShop(baton, t, failing);
+    const { step } = shop;
+    const order = {
+      charge: step("charge"),
+      ship: step("ship", { needs: ["charge"] }),
+      react: step(reaction, { needs: ["ship"], when: "failed" }),
+      notify: step("notify", { needs: ["ship"], when: "failed" }),
+    };
+    const steps = {
+      order: { steps: order, optional: true },
+      last: step("last ${index}", { needs: ["order"] }),
+    };
+    const orders = { each: [0, 1, 2, 3], parallelMax: 1, needs: ["reserve"], steps };
+    const id = await shop.start({
+      steps: { reserve: step("reserve", { compensate: step("free") }), orders },
+    });
+    await shop.stateOf(id);
+    const countsOf = (...wanted: string[]) =>
+      wanted.map((what) => shop.effects.filter((one) => one === what).length);
+    return { ...shop, id, failing, countsOf };
+  }
+
+  it("refuses to start again under the old keys if one of them has refunded", async (t) => {
+    const { id, runs, countsOf } = await reactedItems(t, "refund");
+    const answers = { orders: "again", "charge*": "happened", "ship*": "happened" } as const;
+
+    const { steps } = await runs.planRetry(id, deciding(answers));
+
+    assert.equal(steps.filter(({ danger }) => danger === "reaction").length, 6);
+    await assert.rejects(
+      runs.retry(id, deciding({ ...answers, "react*": "again" })),
+      /work that react@\S+ has reversed would be missing/,
+    );
+    assert.deepEqual(countsOf("charge", "refund", "ship"), [4, 3, 1]);
+  });
+
+  it("starts again if the operator says that their reactions were only alerts", async (t) => {
+    const { id, runs, stateOf, countsOf } = await reactedItems(t, "alert");
+
+    await runs.retry(id, deciding({ orders: "again", "*": "happened" }));
+
+    assert.deepEqual(
+      [await stateOf(id), countsOf("charge", "alert", "ship")],
+      ["succeeded", [4, 3, 4]],
+    );
+  });
+
+  /** The first item has succeeded, although its optional child has failed and has started a refund. The second item has failed. */
+  async function aFollowedItem(t: TestContext) {
+    const failing = ["ship", "last 1"];
+    const shop = await aShop(baton, t, failing);
+    const { name, step, start, stateOf } = shop;
+    const { workflows } = baton.client;
+    await workflows.put({ name: `${name}-refund`, steps: { refund: step("refund") } });
+    const order = {
+      charge: step("charge", { idempotent: true }),
+      ship: step("ship", { needs: ["charge"] }),
+    };
+    await workflows.put({ name, steps: order, onFailure: `${name}-refund` });
+    const steps = {
+      order: { workflow: name, optional: true },
+      last: step("last ${index}", { needs: ["order"] }),
+    };
+    const orders = { each: [0, 1], parallelMax: 1, needs: ["reserve"], steps };
+    const id = await start({
+      steps: { reserve: step("reserve", { compensate: step("free") }), orders },
+    });
+    await stateOf(id);
+    return { ...shop, id, failing };
+  }
+
+  it("asks about the failure workflow of an item's child", async (t) => {
+    const { id, runs } = await aFollowedItem(t);
+
+    const retry = runs.retry(id, deciding({ orders: "again", "order@*": "happened" }));
+
+    await assert.rejects(retry, /onFailure@/);
+  });
+
+  it("does not ship after a failure workflow if an earlier plain retry has reset the each", async (t) => {
+    const { id, runs, failing, stateOf, effects } = await aFollowedItem(t);
+    failing.push("reserve");
+    await baton.client.runs.retry(id);
+    await stateOf(id);
+
+    await runs.retry(id, deciding({ "*": "happened" }));
+
+    // The run fails at the second item, about whose steps no plan has asked either.
+    assert.deepEqual(
+      [await stateOf(id), effects.filter((one) => one === "ship")],
+      ["failed", ["ship"]],
+    );
+    await assert.rejects(
+      runs.retry(id, deciding({ orders: "again", "order@*": "happened" })),
+      /onFailure@/,
+    );
+  });
+
+  it("asks in every retry, although all iterations give their children the same input", async (t) => {
+    const { name, step, start, stateOf, runs } = await aShop(baton, t, [
+      "ship",
+      "last 1",
+      "ship",
+      "last 2",
+    ]);
+    const order = { ship: step("ship"), alert: step("alert", { needs: ["ship"], when: "failed" }) };
+    await baton.client.workflows.put({ name, steps: { order: { steps: order, optional: true } } });
+    const steps = {
+      one: { workflow: name, input: null },
+      last: step("last ${all.item}", { needs: ["one"] }),
+    };
+    const all = { loop: { items: [0, 1, 2] }, needs: ["reserve"], steps };
+    const id = await start({
+      steps: { reserve: step("reserve", { compensate: step("free") }), all },
+    });
+    const answers = deciding({ all: "again", one: "again", "alert*": "happened" });
+    await stateOf(id);
+    await runs.retry(id, answers);
+    assert.equal(await stateOf(id), "failed");
+
+    await runs.retry(id, answers);
+
+    assert.equal(await stateOf(id), "succeeded");
+  });
+
+  it("starts again without further questions if they have only unlocked in a loop", async (t) => {
+    const { step, start, stateOf, runs } = await aShop(baton, t, ["last 2"]);
+    const body = { work: step("work"), unlock: step("unlock", { needs: ["work"], when: "ended" }) };
+    const steps = {
+      all: { loop: { items: [0] }, steps: body },
+      last: step("last ${index}", { needs: ["all"] }),
+    };
+    const orders = { each: [0, 1, 2], parallelMax: 1, needs: ["reserve"], steps };
+    const id = await start({
+      steps: { reserve: step("reserve", { compensate: step("free") }), orders },
+    });
+    await stateOf(id);
+
+    await runs.retry(id, deciding({ orders: "again", "*": "happened" }));
+
+    assert.equal(await stateOf(id), "succeeded");
+  });
+
+  it("fails instead of shipping if an earlier plain retry has reset the each", async (t) => {
+    const { id, runs, stateOf, failing, countsOf } = await reactedItems(t, "refund");
+    failing.push("reserve");
+    await baton.client.runs.retry(id);
+    await stateOf(id);
+
+    await runs.retry(id, deciding({ "*": "happened" }));
+
+    assert.deepEqual([await stateOf(id), countsOf("charge", "ship")], ["failed", [4, 1]]);
+    await assert.rejects(runs.retry(id), /react@/);
+  });
+
+  it("gives each refunded item a warning if a script starts it again", async (t) => {
+    const { id, runs, stateOf } = await reactedItems(t, "refund");
+
+    await baton.client.runs.retry(id);
+
+    await stateOf(id);
+    const items = await Array.fromAsync(runs.list({ parentId: id }));
+    const warnings = await Promise.all(items.map(async (one) => (await runs.get(one.id)).warnings));
+    assert.equal(
+      warnings.filter((own) => /had reacted to a failure: react/.test(own.join())).length,
+      3,
+    );
+  });
+});
