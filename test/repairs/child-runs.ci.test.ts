@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
-import { durable, type Task } from "@baton/sdk/v2";
+import { durable, task, type Task } from "@baton/sdk/v2";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";
@@ -483,6 +483,45 @@ describe("a child run that has refunded", () => {
 
           assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
         });
+
+      it(`is not started again by a ${kind} that refuses the retry of its parent`, async (t) => {
+        const { name, step, start, stateOf, runs } = await aShop(baton, t, ["mail"]);
+        const [workflow, onFailure] = [`${name}-${kind}`, `${name}-refund`];
+        const { workflows } = baton.client;
+        await workflows.put({ name: onFailure, steps: { refund: step("refund") } });
+        const pay = task({
+          name: `${name}-pay`,
+          idempotent: false,
+          run: (_: null) => Promise.reject(new Error("Lost.")),
+        });
+        const child = durable({
+          name: workflow,
+          onFailure,
+          run: (_: null, ctx) => ctx.call("pay", pay, null),
+        });
+        await baton.worker({ tasks: [pay], workflows: kind === "function" ? [child] : [] });
+        if (kind === "graph")
+          await workflows.put({
+            name: workflow,
+            onFailure,
+            steps: { pay: { task: pay.name, input: null } },
+          });
+        const reserve = step("reserve", { compensate: step("free") });
+        const order = { workflow, input: null, needs: ["reserve"], optional: true };
+        // A plain retry lists the questions of a child function, unless that function is under an optional step.
+        const isOptional = kind === "function";
+        const mail = step("mail", { needs: ["order"] });
+        const id = await start({
+          steps: isOptional ? { reserve, order, mail } : { order: { workflow } },
+        });
+        await stateOf(id);
+
+        await baton.client.runs.retry(id);
+
+        await stateOf(id);
+        assert.match((await runs.get(await childOf(id))).warnings.join(), /has refused the retry/);
+        assert.equal((await Array.fromAsync(runs.list({ workflow: onFailure }))).length, 1);
+      });
 
       it(`only warns a script that retries a ${kind}`, async (t) => {
         const { workflow, refunded, runs } = await anOrderWithFollower(t, kind);

@@ -179,4 +179,31 @@ describe("an each or a loop with succeeded children", () => {
       3,
     );
   });
+
+  it("does not ask about the refund of a child that a new key has replaced", async (t) => {
+    const failing = ["last 2"];
+    const { name, step, start, stateOf, runs } = await aShop(baton, t, failing);
+    const order = {
+      ship: step("ship ${input}"),
+      refund: step("refund", { needs: ["ship"], when: "failed" }),
+    };
+    failing.push("ship 2");
+    await baton.client.workflows.put({ name, steps: { order: { steps: order, optional: true } } });
+    const steps = {
+      one: { workflow: name, input: "${all.item}" },
+      last: step("last ${all.item}", { needs: ["one"] }),
+    };
+    const all = { loop: { items: [0, 1, 2] }, needs: ["reserve"], steps };
+    const id = await start({
+      steps: { reserve: step("reserve", { compensate: step("free") }), all },
+    });
+    await stateOf(id);
+    failing.push("last 1");
+    await runs.retry(id, deciding({ all: "again", one: "not_happened" }));
+    assert.equal(await stateOf(id), "failed");
+
+    await runs.retry(id, deciding({ all: "again", one: "again" }));
+
+    assert.equal(await stateOf(id), "succeeded");
+  });
 });

@@ -152,6 +152,8 @@ export function retryForParent(run: FunctionDraft, isAll: boolean): void {
     if (!(error instanceof RefusedChange)) throw error;
     [run.records.length, run.state.signals, run.held] = [0, signals, []];
     warnOfRefusal(run.state, error);
+    // The old failure has started the `onFailure` workflow already, which must not refund a second time.
+    run.isEndedAgain = ending !== undefined;
     abort(
       run,
       ending ?? { state: "failed", error: { code: "change_refused", message: error.message } },

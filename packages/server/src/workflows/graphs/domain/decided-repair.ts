@@ -107,7 +107,7 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
     delete state.repeat;
     return void repairGraph(run, command, plan);
   } catch (error) {
-    if (error instanceof RefusedChange) warnOfRefusal(state, error);
+    if (error instanceof RefusedChange) refuseParent(run, error);
     else if (!(error instanceof UnchangedRun)) throw error;
   }
   // The child's results are still from its earlier input, so the parent's next repair must begin it again.
@@ -133,8 +133,14 @@ function repeatAsPart(run: RunDraft, hasFailed: boolean): void {
     danger: "reaction",
   }));
   if (!hasFailed) return failInsteadOfRepeat(run, questions);
-  warnOfRefusal(state, new UndecidedRepair(questions));
+  refuseParent(run, new UndecidedRepair(questions));
   state.repeat = "cancelled";
+}
+
+/** A child that had ended then ends with its old outcome. That is no new failure, so its `onFailure` workflow must not refund a second time. */
+function refuseParent(run: RunDraft, refusal: RefusedChange): void {
+  warnOfRefusal(run.state, refusal);
+  run.isEndedAgain = run.state.isClosed === true;
 }
 
 function repeatWithWarnings(run: RunDraft): void {

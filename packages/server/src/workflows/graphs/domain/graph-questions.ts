@@ -265,6 +265,15 @@ function hasSpentItems(run: GraphRun, question: Question, questions: readonly Qu
   );
 }
 
+/** Whether an answer gives a step address a new idempotency key. */
+export function isRenewedAt(
+  run: GraphRun,
+  { questions }: GraphPlan,
+  address: StepAddress,
+): boolean {
+  return questions.some((one) => isRenewed(one) && isWithin(run, address, one.address));
+}
+
 function isWithin(run: GraphRun, inner: StepAddress, { step, path }: StepAddress): boolean {
   return run.contains(step, inner.step) && path.every((index, at) => inner.path[at] === index);
 }

@@ -6,7 +6,13 @@
  * - A child that has refunded a charge after an optional step had failed would send the charge under its refunded key, and then ship unpaid.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import { spentItemsRefusal, type GraphPlan } from "../../graphs/domain/graph-questions.ts";
+import { unpackStep } from "../../definitions/domain/program.ts";
+import { addressOfChild } from "../../graphs/domain/earlier-child.ts";
+import {
+  isRenewedAt,
+  spentItemsRefusal,
+  type GraphPlan,
+} from "../../graphs/domain/graph-questions.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
 import {
   FAILURE_WORKFLOW,
@@ -22,9 +28,9 @@ import {
   runsBelowSucceeded,
   type SucceededBelow,
 } from "../../runs/store/run-tree.ts";
+import { runFull } from "../../runs/store/run-read.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
-import { readChild } from "./child-fates.ts";
 import type { ChildAnswers } from "./function-summary.ts";
 import { mapChildren } from "./map-children.ts";
 import { readGraph } from "./stored-graph.ts";
@@ -47,10 +53,12 @@ export async function planRepeatedItems(
   const { id } = run.facts;
   // A loop and a step inside it can both be repeated, and then have the same children.
   const suspects = new Map<string, { readonly child: SucceededBelow; readonly name: string }>();
+  const below = new Map<string, SucceededBelow>();
   for (const { step, name: own } of plan.repeatedItems) {
     const name = id === top.id ? own : nameInChild(own, id);
     const children = await runsBelowSucceeded(tx, id, step, run.endOf(step));
     if (children.some((child) => child.has_spent)) throw spentItemsRefusal(name);
+    for (const child of children) below.set(child.id, child);
     for (const child of await suspectsAmong(tx, dependencies, children))
       if (!suspects.has(child.id)) suspects.set(child.id, { child, name });
     if (suspects.size > CHILDREN_MAX)
@@ -59,7 +67,8 @@ export async function planRepeatedItems(
       );
   }
   const answers = await mapChildren([...suspects.values()], async ({ child, name }) => {
-    const row = await readChild(tx, top, { id: child.id, isCalled: false });
+    const isRepeated = await beginsAgain(tx, dependencies, top, { run, plan, below, child });
+    const row = isRepeated ? await runFull(tx, top.namespace_id, child.id) : undefined;
     if (row === undefined) return [];
     const graph = await readGraph(tx, dependencies, row);
     // A function is a suspect only for its failure workflow. If one of its own steps has reacted, it refuses by itself.
@@ -97,6 +106,38 @@ async function suspectsAmong(
     if (mayHaveReacted && !isBelowFunction) suspects.push(child);
   }
   return suspects;
+}
+
+interface Descent {
+  readonly run: GraphRun;
+  readonly plan: GraphPlan;
+  /** The runs below `run`, by their ids. */
+  readonly below: ReadonlyMap<string, SucceededBelow>;
+  readonly child: SucceededBelow;
+}
+
+/** Whether the steps from `run` down to a child all still have the keys with which they started their children. Any other child is replaced. */
+async function beginsAgain(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RunRow,
+  descent: Descent,
+): Promise<boolean> {
+  const { run, plan, below, child } = descent;
+  const stored = {
+    step: unpackStep(child.parent_step).step,
+    placeId: child.place_id,
+    key: child.key,
+  };
+  const above = below.get(child.parent_id);
+  if (above === undefined) {
+    const address = addressOfChild(run, stored);
+    return address !== undefined && !isRenewedAt(run, plan, address);
+  }
+  const row = await runFull(tx, top.namespace_id, above.id);
+  const parent = row && (await readGraph(tx, dependencies, row));
+  if (parent === undefined || addressOfChild(parent, stored) === undefined) return false;
+  return beginsAgain(tx, dependencies, top, { ...descent, child: above });
 }
 
 interface ItemReaction {

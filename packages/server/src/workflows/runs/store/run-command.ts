@@ -8,7 +8,7 @@
  */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
-import { readableJson, sql, type Statement, type Db } from "../../../db/sql.ts";
+import { sql, type Db } from "../../../db/sql.ts";
 import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
 import type { RUN_COMMAND_KINDS } from "../domain/run-history.ts";
 import { ALL_RUNS } from "./run-tree.ts";
@@ -74,17 +74,14 @@ export async function runCommandSupersede(
 
 /**
  * Whether a finished child run, or a finished run above it, is superseded. Either it was marked after its end, or a repair of its parent
- * has since started another child with the same step, iteration, branch, workflow and input. The second test is needed for children that the repair
+ * has since started another child with the same step, branch, workflow and input. The second test is needed for children that the repair
  * itself has cancelled: they end after the marks are written. Without it, an operator could retry such a child beside its replacement.
  *
  * A mark from before the run's latest end does not count. An operator has then run the child again on purpose, as with a rerun, and a
  * retry of that new failure would otherwise be refused.
  */
 export async function runIsSuperseded(db: Db, runId: string): Promise<boolean> {
-  const columns = sql`id, parent_id, parent_step, parent_branch, workflow, input, created_at, state`;
-  // `placeId` begins with the step's name and iterations, such as `charge[2]`. The children of functions and of early releases have none.
-  const addressIn = (state: Statement): Statement =>
-    sql`split_part(${readableJson(state)} ->> 'placeId', ' ', 1)`;
+  const columns = sql`id, parent_id, parent_step, parent_branch, workflow, input, created_at`;
   const rows = await db.query(sql`
     with recursive above as (
       select ${columns}, finished_at from baton.run_finished where id = ${runId} and parent_id is not null
@@ -105,7 +102,6 @@ export async function runIsSuperseded(db: Db, runId: string): Promise<boolean> {
                          and later.parent_step % ${STEP_NUMBERS}::integer = above.parent_step % ${STEP_NUMBERS}::integer
                          and later.parent_branch is not distinct from above.parent_branch
                          and later.workflow = above.workflow and later.input = above.input
-                         and (${addressIn(sql`later.state`)} = ${addressIn(sql`above.state`)}) is not false
                       offset 0) as replacement)`);
   return rows.length > 0;
 }

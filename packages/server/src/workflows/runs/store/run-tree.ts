@@ -160,6 +160,9 @@ export interface SucceededBelow {
   readonly id: string;
   readonly parent_id: string;
   readonly program_id: number;
+  readonly parent_step: number;
+  readonly place_id: string | null;
+  readonly key: string | null;
   readonly outcome: string;
   /** See `RunState.spent`. */
   readonly has_spent: boolean | null;
@@ -179,7 +182,8 @@ export function runsBelowSucceeded(
 ): Promise<readonly SucceededBelow[]> {
   const state = readableJson(sql`state`);
   // `spent` has a list of ranges for each name, and keeps the name when its last range is freed.
-  const columns = sql`id, parent_id, program_id, outcome, ${state} ->> 'spent' like '%[[%' as has_spent,
+  const columns = sql`id, parent_id, parent_step, program_id, outcome, ${state} ->> 'placeId' as place_id, ${state} ->> 'key' as key,
+                      ${state} ->> 'spent' like '%[[%' as has_spent,
                       coalesce(${state} ->> 'steps' ~ ${FAILED_STEP_PATTERN}, false) as has_failed_step`;
   return db.query(sql`
     with recursive below as (
@@ -192,7 +196,7 @@ export function runsBelowSucceeded(
         from below
        cross join lateral (select ${columns} from baton.run_finished where parent_id = below.id offset 0) as child
     )
-    select id, parent_id, program_id::integer, outcome::text, has_spent, has_failed_step from below order by depth, id`);
+    select id, parent_id, parent_step, place_id, key, program_id::integer, outcome::text, has_spent, has_failed_step from below order by depth, id`);
 }
 
 /**

@@ -139,7 +139,7 @@ export const FUNCTION_DECIDER: Decider = {
     if (run.own.hasLimits === true) await leaveQueues(tx, run);
     const { state, end, jobs, timers, stopped, withdrawn, records, plan } = run;
     if (timers.length > 0) state.hasTimers = true;
-    // A run that was only reopened to resolve a step has started its `onFailure` run at its first end.
+    // A run that was only reopened to resolve a step, or has refused its parent's retry, has started its `onFailure` run at its first end.
     if (end !== undefined && !run.isEndedAgain)
       await startFollower(tx, dependencies, row, program, end, children);
     const decided = [{ jobs, timers, stopped, withdrawn, values: [], changes: [], awaited: [] }];

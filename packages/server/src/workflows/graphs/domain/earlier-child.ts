@@ -1,0 +1,22 @@
+/** Tells a plan whether a finished child run still belongs to its step. A step that has got a new idempotency key since starts a new child instead. */
+import type { StepAddress } from "../../runs/domain/run-state.ts";
+import type { GraphRun } from "./graph-run.ts";
+import { keyOf } from "./keys.ts";
+
+interface StoredChild {
+  readonly step: number;
+  /** The `placeId` and `key` of the child's state. Children of early releases have none, and no step finds them again. */
+  readonly placeId: string | null;
+  readonly key: string | null;
+}
+
+/** @returns the step address that would repeat this child, or undefined if none would */
+export function addressOfChild(
+  run: GraphRun,
+  { step, placeId, key }: StoredChild,
+): StepAddress | undefined {
+  // `placeId` begins with the address as users see it, such as `charge[2][0]`.
+  const indexes = placeId?.slice(run.stepAt(step).name.length).matchAll(/\[(\d+)\]/g) ?? [];
+  const address = { step, path: [...indexes].map(([, index]) => Number(index)) };
+  return keyOf(run, address) === key ? address : undefined;
+}
