@@ -516,10 +516,17 @@ describe("a child run that has refunded", () => {
         });
         await stateOf(id);
 
+        const childId = await childOf(id);
+        // A paused graph refuses in one decision, and ends in a later one.
+        await baton.client.holds.pause("workflow", workflow);
+
         await baton.client.runs.retry(id);
 
+        await until(async () =>
+          /has refused the retry/.test((await runs.get(childId)).warnings.join()),
+        );
+        await baton.client.holds.resume("workflow", workflow);
         await stateOf(id);
-        assert.match((await runs.get(await childOf(id))).warnings.join(), /has refused the retry/);
         assert.equal((await Array.fromAsync(runs.list({ workflow: onFailure }))).length, 1);
       });
 

@@ -53,6 +53,7 @@ export function repairGraph(
   const { state } = run;
   const { questions, undecided, warnings } = plan;
   withdrawNewerServerWarning(state);
+  delete state.refusedAt;
   const renewed = questions.filter(isRenewed).map(({ step }) => step);
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
   const repeated = new Set([...questions.filter(runsAgain).map(({ step }) => step), ...rerun]);
@@ -140,7 +141,7 @@ function repeatAsPart(run: RunDraft, hasFailed: boolean): void {
 /** A child that had ended then ends with its old outcome. That is no new failure, so its `onFailure` workflow must not refund a second time. */
 function refuseParent(run: RunDraft, refusal: RefusedChange): void {
   warnOfRefusal(run.state, refusal);
-  run.isEndedAgain = run.state.isClosed === true;
+  if (run.state.isClosed === true) run.state.refusedAt = run.state.executions;
 }
 
 function repeatWithWarnings(run: RunDraft): void {

@@ -13,10 +13,14 @@ interface StoredChild {
 /** @returns the step address that would repeat this child, or undefined if none would */
 export function addressOfChild(
   run: GraphRun,
-  { step, placeId, key }: StoredChild,
+  { step: stored, placeId, key }: StoredChild,
 ): StepAddress | undefined {
+  // A restart with the latest version may have given the run a program with fewer steps.
+  if (placeId === null || stored >= run.program.steps.length) return undefined;
+  // An item that its owner has undone belongs to the compensation of its `each`, but the `each` finds it again.
+  const step = run.stepAt(stored).compensates ?? stored;
   // `placeId` begins with the address as users see it, such as `charge[2][0]`.
-  const indexes = placeId?.slice(run.stepAt(step).name.length).matchAll(/\[(\d+)\]/g) ?? [];
+  const indexes = placeId.slice(run.stepAt(step).name.length).matchAll(/\[(\d+)\]/g);
   const address = { step, path: [...indexes].map(([, index]) => Number(index)) };
   return keyOf(run, address) === key ? address : undefined;
 }

@@ -66,7 +66,6 @@ export class RunDraft extends GraphRun<DialectFacts> {
   readonly awaited: AwaitedSignal[] = [];
   end: RunEnd | undefined;
   plan: Decided["plan"];
-  isEndedAgain = false;
   /** What the branches that this decision has started count for in its budget. */
   branchCount = 0;
   readonly #stopped: number[] = [];
@@ -93,7 +92,6 @@ export class RunDraft extends GraphRun<DialectFacts> {
         stopped: this.#stopped,
         changes: this.#changes,
         plan: this.plan,
-        ...(this.isEndedAgain && { isEndedAgain: true }),
       },
     };
   }

@@ -315,8 +315,6 @@ export interface Decided {
   /** The changes of steps, in order, for the run's history. */
   readonly changes: readonly StepChange[];
   readonly end: RunEnd | undefined;
-  /** The run had ended before, and has refused its parent's retry. So `end` is its old outcome. */
-  readonly isEndedAgain?: boolean;
   /** For a retry: what it does with each step. */
   readonly plan?: readonly PlannedStep[] | undefined;
   /** Signals that steps of a part have begun to wait for. */

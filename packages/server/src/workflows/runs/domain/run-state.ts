@@ -315,6 +315,8 @@ export interface RunState extends Inherited, RunNotices {
   isRepeatPlanned?: true;
   /** An operator has said that this child's reactions have reversed nothing. That holds only while the run has this number of `executions`. */
   harmlessAt?: number;
+  /** The graph had ended, and has refused its parent's retry. While it has this number of `executions`, its end is the old one. */
+  refusedAt?: number;
   /** In a child graph, the decisions that an operator gave when repairing a run above it. They are deleted when the child goes on. */
   fromParent?: {
     readonly decisions: readonly RetryDecision[];

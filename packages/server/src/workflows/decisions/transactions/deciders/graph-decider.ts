@@ -48,7 +48,7 @@ export const GRAPH_DECIDER: Decider = {
     // An operator can reopen a finished run (`isClosed`) only to undo or dismiss an unresolved step. That command is the event `resolved`,
     // and `resolving` is set while its compensations run. The run then ends again, and without this test would start a second `onFailure`
     // run.
-    let hadEnded =
+    const hadEnded =
       state.resolving !== undefined || (state.isClosed === true && events[0]?.kind === "resolved");
     for (let next = events; next.length > 0;) {
       sinceMs = performance.now();
@@ -62,7 +62,6 @@ export const GRAPH_DECIDER: Decider = {
       }
       ({ state, end } = answer);
       plan ??= answer.plan;
-      hadEnded ||= answer.isEndedAgain === true;
       budget.characters -= answer.spent.characters;
       budget.changes -= answer.spent.changes;
       budget.ms -= tookMs;
@@ -87,7 +86,7 @@ export const GRAPH_DECIDER: Decider = {
       values = new ValueReader(row, dependencies.values);
       decided.push({ ...answer, values: [] });
     }
-    if (end !== undefined && !hadEnded)
+    if (end !== undefined && !hadEnded && state.refusedAt !== state.executions)
       await startFollower(tx, dependencies, row, program, end, children);
     return { row, program, decided, children, state, end, plan: plan ?? [] };
   },
