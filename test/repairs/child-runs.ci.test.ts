@@ -492,12 +492,12 @@ describe("a child run that has refunded", () => {
         const pay = task({
           name: `${name}-pay`,
           idempotent: false,
-          run: (_: null) => Promise.reject(new Error("Lost.")),
+          run: () => Promise.reject(new Error("Lost.")),
         });
         const child = durable({
           name: workflow,
           onFailure,
-          run: (_: null, ctx) => ctx.call("pay", pay, null),
+          run: (_: null, ctx) => ctx.call("pay", pay, undefined),
         });
         await baton.worker({ tasks: [pay], workflows: kind === "function" ? [child] : [] });
         if (kind === "graph")
