@@ -32,6 +32,7 @@ import { hookStarts } from "./failure-hooks/dispatch/start-hooks.ts";
 import { tidyLeasesOnce } from "./lease/dispatch/lease-tidier.ts";
 import { runListener } from "./cluster/dispatch/notifier.ts";
 import { reapGoneOnce, Reaper, type ReapOptions } from "./cluster/dispatch/reaper.ts";
+import { SnapshotWatch } from "./background/dispatch/snapshot-watch.ts";
 import { Vacuumer } from "./background/dispatch/vacuumer.ts";
 import { PolledAttempts } from "./connections/dispatch/polled-attempts.ts";
 import { releaseSchemaJobsOnce } from "./deployments/dispatch/schema-release.ts";
@@ -271,8 +272,8 @@ async function pollJobsOnce({ db }: Core, dispatch: Dispatch): Promise<void> {
 function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
   const { db, logger, now, stopping } = core;
   const sampler = new BacklogSampler();
+  const snapshots = new SnapshotWatch(stopping.signal);
   const marks = new TicketMarks();
-  stopping.signal.addEventListener("abort", () => marks.stop(), { once: true });
   const vacuumer = new Vacuumer({
     db,
     signal: stopping.signal,
@@ -288,9 +289,9 @@ function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
     watch_snapshots: unlessIdle(
       MARK_INTERVAL_MS,
       async () => {
-        await marks.passOnce(db, core.lease.isLeader);
-        // The pass may have ended after the stop.
-        if (stopping.signal.aborted) marks.stop();
+        // Only the leader raises marks, because several servers would keep each other's marks from settling.
+        if ((await snapshots.passOnce(db)) && core.lease.isLeader) await marks.advance(db);
+        else marks.forget();
       },
       SWEEP_REST_TIMES,
     ),

@@ -7,6 +7,7 @@ import { until } from "../../../../test/until.ts";
 import type { Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { jobInsert } from "../../submit/store/job-insert.ts";
+import { horizonRead } from "../store/horizon.ts";
 import { jobWaste } from "../store/vacuum.ts";
 import { Vacuumer, type VacuumerOptions } from "./vacuumer.ts";
 
@@ -85,7 +86,7 @@ describe("Vacuumer", () => {
     assert.equal(await vacuumer.passOnce(), false);
 
     await client.end();
-    await until(async () => ((await jobWaste(db))[0]?.snapshot_age ?? 0) < 100);
+    await until(async () => ((await horizonRead(db))[0]?.age ?? 0) < 100);
     await writePages(db);
     assert.equal(await vacuumer.passOnce(), true);
     assert.equal(await deadCount(db), 0);

@@ -7,6 +7,7 @@
  */
 import type { Database } from "../../../db/db.ts";
 import { isLockTimeout } from "../../../db/errors.ts";
+import { horizonRead } from "../store/horizon.ts";
 import { jobVacuum, jobWaste, type JobWaste } from "../store/vacuum.ts";
 
 /** A pass that takes longer than this is assumed to hang, and is aborted. */
@@ -59,6 +60,9 @@ export class Vacuumer {
     if (waste === undefined) return false;
     const shrinks = this.#isTooLarge(waste);
     if (!shrinks && !this.#isWorthWhile(waste)) return false;
+    const [{ oldest, age } = { oldest: null, age: 0 }] = await horizonRead(db);
+    // The snapshot that hindered the last pass is still open, so another pass could remove nothing more.
+    if (!shrinks && this.#obstacle !== null && oldest === this.#obstacle) return false;
     const startMs = now();
     if (shrinks) this.#mayShrinkAtMs = startMs + SHRINK_REST_MS;
     try {
@@ -76,8 +80,7 @@ export class Vacuumer {
     this.#rest(Math.min(REST_MS_MAX, tookMs * restTimes));
     // The snapshot is blamed only if the pass removed little and the snapshot is old. This is only an optimisation. Without it, during a
     // long backup or report the vacuumer would read all indexes for nothing after each rest, and take I/O from the leases.
-    const isObstacle = isUseless && waste.snapshot_age >= SNAPSHOT_AGE_MIN;
-    this.#obstacle = isObstacle ? waste.snapshot : null;
+    this.#obstacle = isUseless && age >= SNAPSHOT_AGE_MIN ? oldest : null;
     return true;
   }
 
@@ -114,10 +117,8 @@ export class Vacuumer {
     return isQuiet && table_bytes >= SHRINK_BYTES_MIN && this.#options.now() >= this.#mayShrinkAtMs;
   }
 
-  #isWorthWhile({ dead_count, vacuumed_ago_ms, snapshot }: JobWaste): boolean {
+  #isWorthWhile({ dead_count, vacuumed_ago_ms }: JobWaste): boolean {
     if (dead_count < DEAD_ROWS_MIN) return false;
-    // The snapshot that hindered the last pass is still open, so another pass could remove nothing more.
-    if (this.#obstacle !== null && snapshot === this.#obstacle) return false;
     // Another server, or autovacuum, may have made a pass that removed little meanwhile.
     const isRested = vacuumed_ago_ms === null || vacuumed_ago_ms >= this.#restMs;
     return isRested && this.#options.now() >= this.#restsUntilMs;
