@@ -206,4 +206,84 @@ describe("an each or a loop with succeeded children", () => {
 
     assert.equal(await stateOf(id), "succeeded");
   });
+
+  it("asks about the refund of an item that its owner has undone", async (t) => {
+    const { name, step, start, stateOf, effects, runs } = await aShop(baton, t, [
+      "ship",
+      "mail",
+      "last 1",
+    ]);
+    const order = {
+      charge: step("charge"),
+      ship: step("ship", { needs: ["charge"] }),
+      refund: step("refund", { needs: ["ship"], when: "failed" }),
+    };
+    const parcel = {
+      pack: step("pack", { compensate: step("unpack") }),
+      order: { steps: order, optional: true },
+    };
+    // The parcel succeeds after its refund. Then `mail` fails, so the parcel is undone.
+    await baton.client.workflows.put({
+      name,
+      steps: { parcels: { each: [0], steps: parcel }, mail: step("mail", { needs: ["parcels"] }) },
+    });
+    const steps = {
+      send: { workflow: name, if: "index == 0", optional: true },
+      last: step("last ${index}", { needs: ["send"] }),
+    };
+    const orders = { each: [0, 1], parallelMax: 1, needs: ["reserve"], steps };
+    const id = await start({
+      steps: { reserve: step("reserve", { compensate: step("free") }), orders },
+    });
+    assert.deepEqual([await stateOf(id), effects.includes("unpack")], ["failed", true]);
+
+    await assert.rejects(runs.retry(id, deciding({ orders: "again" })), /refund@/);
+    await runs.retry(id, deciding({ orders: "again", "refund*": "happened" }));
+
+    assert.deepEqual(
+      [await stateOf(id), effects.filter((one) => ["pack", "ship", "mail"].includes(one))],
+      ["succeeded", ["pack", "pack", "ship", "mail"]],
+    );
+  });
+
+  it("starts again if a child was restarted with a version that has fewer steps", async (t) => {
+    const { name, step, start, stateOf, effects, runs } = await aShop(baton, t, ["ship", "last 1"]);
+    const { workflows } = baton.client;
+    const workflow = `${name}-parcel`;
+    const order = { workflow: name, needs: ["pack"], optional: true };
+    await workflows.put({ name: workflow, steps: { pack: step("pack"), order } });
+    await workflows.put({
+      name,
+      steps: {
+        order: {
+          steps: {
+            ship: step("ship"),
+            refund: step("refund", { needs: ["ship"], when: "failed" }),
+          },
+          optional: true,
+        },
+      },
+    });
+    const steps = { send: { workflow }, last: step("last ${all.item}", { needs: ["send"] }) };
+    const all = { loop: { items: [0, 1] }, needs: ["reserve"], steps };
+    const id = await start({
+      steps: { reserve: step("reserve", { compensate: step("free") }), all },
+    });
+    await stateOf(id);
+    // The child of `order` has refunded. The restart leaves it behind, and the new version has no step with that number.
+    await workflows.put({ name: workflow, steps: { post: step("post") } });
+    for await (const parcel of runs.list({ parentId: id })) {
+      const url = `http://127.0.0.1:${baton.server.httpPort}/api/workflow/${parcel.id}/restart?useLatestDefinitions=true`;
+      assert.equal((await fetch(url, { method: "POST" })).status, 204);
+      await stateOf(parcel.id);
+    }
+    const before = effects.length;
+
+    await runs.retry(id, deciding({ all: "again", send: "again" }));
+
+    assert.deepEqual(
+      [await stateOf(id), effects.slice(before)],
+      ["succeeded", ["reserve", "last 1"]],
+    );
+  });
 });
