@@ -23,6 +23,8 @@ export function cancel(
   const error = { code: "run_cancelled", message: reason ?? "The run was cancelled." };
   // A cancel overrides a restart that still waits for calls to end.
   delete state.isRestarting;
+  // A failed child that its parent has reopened can be cancelled before the parent's retry arrives. It then ends with its old failure.
+  if (state.isClosed === true) run.isEndedAgain = true;
   if (isForced === true || state.isClosed === true || run.own.undoing !== undefined)
     return abort(run, state.ending ?? { state: "cancelled", error });
   // `isForced` is false for cancels that can be repeated unintentionally: those of ancestors, limits, app events and bulk calls. It is

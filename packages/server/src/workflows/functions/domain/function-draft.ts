@@ -97,7 +97,7 @@ export class FunctionDraft {
   /** At an end: the arrivals of the messages that the function may not have read. The run warns about them. */
   doubted: readonly number[] = [];
   end: RunEnd | undefined;
-  /** The run had already ended with this outcome, and was only reopened for an unresolved step, or for a retry that it has refused. */
+  /** The run had already ended with this outcome, and was only reopened for an unresolved step, or for a retry that it has not carried out. */
   isEndedAgain = false;
   /** Effects may be left, so the caller must let `listUnresolved` read the history. */
   closing: Closing | undefined;

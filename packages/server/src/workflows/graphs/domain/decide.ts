@@ -15,6 +15,7 @@ import { cancel, restart } from "./commands.ts";
 import { undoAll, withdrawEntry } from "./compensate.ts";
 import { countRunning } from "./count-running.ts";
 import { repairGraph, retryForParent } from "./decided-repair.ts";
+import { rememberFailure } from "./handled-failures.ts";
 import { prepareDoubt } from "./doubts.ts";
 import { advanceResolving, resolve, showUnresolved } from "./resolve.ts";
 import { passedState } from "./readiness.ts";
@@ -67,6 +68,7 @@ export function decide(
   try {
     // The run was repaired while it waited for its limit. Its timeout begins when it has a permit.
     if (draft.timeoutAtMs === NOT_YET) run.limitTime();
+    rememberFailure(run);
     for (const event of events) take(run, event);
     const isIdle = run.spent().changes === 0 && events.every(({ kind }) => NON_COMMANDS.has(kind));
     if (draft.resolving === undefined) {

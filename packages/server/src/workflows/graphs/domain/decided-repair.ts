@@ -18,6 +18,7 @@ import {
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { repair, repeat, skipStep } from "./commands.ts";
+import { hasLeftovers } from "./compensate.ts";
 import { noteSkippedEffect } from "./graph-effects.ts";
 import {
   answerOf,
@@ -53,7 +54,7 @@ export function repairGraph(
   const { state } = run;
   const { questions, undecided, warnings } = plan;
   withdrawNewerServerWarning(state);
-  delete state.refusedAt;
+  const continuesWork = !hasLeftovers(state);
   const renewed = questions.filter(isRenewed).map(({ step }) => step);
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
   const repeated = new Set([...questions.filter(runsAgain).map(({ step }) => step), ...rerun]);
@@ -69,6 +70,8 @@ export function repairGraph(
     if (isDeferred && questions.length > 0) throw new UnsafeRepair(STILL_STOPPING);
     carryOut(run, questions, released);
   });
+  delete state.failedAt;
+  if (continuesWork) delete state.isFailureFollowed;
   for (const text of warnings) warnOfRepair(state, text);
   const keeps = questions
     .filter((one) => answerOf(one) === "happened" && !one.isPartial)
@@ -108,7 +111,7 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
     delete state.repeat;
     return void repairGraph(run, command, plan);
   } catch (error) {
-    if (error instanceof RefusedChange) refuseParent(run, error);
+    if (error instanceof RefusedChange) warnOfRefusal(state, error);
     else if (!(error instanceof UnchangedRun)) throw error;
   }
   // The child's results are still from its earlier input, so the parent's next repair must begin it again.
@@ -134,14 +137,8 @@ function repeatAsPart(run: RunDraft, hasFailed: boolean): void {
     danger: "reaction",
   }));
   if (!hasFailed) return failInsteadOfRepeat(run, questions);
-  refuseParent(run, new UndecidedRepair(questions));
+  warnOfRefusal(state, new UndecidedRepair(questions));
   state.repeat = "cancelled";
-}
-
-/** A child that had ended then ends with its old outcome. That is no new failure, so its `onFailure` workflow must not refund a second time. */
-function refuseParent(run: RunDraft, refusal: RefusedChange): void {
-  warnOfRefusal(run.state, refusal);
-  if (run.state.isClosed === true) run.state.refusedAt = run.state.executions;
 }
 
 function repeatWithWarnings(run: RunDraft): void {

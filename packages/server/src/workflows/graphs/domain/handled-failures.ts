@@ -9,6 +9,7 @@ import { effectsOf, reactionsOf } from "./graph-effects.ts";
 import type { GraphRun } from "./graph-run.ts";
 import { mayReactToFailure } from "./reactions.ts";
 import { willSucceed } from "./refusals.ts";
+import type { RunDraft } from "./run-draft.ts";
 
 /** The workflow that a failure has started is no step, so questions use this name for it. */
 export const FAILURE_WORKFLOW = "onFailure";
@@ -18,16 +19,36 @@ export function hasFailureWorkflow({ onFailure, dialect }: Program): boolean {
   return onFailure !== undefined && dialect === undefined;
 }
 
+/** Whether the run's failure workflow may have reversed the effects that the run has at present. */
+export function isFailureFollowed(run: GraphRun): boolean {
+  return (
+    hasFailureWorkflow(run.program) && (run.state.isFailureFollowed === true || hasFailed(run))
+  );
+}
+
+/**
+ * Call it before the events of a decision. A failed child that its parent has reopened can refuse the retry, wait in a pause, and be
+ * cancelled there. Its state then no longer shows the failure. Its `onFailure` workflow would refund a second time, or the next repair would
+ * overlook the refund.
+ */
+export function rememberFailure(run: RunDraft): void {
+  if (run.program.onFailure === undefined || !hasFailed(run)) return;
+  run.state.failedAt = run.state.executions;
+  run.state.isFailureFollowed = true;
+}
+
+function hasFailed(run: GraphRun): boolean {
+  const { isClosed, ending } = run.state;
+  return isClosed === true && !willSucceed(run) && ending?.state !== "cancelled";
+}
+
 /**
  * The names of a run's reactions to a failure. The run may have succeeded anyway, if the failed step was optional. A `finally` after success does
  * not count, because the repetition then sends every request under its old key, and changes nothing.
  */
 export function reactionsToFailure(run: GraphRun): readonly string[] {
-  const { program, state } = run;
-  const hasFailed =
-    state.isClosed === true && !willSucceed(run) && state.ending?.state !== "cancelled";
   const names = [...reactedSteps(run)].map((step) => run.stepAt(step).name);
-  return hasFailed && hasFailureWorkflow(program) ? [...names, FAILURE_WORKFLOW] : names;
+  return isFailureFollowed(run) ? [...names, FAILURE_WORKFLOW] : names;
 }
 
 function reactedSteps(run: GraphRun): ReadonlySet<number> {

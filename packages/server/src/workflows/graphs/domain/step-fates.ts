@@ -3,7 +3,7 @@ import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Fate } from "../../repair-rules/domain/children.ts";
 import { dangerOf, needsNewKey } from "../../repair-rules/domain/dangers.ts";
 import { canAnswer, decisionsOf, type DecisionFor } from "../../repair-rules/domain/decisions.ts";
-import type { Repair } from "../../runs/domain/run-state.ts";
+import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
 import {
   canBeReversed,
@@ -13,6 +13,7 @@ import {
   type GraphEffect,
 } from "./graph-effects.ts";
 import type { GraphRun } from "./graph-run.ts";
+import { stepAddressOf } from "./keys.ts";
 import { isTolerated } from "./refusals.ts";
 import { restartedBy } from "./restarted-steps.ts";
 
@@ -25,6 +26,11 @@ export interface StepPlace {
 export interface StepFates {
   /** What the repair and its decisions do with the failed and cancelled child runs of a step. Undefined if they stay as they are. */
   readonly fateOf: (step: number) => Fate | undefined;
+  /**
+   * The same for the child at one address in a loop. A step's state tells only about the current iteration, but a loop that starts again also
+   * comes back to an optional child that has failed earlier. Undefined if the repair does not come to that address.
+   */
+  readonly fateAt: (address: StepAddress) => Fate | undefined;
   /**
    * Whether a reaction of this run puts the effects of a step's failed children in question. Usually the step itself is asked about, which
    * covers its children. An undone `each` and an optional step that has failed are no questions, although their children may have had effects.
@@ -49,11 +55,27 @@ export function fatesOf(run: GraphRun, repair: Repair, childId: string | undefin
   // As in `planGraphRepair`, such an answer widens a retry of `finally` to the whole run.
   if (answered.repeatsMainStep && repair.kind === "retried" && scopeOf(run, repair).isFinally)
     return fatesOf(run, { ...repair, repeatsMainStep: true }, childId);
+  const fateOf = fatesAfter(run, repair, answered);
   return {
-    fateOf: fatesAfter(run, repair, answered),
+    fateOf,
+    fateAt: (address) => fateAt(run, fateOf, address),
     exposes: exposureOf(run, effects),
     placeOf: (step) => placeOf(run, step),
   };
+}
+
+function fateAt(
+  run: GraphRun,
+  fateOf: StepFates["fateOf"],
+  { step, path }: StepAddress,
+): Fate | undefined {
+  const current = stepAddressOf(run, step).path;
+  const depth = current.findIndex((iteration, at) => iteration !== path[at]);
+  const loops = run.loopsAround(step).toReversed();
+  // The loops inside the first one that is at another iteration have nothing to do with this address.
+  const fates = loops.slice(0, depth === -1 ? undefined : depth + 1).map(fateOf);
+  const ofLoops = (["replaced", "reset"] as const).find((fate) => fates.includes(fate));
+  return (depth === -1 ? fateOf(step) : undefined) ?? ofLoops;
 }
 
 function placeOf(run: GraphRun, step: number): StepPlace {
@@ -82,6 +104,9 @@ function fatesAfter(
   const restarted = restartedBy(run, repair, repeated);
   const replacedBlocks = [...renewed, ...skipped];
   const [goesOn, undone] = [new Set(continued), new Set(run.state.undo?.undone)];
+  // A loop with an undone step starts again, even if it has succeeded.
+  for (const step of run.state.undo?.undone ?? [])
+    for (const loop of run.loopsAround(step)) undone.add(loop);
   return (owner) => {
     // An item that its owner has undone belongs to the compensation of its `each`. Any other child of a compensation has done its own work.
     const { compensates } = run.stepAt(owner);

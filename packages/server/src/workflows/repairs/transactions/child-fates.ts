@@ -4,13 +4,15 @@
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
+import { addressOfChild } from "../../graphs/domain/earlier-child.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
 import { fatesOf, type StepFates, type StepPlace } from "../../graphs/domain/step-fates.ts";
 import { retryBelow, type Fate } from "../../repair-rules/domain/children.ts";
+import { canAnswer } from "../../repair-rules/domain/decisions.ts";
 import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { runIsSuperseded } from "../../runs/store/run-command.ts";
 import { runFull } from "../../runs/store/run-read.ts";
-import { runsFailedBelow, type FailedBelow } from "../../runs/store/run-tree.ts";
+import { runPlacesRead, runsFailedBelow, type FailedBelow } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { summaryBelow, summaryOf, type Summary } from "./function-summary.ts";
@@ -33,8 +35,8 @@ export interface FailedChild extends FailedBelow {
   readonly places: readonly Place[];
   /** The step of the repaired run under which the child lies. */
   readonly topStep: number;
-  /** Whether the child's parent is a function. That function's history names the current child of each call, so the child is not superseded. */
-  readonly isCalled: boolean;
+  /** The child is known not to be superseded: a function's history names it, or a step in a loop still has its idempotency key. */
+  readonly isCurrent: boolean;
   /** A graph above the child has a reaction, and no question about that graph's own steps covers the child. */
   readonly isBelowReaction: boolean;
 }
@@ -44,7 +46,7 @@ type FateOf = (child: FailedBelow) => Fate | undefined;
 
 interface Parent {
   readonly fateOf: FateOf;
-  readonly isFunction: boolean;
+  readonly isCurrent?: (child: FailedBelow) => boolean;
   readonly graph?: StepFates;
 }
 
@@ -54,7 +56,7 @@ export interface Repairs {
   readonly ofGraphs: Repair;
 }
 
-const UNREAD: Parent = { fateOf: () => "continued", isFunction: false };
+const UNREAD: Parent = { fateOf: () => "continued" };
 
 /** The children of {@link failedChildrenOf}: the functions, and all others. */
 export async function childrenByKind(
@@ -83,7 +85,7 @@ async function failedChildrenOf(
   const found: FailedChild[] = [];
   const addChildren = (
     id: string,
-    { fateOf, isFunction, graph }: Parent,
+    { fateOf, isCurrent, graph }: Parent,
     above?: FailedChild,
   ): void => {
     const callerIds = [id, ...(above?.callerIds ?? [])];
@@ -94,14 +96,14 @@ async function failedChildrenOf(
       const step = stepOf(child);
       const place = { runId: id, ...(graph?.placeOf(step) ?? { step, isPassed: false }) };
       found.push({
-        ...{ ...child, fate, callerIds, isCalled: isFunction },
+        ...{ ...child, fate, callerIds, isCurrent: isCurrent?.(child) === true },
         places: [place, ...(above?.places ?? [])],
         topStep: above?.topStep ?? step,
         isBelowReaction: above?.isBelowReaction === true || graph?.exposes(step) === true,
       });
     }
   };
-  addChildren(top.id, await readTop(tx, dependencies, top, repairs));
+  addChildren(top.id, await readTop(tx, dependencies, top, { ...repairs, byParent }));
   let readCount = 0;
   // Each round reads the runs that the round before it has added, which are one level further down.
   for (let from = 0; from < found.length;) {
@@ -111,7 +113,7 @@ async function failedChildrenOf(
       readCount += 1;
       return readCount > PARENTS_MAX
         ? UNREAD
-        : readBetween(tx, dependencies, top, { child, ...repairs });
+        : readBetween(tx, dependencies, top, { child, byParent, ...repairs });
     });
     for (const [at, child] of level.entries()) {
       const parent = parents[at];
@@ -130,27 +132,31 @@ async function failedChildrenOf(
 export async function readChild(
   tx: Transaction,
   top: RunRow,
-  { id, isCalled }: Pick<FailedChild, "id" | "isCalled">,
+  { id, isCurrent }: Pick<FailedChild, "id" | "isCurrent">,
 ): Promise<Awaited<ReturnType<typeof runFull>>> {
-  if (!isCalled && (await runIsSuperseded(tx, id))) return undefined;
+  if (!isCurrent && (await runIsSuperseded(tx, id, false))) return undefined;
   return runFull(tx, top.namespace_id, id);
+}
+
+interface Search extends Repairs {
+  readonly byParent: ReadonlyMap<string, readonly FailedBelow[]>;
 }
 
 async function readTop(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { repair, ofGraphs }: Repairs,
+  { repair, ofGraphs, byParent }: Search,
 ): Promise<Parent> {
   if (top.state.function !== undefined) return functionParent(await summaryOf(tx, top, repair));
   const graph = await readGraph(tx, dependencies, top);
   if (graph !== undefined && !graph.facts.dialect.isRepairPlain)
-    return graphParent(graph, ofGraphs, undefined);
+    return graphParent(tx, graph, { repair: ofGraphs, byParent });
   // A run under Conductor's rules has no questions of its own. Only its retry plans its children.
   const states = storedStepStates(top.state);
   const isContinued = (child: FailedBelow): boolean =>
     repair.kind === "retried" && ["failed", "cancelled"].includes(states.get(stepOf(child)));
-  return { fateOf: (child) => (isContinued(child) ? "continued" : undefined), isFunction: false };
+  return { fateOf: (child) => (isContinued(child) ? "continued" : undefined) };
 }
 
 /** Reads a run between the repaired one and its failed descendants. */
@@ -158,7 +164,7 @@ async function readBetween(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { child, repair, ofGraphs }: Repairs & { readonly child: FailedChild },
+  { child, repair, ofGraphs, byParent }: Search & { readonly child: FailedChild },
 ): Promise<Parent | undefined> {
   const row = await readChild(tx, top, child);
   if (row === undefined) return undefined;
@@ -166,16 +172,41 @@ async function readBetween(
     return functionParent(await summaryBelow(tx, row, repair, child.fate));
   const graph = await readGraph(tx, dependencies, row);
   if (graph === undefined || graph.facts.dialect.isRepairPlain) return UNREAD;
-  return graphParent(graph, retryBelow(ofGraphs, child.fate, row.state), row.id);
+  const retry = retryBelow(ofGraphs, child.fate, row.state);
+  return graphParent(tx, graph, { repair: retry, byParent }, row.id);
 }
 
 function functionParent({ calls }: Summary): Parent {
-  return { fateOf: ({ id }) => calls.get(id), isFunction: true };
+  return { fateOf: ({ id }) => calls.get(id), isCurrent: () => true };
 }
 
-function graphParent(run: GraphRun, repair: Repair, childId: string | undefined): Parent {
+async function graphParent(
+  tx: Transaction,
+  run: GraphRun,
+  { repair, byParent }: Pick<Search, "repair" | "byParent">,
+  childId?: string,
+): Promise<Parent> {
   const graph = fatesOf(run, repair, childId);
-  return { fateOf: (child) => graph.fateOf(stepOf(child)), graph, isFunction: false };
+  // A restart with the latest version may have given the run a program with fewer steps.
+  const hasStep = (child: FailedBelow): boolean => stepOf(child) < run.program.steps.length;
+  // The iterations of a loop can give their children the same input, and `runIsSuperseded` would then take one child for the replacement of
+  // another. The plan would not ask about that child, and the child would refuse every retry. A plain repair takes no answers anyway.
+  const children = canAnswer(repair) ? (byParent.get(run.facts.id) ?? []) : [];
+  const ids = children
+    .filter((child) => hasStep(child) && run.loopsAround(stepOf(child)).length > 0)
+    .map(({ id }) => id);
+  const inLoops = new Map<string, Fate>();
+  for (const child of ids.length === 0 ? [] : await runPlacesRead(tx, ids)) {
+    const address = addressOfChild(run, child);
+    const fate = address && graph.fateAt(address);
+    if (fate !== undefined) inLoops.set(child.id, fate);
+  }
+  return {
+    graph,
+    fateOf: (child) =>
+      inLoops.get(child.id) ?? (hasStep(child) ? graph.fateOf(stepOf(child)) : undefined),
+    isCurrent: ({ id }) => inLoops.has(id),
+  };
 }
 
 function stepOf(child: FailedBelow): number {

@@ -34,7 +34,8 @@ export async function guardGraphAbove(
   if (parent === undefined || parent.outcome === "succeeded") return;
   const graph = await readGraph(tx, dependencies, parent);
   const reaction = graph && planGraphRepair(graph, PLAIN_RETRY).reaction;
-  const hasFollower = graph && parent.outcome === "failed" && hasFailureWorkflow(graph.program);
+  const hadFailed = parent.outcome === "failed" || parent.state.isFailureFollowed === true;
+  const hasFollower = graph && hadFailed && hasFailureWorkflow(graph.program);
   if (reaction === undefined && hasFollower !== true) return;
   const what = reaction === undefined ? `workflow ${graph?.program.onFailure}` : `step ${reaction}`;
   const text = `Its parent ${parentId} has reacted to the failure with the ${what}, which may have reversed earlier effects.`;

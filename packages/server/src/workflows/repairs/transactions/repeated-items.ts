@@ -6,7 +6,6 @@
  * - A child that has refunded a charge after an optional step had failed would send the charge under its refunded key, and then ship unpaid.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import { unpackStep } from "../../definitions/domain/program.ts";
 import { addressOfChild } from "../../graphs/domain/earlier-child.ts";
 import {
   isRenewedAt,
@@ -99,7 +98,7 @@ async function suspectsAmong(
     const program = await programs.get(tx, child.program_id);
     const isBelowFunction = leftIds.has(child.parent_id);
     if (isBelowFunction || program.isFunction === true) leftIds.add(child.id);
-    const hasFollower = child.outcome === "failed" && hasFailureWorkflow(program);
+    const hasFollower = child.had_failed && hasFailureWorkflow(program);
     const isOwnGraph = program.isFunction !== true && program.dialect === undefined;
     const mayHaveReacted =
       hasFollower || (isOwnGraph && mayReactToFailure(program, child.has_failed_step));
@@ -124,19 +123,14 @@ async function beginsAgain(
   descent: Descent,
 ): Promise<boolean> {
   const { run, plan, below, child } = descent;
-  const stored = {
-    step: unpackStep(child.parent_step).step,
-    placeId: child.place_id,
-    key: child.key,
-  };
   const above = below.get(child.parent_id);
   if (above === undefined) {
-    const address = addressOfChild(run, stored);
+    const address = addressOfChild(run, child);
     return address !== undefined && !isRenewedAt(run, plan, address);
   }
   const row = await runFull(tx, top.namespace_id, above.id);
   const parent = row && (await readGraph(tx, dependencies, row));
-  if (parent === undefined || addressOfChild(parent, stored) === undefined) return false;
+  if (parent === undefined || addressOfChild(parent, child) === undefined) return false;
   return beginsAgain(tx, dependencies, top, { ...descent, child: above });
 }
 

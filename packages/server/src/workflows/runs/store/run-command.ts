@@ -8,7 +8,7 @@
  */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
-import { readableJson, sql, type Db, type Statement } from "../../../db/sql.ts";
+import { sql, type Db } from "../../../db/sql.ts";
 import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
 import type { RUN_COMMAND_KINDS } from "../domain/run-history.ts";
 import { ALL_RUNS } from "./run-tree.ts";
@@ -77,20 +77,20 @@ export async function runCommandSupersede(
  * has since started another child with the same step, branch, workflow and input. The second test is needed for children that the repair
  * itself has cancelled: they end after the marks are written. Without it, an operator could retry such a child beside its replacement.
  *
- * A loop that starts again repeats the child of its first iteration, when the children of later iterations exist already. Those do not
- * replace the first child, which has the newer execution of the step. Otherwise no repair would ask about its steps, and it would refuse each retry.
- *
  * A mark from before the run's latest end does not count. An operator has then run the child again on purpose, as with a rerun, and a
  * retry of that new failure would otherwise be refused.
+ *
+ * @param checksAbove false if the caller has checked the runs above already
  */
-export async function runIsSuperseded(db: Db, runId: string): Promise<boolean> {
-  const columns = sql`id, parent_id, parent_step, parent_branch, workflow, input, created_at, state`;
+export async function runIsSuperseded(db: Db, runId: string, checksAbove = true): Promise<boolean> {
+  const columns = sql`id, parent_id, parent_step, parent_branch, workflow, input, created_at`;
   const rows = await db.query(sql`
     with recursive above as (
       select ${columns}, finished_at from baton.run_finished where id = ${runId} and parent_id is not null
       union all
       select parent.* from above cross join lateral (
         select ${columns}, finished_at from baton.run_finished where id = above.parent_id and parent_id is not null offset 0) as parent
+       where ${checksAbove}::boolean
     )
     select from above
      where exists (select from baton.run_command where run_id = above.id and kind = 'superseded' and at >= above.finished_at offset 0)
@@ -105,15 +105,8 @@ export async function runIsSuperseded(db: Db, runId: string): Promise<boolean> {
                          and later.parent_step % ${STEP_NUMBERS}::integer = above.parent_step % ${STEP_NUMBERS}::integer
                          and later.parent_branch is not distinct from above.parent_branch
                          and later.workflow = above.workflow and later.input = above.input
-                         and case when later.parent_step > above.parent_step then true
-                                  else ${iterationOf(sql`later.state`)} is not distinct from ${iterationOf(sql`above.state`)} end
                       offset 0) as replacement)`);
   return rows.length > 0;
-}
-
-/** The step address at the start of a child's `placeId`, such as `charge[2]`. Null for a child outside of any loop or `each`. */
-function iterationOf(state: Statement): Statement {
-  return sql`substring(${readableJson(state)} ->> 'placeId' from '^.*[]]')`;
 }
 
 export interface RunCommandRow {

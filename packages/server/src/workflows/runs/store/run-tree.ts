@@ -156,6 +156,11 @@ export async function runProgramsBelow(
   return rows.map((row) => row.program_id);
 }
 
+/** For a finished run: whether it has failed, or was cancelled after its failure had started its `onFailure` workflow. */
+const HAD_FAILED = sql`case when outcome = 'cancelled' then strpos(state::text, '"isFailureFollowed"') > 0
+                             and ${readableJson(sql`state`)} ->> 'isFailureFollowed' is not null
+                            else outcome = 'failed' end`;
+
 export interface SucceededBelow {
   readonly id: string;
   readonly parent_id: string;
@@ -163,7 +168,7 @@ export interface SucceededBelow {
   readonly parent_step: number;
   readonly place_id: string | null;
   readonly key: string | null;
-  readonly outcome: string;
+  readonly had_failed: boolean;
   /** See `RunState.spent`. */
   readonly has_spent: boolean | null;
   /** A step of this graph has failed or was cancelled, even if the step is optional. */
@@ -182,7 +187,7 @@ export function runsBelowSucceeded(
 ): Promise<readonly SucceededBelow[]> {
   const state = readableJson(sql`state`);
   // `spent` has a list of ranges for each name, and keeps the name when its last range is freed.
-  const columns = sql`id, parent_id, parent_step, program_id, outcome, ${state} ->> 'placeId' as place_id, ${state} ->> 'key' as key,
+  const columns = sql`id, parent_id, parent_step, program_id, ${HAD_FAILED} as had_failed, ${state} ->> 'placeId' as place_id, ${state} ->> 'key' as key,
                       ${state} ->> 'spent' like '%[[%' as has_spent,
                       coalesce(${state} ->> 'steps' ~ ${FAILED_STEP_PATTERN}, false) as has_failed_step`;
   return db.query(sql`
@@ -196,7 +201,7 @@ export function runsBelowSucceeded(
         from below
        cross join lateral (select ${columns} from baton.run_finished where parent_id = below.id offset 0) as child
     )
-    select id, parent_id, parent_step, place_id, key, program_id::integer, outcome::text, has_spent, has_failed_step from below order by depth, id`);
+    select id, parent_id, parent_step, place_id, key, program_id::integer, had_failed, has_spent, has_failed_step from below order by depth, id`);
 }
 
 /**
@@ -394,7 +399,7 @@ export interface FailedBelow {
   readonly program_id: number;
   readonly parent_id: string;
   readonly parent_step: number;
-  readonly outcome: "failed" | "cancelled";
+  readonly had_failed: boolean;
 }
 
 /**
@@ -404,11 +409,23 @@ export interface FailedBelow {
 export function runsFailedBelow(db: Db, id: string): Promise<readonly FailedBelow[]> {
   return db.query(sql`
     with recursive below as (
-      select ${id}::uuid as id, null::integer as program_id, null::uuid as parent_id, null::integer as parent_step, null::text as outcome
+      select ${id}::uuid as id, null::integer as program_id, null::uuid as parent_id, null::integer as parent_step, null::boolean as had_failed
       union all
-      select child.id, child.program_id::integer, below.id, child.parent_step, child.outcome::text
+      select child.id, child.program_id::integer, below.id, child.parent_step, child.had_failed
         from below
-       cross join lateral (select id, program_id, parent_step, outcome from baton.run_finished where parent_id = below.id and outcome <> 'succeeded' offset 0) as child
+       cross join lateral (select id, program_id, parent_step, ${HAD_FAILED} as had_failed from baton.run_finished
+                            where parent_id = below.id and outcome <> 'succeeded' offset 0) as child
     )
-    select id, program_id, parent_id, parent_step, outcome from below where parent_id is not null order by id`);
+    select id, program_id, parent_id, parent_step, had_failed from below where parent_id is not null order by id`);
+}
+
+/** The step addresses and idempotency keys with which these finished child runs were started. */
+export function runPlacesRead(
+  db: Db,
+  ids: readonly string[],
+): Promise<readonly Pick<SucceededBelow, "id" | "parent_step" | "place_id" | "key">[]> {
+  const state = readableJson(sql`state`);
+  return db.query(sql`
+    select id, parent_step, ${state} ->> 'placeId' as place_id, ${state} ->> 'key' as key
+      from baton.run_finished where id = any(${uuidArray(ids)}::uuid[])`);
 }
