@@ -207,6 +207,29 @@ describe("an each or a loop with succeeded children", () => {
     assert.equal(await stateOf(id), "succeeded");
   });
 
+  it("is not refused for the spent key of a child that a new key has replaced", async (t) => {
+    const failing = ["last 1"];
+    const { name, step, start, stateOf, runs } = await aShop(baton, t, failing);
+    const pay = step("pay", { idempotent: false, if: "input == 1" });
+    await baton.client.workflows.put({ name, steps: { pay } });
+    const steps = {
+      one: { workflow: name, input: "${all.item}" },
+      last: step("last ${all.item}", { needs: ["one"] }),
+    };
+    const all = { loop: { items: [0, 1] }, needs: ["reserve"], steps };
+    const id = await start({
+      steps: { reserve: step("reserve", { compensate: step("free") }), all },
+    });
+    await stateOf(id);
+    failing.push("last 0");
+    await runs.retry(id, deciding({ all: "not_happened", one: "not_happened" }));
+    assert.equal(await stateOf(id), "failed");
+
+    await runs.retry(id, deciding({ "*": "again" }));
+
+    assert.equal(await stateOf(id), "succeeded");
+  });
+
   it("asks about the refund of an item that its owner has undone", async (t) => {
     const { name, step, start, stateOf, effects, runs } = await aShop(baton, t, [
       "ship",

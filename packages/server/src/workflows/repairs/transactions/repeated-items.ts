@@ -55,7 +55,11 @@ export async function planRepeatedItems(
   const below = new Map<string, SucceededBelow>();
   for (const { step, name: own } of plan.repeatedItems) {
     const name = id === top.id ? own : nameInChild(own, id);
-    const children = await runsBelowSucceeded(tx, id, step, run.endOf(step));
+    const children = withKeptKeys(
+      run,
+      plan,
+      await runsBelowSucceeded(tx, id, step, run.endOf(step)),
+    );
     if (children.some((child) => child.has_spent)) throw spentItemsRefusal(name);
     for (const child of children) below.set(child.id, child);
     for (const child of await suspectsAmong(tx, dependencies, children))
@@ -66,7 +70,7 @@ export async function planRepeatedItems(
       );
   }
   const answers = await mapChildren([...suspects.values()], async ({ child, name }) => {
-    const isRepeated = await beginsAgain(tx, dependencies, top, { run, plan, below, child });
+    const isRepeated = await beginsAgain(tx, dependencies, top, { below, child });
     const row = isRepeated ? await runFull(tx, top.namespace_id, child.id) : undefined;
     if (row === undefined) return [];
     const graph = await readGraph(tx, dependencies, row);
@@ -82,6 +86,21 @@ export async function planRepeatedItems(
     return own;
   });
   return answers.flat();
+}
+
+/** Leaves out each child of `run` whose step has or gets a new key, and the runs below that child. A new child replaces them. */
+function withKeptKeys(
+  run: GraphRun,
+  plan: GraphPlan,
+  children: readonly SucceededBelow[],
+): readonly SucceededBelow[] {
+  const keptIds = new Set<string>();
+  for (const child of children) {
+    const address = child.parent_id === run.facts.id ? addressOfChild(run, child) : undefined;
+    const hasOldKey = address !== undefined && !isRenewedAt(run, plan, address);
+    if (hasOldKey || keptIds.has(child.parent_id)) keptIds.add(child.id);
+  }
+  return children.filter(({ id }) => keptIds.has(id));
 }
 
 /**
@@ -108,30 +127,24 @@ async function suspectsAmong(
 }
 
 interface Descent {
-  readonly run: GraphRun;
-  readonly plan: GraphPlan;
-  /** The runs below `run`, by their ids. */
+  /** The runs from {@link withKeptKeys}, by their ids. */
   readonly below: ReadonlyMap<string, SucceededBelow>;
   readonly child: SucceededBelow;
 }
 
-/** Whether the steps from `run` down to a child all still have the keys with which they started their children. Any other child is replaced. */
+/** Whether the runs above a child all still have the keys with which they started their children. Any other child is replaced. */
 async function beginsAgain(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  descent: Descent,
+  { below, child }: Descent,
 ): Promise<boolean> {
-  const { run, plan, below, child } = descent;
   const above = below.get(child.parent_id);
-  if (above === undefined) {
-    const address = addressOfChild(run, child);
-    return address !== undefined && !isRenewedAt(run, plan, address);
-  }
+  if (above === undefined) return true;
   const row = await runFull(tx, top.namespace_id, above.id);
   const parent = row && (await readGraph(tx, dependencies, row));
   if (parent === undefined || addressOfChild(parent, child) === undefined) return false;
-  return beginsAgain(tx, dependencies, top, { ...descent, child: above });
+  return beginsAgain(tx, dependencies, top, { below, child: above });
 }
 
 interface ItemReaction {
