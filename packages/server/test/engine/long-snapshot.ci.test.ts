@@ -75,6 +75,33 @@ describe("a lane with limits behind a snapshot", () => {
     }
   });
 
+  it("skips the entries of a burst that a few large leases have taken, after a quiet time", async (t) => {
+    const db = await aDatabase(t, { connectionsMax: 1 });
+    const laneId = await aLane(db);
+    await using _ = await holdSnapshot(db);
+    const ranges = new ReadyRanges(laneId);
+    for (let burst = 0; burst < 2; burst += 1) {
+      await leaveDeadEntries(db, laneId);
+      ranges.leased(DEAD_COUNT);
+      await ranges.next(db, () => 0);
+    }
+    await jobInsert(db, [aNewJob(laneId)], false);
+    const survey = async () => present(await ranges.next(db, () => 2_000));
+    await survey();
+    const entriesRead = async () => {
+      await db.query(sql`select pg_stat_force_next_flush()`);
+      const [row] = await db.query<{ count: number }>(
+        sql`select pg_stat_get_tuples_returned('baton.job_ready'::regclass) as count`,
+      );
+      return present(row).count;
+    };
+    const before = await entriesRead();
+
+    assert.equal((await survey()).length, 1);
+
+    assert.ok((await entriesRead()) - before < 100);
+  });
+
   it("comes to read few pages for each job that is woken at an old position", async () => {
     const db = await aDatabase(cleanup, { connectionsMax: 1 });
     const engine = await anEngine(db, cleanup);

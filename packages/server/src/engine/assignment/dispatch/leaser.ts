@@ -455,6 +455,7 @@ export class Leaser {
       const start = lanes[index]?.leaseStart;
       if (from === LANE_HEAD)
         start?.lookedFromHead(searchMs, now(), leasedCount(byLane, laneId) >= most);
+      lanes[index]?.readyRanges.leased(leasedCount(byLane, laneId));
       const last = byLane.get(laneId)?.at(-1);
       if (last !== undefined) start?.leased(last.priority, last.queue_position, now());
     });

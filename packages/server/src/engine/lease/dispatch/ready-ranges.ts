@@ -22,17 +22,26 @@ import { readySurvey, type Floors } from "../store/ready-survey.ts";
 const SEARCHES_PER_SURVEY = 50;
 const NO_FLOORS: Floors = { ordinary: 0, shared: undefined };
 
+interface SeenFloors {
+  readonly floors: Floors;
+  readonly atMs: number;
+}
+
 export class ReadyRanges {
   readonly #laneId: number;
   #isInUse = false;
   #isSurveying = false;
   #searchCount = 0;
+  /** The jobs that were leased since the last survey. */
+  #leasedCount = 0;
   #ranges: readonly PositionRange[] = [];
   /** Kept apart from `#ranges`, because a survey that is under way replaces those, and may not have seen these jobs. */
   #returned: readonly PositionRange[] = [];
   #floors = NO_FLOORS;
   /** A job can commit some time after it has drawn its position, so new floors apply only when they are WRITE_MS_MAX old. */
-  #nextFloors: { readonly floors: Floors; readonly atMs: number } | undefined;
+  #nextFloors: SeenFloors | undefined;
+  /** Those of the last survey. After a quiet time they are old enough too, and skip the whole burst before that time. */
+  #lastFloors: SeenFloors | undefined;
   #fullSurveyAtMs = 0;
   #hasUnknownJobs = false;
   #surveys: Promise<unknown> = Promise.resolve();
@@ -47,6 +56,11 @@ export class ReadyRanges {
     this.#returned = mergedRanges([...this.#returned, ...ranges]);
   }
 
+  /** Records a lease. A few large leases can leave many dead entries, long before the number of searches calls for a survey. */
+  leased(count: number): void {
+    this.#leasedCount += count;
+  }
+
   /** Makes the next survey a full one. Call it when jobs have become ready at unknown positions. */
   lookFromHead(): void {
     this.#hasUnknownJobs = true;
@@ -54,7 +68,10 @@ export class ReadyRanges {
 
   /** @returns the ranges that the next lease must search; undefined if it should search from the head */
   next(db: Db, now: () => number): Promise<readonly PositionRange[] | undefined> | undefined {
-    if (!this.#isInUse && (this.#searchCount += 1) % SEARCHES_PER_SURVEY !== 0) return undefined;
+    this.#searchCount += 1;
+    const isDue = this.#searchCount >= SEARCHES_PER_SURVEY || this.#leasedCount > DEAD_ENTRIES_MAX;
+    if (!this.#isInUse && !isDue) return undefined;
+    [this.#searchCount, this.#leasedCount] = [0, 0];
     // Several worker groups lease from one lane. Of two surveys at once, the older could finish last, and drop the jobs that returned.
     const survey = this.#surveys.then(() => this.#survey(db, now));
     this.#surveys = survey.catch(() => this.lookFromHead());
@@ -80,12 +97,14 @@ export class ReadyRanges {
 
   /** The survey that has just ended has put all jobs above the old floors into the ranges, so the floors can rise. */
   #raiseFloors(current: Floors, startMs: number, endMs: number): void {
-    const next = this.#nextFloors;
+    const last = this.#lastFloors;
+    this.#lastFloors = { floors: current, atMs: endMs };
+    const old = [last, this.#nextFloors].find((one) => one && startMs - one.atMs >= WRITE_MS_MAX);
     // After a failover, the new primary can give out the same positions again.
-    if (next !== undefined && isBelow(current, next.floors)) this.#floors = NO_FLOORS;
-    else if (next !== undefined && startMs - next.atMs < WRITE_MS_MAX) return;
-    else this.#floors = next?.floors ?? NO_FLOORS;
-    this.#nextFloors = { floors: current, atMs: endMs };
+    if (last === undefined || isBelow(current, last.floors)) this.#floors = NO_FLOORS;
+    else if (old === undefined) return;
+    else this.#floors = old.floors;
+    this.#nextFloors = this.#lastFloors;
   }
 }
 
