@@ -16,6 +16,7 @@ import {
   hasLeftovers,
   stepWithLeftovers,
 } from "./compensate.ts";
+import { endsAsFailed } from "./handled-failures.ts";
 import { isOver } from "./readiness.ts";
 import { isEnding, willSucceed } from "./refusals.ts";
 import { showUnresolved } from "./resolve.ts";
@@ -83,16 +84,18 @@ export function close(run: RunDraft): void {
   const step = stepWithLeftovers(run);
   const ofChild = step === undefined ? undefined : run.failureOf(step);
   const error = hasLeftovers(run.state) ? compensationFailure(run, end) : ofChild;
-  // A cancelled run with unfinished compensations ends as `failed`, so that `onFailure` and notifications report it. Only a forced cancel
-  // stays `cancelled`.
-  const state = run.state.isForced === true && end.state === "cancelled" ? "cancelled" : "failed";
   const failed = hasLeftovers(run.state)
     ? run.firstFailed([...run.graph.compensations.values()])
     : step;
   run.end =
     error === undefined
       ? end
-      : { state, output: undefined, error, failedStep: innermostFailed(run, failed) };
+      : {
+          state: endsAsFailed(run) ? "failed" : "cancelled",
+          output: undefined,
+          error,
+          failedStep: innermostFailed(run, failed),
+        };
 }
 
 /** A block fails with the error of a step in it. Returns the innermost such step. */

@@ -5,6 +5,7 @@
  */
 import type { Program } from "../../definitions/domain/program.ts";
 import { FAILED_STEP_PATTERN } from "../../runs/domain/run-state.ts";
+import { hasLeftovers, stepWithLeftovers } from "./compensate.ts";
 import { effectsOf, reactionsOf } from "./graph-effects.ts";
 import type { GraphRun } from "./graph-run.ts";
 import { mayReactToFailure } from "./reactions.ts";
@@ -38,8 +39,18 @@ export function rememberFailure(run: RunDraft): void {
 }
 
 function hasFailed(run: GraphRun): boolean {
-  const { isClosed, ending } = run.state;
-  return isClosed === true && !willSucceed(run) && ending?.state !== "cancelled";
+  return run.state.isClosed === true && endsAsFailed(run);
+}
+
+/**
+ * Whether a run that has nothing left to do ends as `failed`. A cancelled run with unfinished compensations does, so that `onFailure` and
+ * notifications report it. Only a forced cancel stays `cancelled`.
+ */
+export function endsAsFailed(run: GraphRun): boolean {
+  const { state } = run;
+  const isUnfinished = hasLeftovers(state) || stepWithLeftovers(run) !== undefined;
+  if (state.ending?.state === "cancelled") return isUnfinished && state.isForced !== true;
+  return isUnfinished || !willSucceed(run);
 }
 
 /**

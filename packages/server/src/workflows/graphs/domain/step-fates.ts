@@ -58,7 +58,7 @@ export function fatesOf(run: GraphRun, repair: Repair, childId: string | undefin
   const fateOf = fatesAfter(run, repair, answered);
   return {
     fateOf,
-    fateAt: (address) => fateAt(run, fateOf, address),
+    fateAt: (address) => fateAt(run, { fateOf, renewed: answered.renewed }, address),
     exposes: exposureOf(run, effects),
     placeOf: (step) => placeOf(run, step),
   };
@@ -66,11 +66,14 @@ export function fatesOf(run: GraphRun, repair: Repair, childId: string | undefin
 
 function fateAt(
   run: GraphRun,
-  fateOf: StepFates["fateOf"],
+  { fateOf, renewed }: Pick<StepFates, "fateOf"> & Pick<AnsweredSteps, "renewed">,
   { step, path }: StepAddress,
 ): Fate | undefined {
   const current = stepAddressOf(run, step).path;
   const depth = current.findIndex((iteration, at) => iteration !== path[at]);
+  // An answer gives a new key only in the current iterations of the loops around its step.
+  const isAnswered = (one: number): boolean => depth === -1 || run.loopsAround(one).length <= depth;
+  if (renewed.some((one) => run.contains(one, step) && isAnswered(one))) return "replaced";
   const loops = run.loopsAround(step).toReversed();
   // The loops inside the first one that is at another iteration have nothing to do with this address.
   const fates = loops.slice(0, depth === -1 ? undefined : depth + 1).map(fateOf);
@@ -87,7 +90,7 @@ function placeOf(run: GraphRun, step: number): StepPlace {
 interface AnsweredSteps {
   /** The steps that the decisions of a repair make start from their beginning. */
   readonly repeated: readonly number[];
-  /** The unfinished steps that get a new key. */
+  /** The steps that get a new key. A succeeded step with the answer `again` is left out, because it keeps its key in a loop that starts again. */
   readonly renewed: readonly number[];
   /** A decision names a step before `finally` in full, and repeats it. A pattern may turn out to answer no question. */
   readonly repeatsMainStep: boolean;
@@ -152,7 +155,8 @@ function answeredSteps(
       (danger && decisionAbout(effect, name, hasReaction, decisionFor)?.answer) ?? foreseen;
     if (answer === undefined || answer === "happened" || !(hasSucceeded || isPartial)) continue;
     repeated.push(step);
-    if (isPartial && needsNewKey({ hasSucceeded, danger }, answer)) renewed.push(step);
+    if (isPartial ? needsNewKey({ hasSucceeded, danger }, answer) : answer === "not_happened")
+      renewed.push(step);
   }
   const isNamed = (step: number): boolean =>
     decisionFor({ name: run.stepAt(step).name, isAsked: false, hasSucceeded: true }) !== undefined;

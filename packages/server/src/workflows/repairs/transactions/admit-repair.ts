@@ -8,9 +8,9 @@ import type { Transaction } from "../../../db/transaction.ts";
 import { repairCountRead } from "../../../engine/jobs/store/repair-count.ts";
 import type { Approver } from "../../approvals/domain/approvers.ts";
 import { lockRun, type ChangedRun } from "../../decisions/transactions/change-runs.ts";
-import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
+import { deciderOf, isGraph } from "../../decisions/transactions/deciders/choose-decider.ts";
 import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
-import type { Program } from "../../definitions/domain/program.ts";
+import { unpackStep, type Program } from "../../definitions/domain/program.ts";
 import {
   CHILD_COMPENSATION_FAILED,
   COMPENSATION_FAILED,
@@ -54,6 +54,12 @@ export async function admitRepair(
   // The count is read under the run's lock, so of two simultaneous repairs with the same count, the second is refused.
   const repairCount = await repairCountRead(tx, runId);
   if (repair.kind !== "commanded") requireRepairCount(repair, repairCount);
+  const isRemoved =
+    repair.kind === "redriven" && unpackStep(repair.step).step >= program.steps.length;
+  if (isRemoved && isGraph(row.state, program))
+    throw new RefusedChange(
+      "The run was restarted with a version of its workflow that no longer has this step.",
+    );
   const guard = { tx, programs: dependencies.programs, row, by };
   const { decisions = [] } = repair.kind === "commanded" ? {} : repair;
   // A command or a decision can change as much as a restart with another input, so its caller must be allowed to decide all approvals.

@@ -1,0 +1,62 @@
+/** A restart or a new idempotency key has replaced a job or a child run, which then runs nothing again for its parent. */
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+
+import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
+import { aShop, deciding } from "./a-shop.ts";
+
+describe("replaced work", () => {
+  const baton = new TestedBaton();
+
+  /** The step `order` has failed. Then its run was restarted with a version that has no step with that number. */
+  async function aShortenedRun(t: TestContext, kind: "job" | "item") {
+    const shop = await aShop(baton, t, ["ship"]);
+    const { name, step, start, stateOf, runs } = shop;
+    const order = kind === "job" ? step("ship") : { each: [0], steps: { ship: step("ship") } };
+    const id = await start({ steps: { pack: step("pack"), order: { ...order, needs: ["pack"] } } });
+    await stateOf(id);
+    const [item] = await Array.fromAsync(runs.list({ parentId: id }));
+    const { rows } = await baton.pool.query<{ id: string }>(
+      "select id from baton.job_dead where run_id = $1",
+      [id],
+    );
+    await baton.client.workflows.put({ name: `${name}-parent`, steps: { post: step("post") } });
+    const url = `http://127.0.0.1:${baton.server.httpPort}/api/workflow/${id}/restart?useLatestDefinitions=true`;
+    assert.equal((await fetch(url, { method: "POST" })).status, 204);
+    await stateOf(id);
+    return { ...shop, itemId: item?.id ?? "", jobId: rows[0]?.id ?? "" };
+  }
+
+  it("refuses the redrive of a job whose step a restart has removed", async (t) => {
+    const { jobId } = await aShortenedRun(t, "job");
+
+    await assert.rejects(baton.client.redrive(jobId), { code: "change_refused" });
+  });
+
+  for (const command of ["rerun", "restart"] as const)
+    it(`takes the ${command} of an item whose step a restart has removed`, async (t) => {
+      const { itemId, stateOf } = await aShortenedRun(t, "item");
+      const { runs } = baton.client;
+
+      await (command === "rerun" ? runs.rerun(itemId, "ship") : runs.restart(itemId));
+
+      assert.equal(await stateOf(itemId), "succeeded");
+    });
+
+  it("asks nothing about a tolerated item whose each gets a new key in a loop", async (t) => {
+    const { name, step, start, stateOf, runs } = await aShop(baton, t, ["ship", "last"]);
+    const steps = {
+      orders: { each: [0, 1], parallelMax: 1, failuresMax: 1, workflow: name },
+      last: step("last", { needs: ["orders"] }),
+    };
+    const all = { loop: { items: [0] }, needs: ["reserve"], steps };
+    const id = await start({
+      steps: { reserve: step("reserve", { compensate: step("free") }), all },
+    });
+    await stateOf(id);
+
+    await runs.retry(id, deciding({ orders: "not_happened" }));
+
+    assert.equal(await stateOf(id), "succeeded");
+  });
+});
