@@ -56,3 +56,32 @@ describe("a cancelled run that has failed in a compensation", () => {
     await assert.rejects(runs.retry(id, deciding({})), /charge.*may have reversed/);
   });
 });
+
+describe("a cancelled run in which an operator has undone a step", () => {
+  const baton = new TestedBaton();
+
+  it("has started no failure workflow, and so is retried without a question", async (t) => {
+    const { name, step, start, stateOf, calls, effects, runs } = await aShop(
+      baton,
+      t,
+      [],
+      ["reserve"],
+    );
+    const onFailure = `${name}-refund`;
+    await baton.client.workflows.put({ name: onFailure, steps: { refund: step("refund") } });
+    const reserve = step("reserve", { needs: ["charge"], compensate: step("free") });
+    const id = await start({ onFailure, steps: { charge: step("charge"), reserve } });
+    await until(() => calls.includes("reserve"));
+    await runs.cancel(id);
+    await stateOf(id);
+    await runs.undo(id, "reserve");
+    assert.equal(await stateOf(id), "cancelled");
+
+    await runs.retry(id, deciding({}));
+
+    assert.deepEqual(
+      [await stateOf(id), effects],
+      ["succeeded", ["charge", "reserve", "free", "reserve"]],
+    );
+  });
+});

@@ -43,6 +43,28 @@ describe("replaced work", () => {
       assert.equal(await stateOf(itemId), "succeeded");
     });
 
+  const WAYS = {
+    "tolerated item": (workflow: string) => ({ each: [0], failuresMax: 1, workflow }),
+    "optional child": (workflow: string) => ({ workflow, optional: true }),
+  };
+  for (const [way, orderOf] of Object.entries(WAYS))
+    for (const isInLoop of [true, false])
+      it(`does not pay again for a pattern that answers no question: ${way}, in a loop: ${isInLoop}`, async (t) => {
+        const shop = await aShop(baton, t, ["ship", "last"]);
+        const { name, step, start, stateOf, effects, runs } = shop;
+        const steps = { order: orderOf(name), last: step("last", { needs: ["order"] }) };
+        const all = { ...(isInLoop && { loop: { items: [0] } }), needs: ["pay"], steps };
+        const id = await start({ steps: { pay: step("pay"), all } });
+        await stateOf(id);
+
+        await runs.retry(id, deciding({ "*": "not_happened" }));
+
+        assert.deepEqual(
+          [await stateOf(id), effects],
+          ["succeeded", ["pay", "charge", "refund", "last"]],
+        );
+      });
+
   it("asks nothing about a tolerated item whose each gets a new key in a loop", async (t) => {
     const { name, step, start, stateOf, runs } = await aShop(baton, t, ["ship", "last"]);
     const steps = {

@@ -18,7 +18,7 @@ import { DEAD_ENTRIES_MAX, restMsAfter, WRITE_MS_MAX } from "../../../db/dead-en
 import { mergedRanges, type PositionRange } from "../../jobs/domain/position-ranges.ts";
 import { readySurvey, type Floors } from "../store/ready-survey.ts";
 
-/** While searches begin at the head, one in this many is preceded by a full survey. */
+/** While searches begin at the head, at least one in this many is preceded by a full survey. */
 const SEARCHES_PER_SURVEY = 50;
 const NO_FLOORS: Floors = { ordinary: 0, shared: undefined };
 
@@ -40,7 +40,7 @@ export class ReadyRanges {
   #floors = NO_FLOORS;
   /** A job can commit some time after it has drawn its position, so new floors apply only when they are WRITE_MS_MAX old. */
   #nextFloors: SeenFloors | undefined;
-  /** Those of the last survey. After a quiet time they are old enough too, and skip the whole burst before that time. */
+  /** The floors that the last survey has seen. If the lane has been quiet since, they are old enough to apply, and are higher than `#nextFloors`. */
   #lastFloors: SeenFloors | undefined;
   #fullSurveyAtMs = 0;
   #hasUnknownJobs = false;

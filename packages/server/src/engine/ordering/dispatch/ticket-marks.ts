@@ -5,7 +5,7 @@ import * as store from "../store/ticket-floor.ts";
 export class TicketMarks {
   #raised: { readonly mark: string; readonly writers: ReadonlySet<string> } | undefined;
 
-  /** Gives up the mark that is not settled yet. Another server may raise marks before this one does so again. */
+  /** Gives up the mark that is not settled yet. Another server may raise marks before this server is the leader again. */
   forget(): void {
     this.#raised = undefined;
   }

@@ -70,7 +70,7 @@ export function repairGraph(
     if (isDeferred && questions.length > 0) throw new UnsafeRepair(STILL_STOPPING);
     carryOut(run, questions, released);
   });
-  delete state.failedAt;
+  delete state.executionsAtFailure;
   if (continuesWork) delete state.isFailureFollowed;
   for (const text of warnings) warnOfRepair(state, text);
   const keeps = questions

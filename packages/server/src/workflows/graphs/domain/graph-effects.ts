@@ -145,8 +145,8 @@ export function canBeReversed({ isPartial, hasItemEffects }: GraphEffect): boole
 /**
  * The operator's decision about an effect, if the plan asks about that effect.
  *
- * The fates of the children are fixed before the reactions in other runs are known. So an unfinished step that only such a reaction puts in
- * question starts again only by its full name. If a pattern such as `*` restarted the step, the answers about its failed items would be ignored.
+ * An unfinished step that only a reaction in another run puts in question starts again only by its full name. If a pattern such as `*`
+ * restarted the step, the answers about its failed items would be ignored.
  *
  * @param hasOwnReaction the run of the effect has a reaction
  */

@@ -28,23 +28,25 @@ export function isFailureFollowed(run: GraphRun): boolean {
 }
 
 /**
- * Call it before the events of a decision. A failed child that its parent has reopened can refuse the retry, wait in a pause, and be
- * cancelled there. Its state then no longer shows the failure. Its `onFailure` workflow would refund a second time, or the next repair would
- * overlook the refund.
+ * Records in a reopened run that it had failed. Call it before the events of a decision. A failed child can refuse its parent's retry, wait
+ * in a pause, and be cancelled there, after which its steps and ending no longer show the failure. Without the record, its `onFailure` workflow
+ * would refund a second time, or the next repair would overlook the refund.
  */
 export function rememberFailure(run: RunDraft): void {
   if (run.program.onFailure === undefined || !hasFailed(run)) return;
-  run.state.failedAt = run.state.executions;
+  run.state.executionsAtFailure = run.state.executions;
   run.state.isFailureFollowed = true;
 }
 
 function hasFailed(run: GraphRun): boolean {
-  return run.state.isClosed === true && endsAsFailed(run);
+  const { isClosed, resolving } = run.state;
+  // While an operator undoes a step of a cancelled run, that compensation is unfinished, although the run has not failed.
+  return isClosed === true && resolving === undefined && endsAsFailed(run);
 }
 
 /**
  * Whether a run that has nothing left to do ends as `failed`. A cancelled run with unfinished compensations does, so that `onFailure` and
- * notifications report it. Only a forced cancel stays `cancelled`.
+ * notifications report it, unless the cancel was forced.
  */
 export function endsAsFailed(run: GraphRun): boolean {
   const { state } = run;

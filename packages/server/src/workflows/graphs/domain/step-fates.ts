@@ -43,6 +43,7 @@ export interface StepFates {
 /**
  * Call it before the repair changes the run.
  *
+ * @param repair with `hasOuterReaction`, the answers about the effects that a reaction in another run may have reversed count too
  * @param childId set if this run is below the repaired one
  */
 export function fatesOf(run: GraphRun, repair: Repair, childId: string | undefined): StepFates {
@@ -51,6 +52,7 @@ export function fatesOf(run: GraphRun, repair: Repair, childId: string | undefin
     run,
     effects,
     canAnswer(repair) ? decisionsOf(repair, childId) : undefined,
+    repair.hasOuterReaction === true,
   );
   // As in `planGraphRepair`, such an answer widens a retry of `finally` to the whole run.
   if (answered.repeatsMainStep && repair.kind === "retried" && scopeOf(run, repair).isFinally)
@@ -70,8 +72,9 @@ function fateAt(
   { step, path }: StepAddress,
 ): Fate | undefined {
   const current = stepAddressOf(run, step).path;
+  // The outermost loop that is at another iteration than the address, or -1 if all loops are at the address's iterations.
   const depth = current.findIndex((iteration, at) => iteration !== path[at]);
-  // An answer gives a new key only in the current iterations of the loops around its step.
+  // An answer about a step inside that loop renews only the key of the current iteration, and so not the key of this address.
   const isAnswered = (one: number): boolean => depth === -1 || run.loopsAround(one).length <= depth;
   if (renewed.some((one) => run.contains(one, step) && isAnswered(one))) return "replaced";
   const loops = run.loopsAround(step).toReversed();
@@ -90,7 +93,7 @@ function placeOf(run: GraphRun, step: number): StepPlace {
 interface AnsweredSteps {
   /** The steps that the decisions of a repair make start from their beginning. */
   readonly repeated: readonly number[];
-  /** The steps that get a new key. A succeeded step with the answer `again` is left out, because it keeps its key in a loop that starts again. */
+  /** The steps that get a new key. Succeeded steps with the answer `again` are left out. They matter only in a loop that starts again, where `again` keeps the key. */
   readonly renewed: readonly number[];
   /** A decision names a step before `finally` in full, and repeats it. A pattern may turn out to answer no question. */
   readonly repeatsMainStep: boolean;
@@ -139,6 +142,7 @@ function answeredSteps(
   run: GraphRun,
   effects: readonly GraphEffect[],
   decisionFor: DecisionFor | undefined,
+  hasOuterReaction: boolean,
 ): AnsweredSteps {
   if (decisionFor === undefined) return { repeated: [], renewed: [], repeatsMainStep: false };
   const hasReaction = reactionOf(effects) !== undefined;
@@ -146,8 +150,7 @@ function answeredSteps(
   for (const effect of effects) {
     const { step, hasSucceeded, isPartial, isReaction, isSettled } = effect;
     if (isSettled) continue;
-    // The reactions in other runs are not known yet, so each effect that such a reaction could reverse counts as a question.
-    const danger = dangerOf(effect, hasReaction || canBeReversed(effect));
+    const danger = dangerOf(effect, hasReaction || (hasOuterReaction && canBeReversed(effect)));
     const { name } = run.stepAt(step);
     // An unfinished reaction cannot be kept, so its answer is known already. A dry run then lists no questions of a child that is replaced.
     const foreseen = isPartial && isReaction ? "again" : undefined;

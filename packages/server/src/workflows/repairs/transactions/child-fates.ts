@@ -54,6 +54,8 @@ interface Parent {
 export interface Repairs {
   readonly repair: Repair;
   readonly ofGraphs: Repair;
+  /** The graphs whose effects are known to be in question because of a reaction in another run. */
+  readonly askedGraphIds?: ReadonlySet<string>;
 }
 
 const UNREAD: Parent = { fateOf: () => "continued" };
@@ -146,12 +148,13 @@ async function readTop(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { repair, ofGraphs, byParent }: Search,
+  search: Search,
 ): Promise<Parent> {
+  const { repair, ofGraphs } = search;
   if (top.state.function !== undefined) return functionParent(await summaryOf(tx, top, repair));
   const graph = await readGraph(tx, dependencies, top);
   if (graph !== undefined && !graph.facts.dialect.isRepairPlain)
-    return graphParent(tx, graph, { repair: ofGraphs, byParent });
+    return graphParent(tx, graph, { ...search, repair: ofGraphs });
   // A run under Conductor's rules has no questions of its own. Only its retry plans its children.
   const states = storedStepStates(top.state);
   const isContinued = (child: FailedBelow): boolean =>
@@ -164,8 +167,9 @@ async function readBetween(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { child, repair, ofGraphs, byParent }: Search & { readonly child: FailedChild },
+  { child, ...search }: Search & { readonly child: FailedChild },
 ): Promise<Parent | undefined> {
+  const { repair, ofGraphs } = search;
   const row = await readChild(tx, top, child);
   if (row === undefined) return undefined;
   if (row.state.function !== undefined)
@@ -173,7 +177,7 @@ async function readBetween(
   const graph = await readGraph(tx, dependencies, row);
   if (graph === undefined || graph.facts.dialect.isRepairPlain) return UNREAD;
   const retry = retryBelow(ofGraphs, child.fate, row.state);
-  return graphParent(tx, graph, { repair: retry, byParent }, row.id);
+  return graphParent(tx, graph, { ...search, repair: retry }, row.id);
 }
 
 function functionParent({ calls }: Summary): Parent {
@@ -183,10 +187,11 @@ function functionParent({ calls }: Summary): Parent {
 async function graphParent(
   tx: Transaction,
   run: GraphRun,
-  { repair, byParent }: Pick<Search, "repair" | "byParent">,
+  { repair, byParent, askedGraphIds }: Search,
   childId?: string,
 ): Promise<Parent> {
-  const graph = fatesOf(run, repair, childId);
+  const hasOuterReaction = askedGraphIds?.has(run.facts.id) === true;
+  const graph = fatesOf(run, { ...repair, hasOuterReaction }, childId);
   // A restart with the latest version may have given the run a program with fewer steps.
   const hasStep = (child: FailedBelow): boolean => stepOf(child) < run.program.steps.length;
   // The iterations of a loop can give their children the same input, and `runIsSuperseded` would then take one child for the replacement of

@@ -1,5 +1,6 @@
 /** Finds the reactions in the runs above and below a repaired one, and the runs whose effects those reactions may have reversed. */
 import type { Transaction } from "../../../db/transaction.ts";
+import { canAnswer } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
@@ -13,7 +14,7 @@ import { hasReactionAbove } from "./plan-parents.ts";
 import { askedFunctions } from "./released-callers.ts";
 
 /** The runs around a repaired one, and the reactions of the functions among them. */
-interface Family {
+interface NearRuns {
   readonly functions: ReadonlyMap<string, Relative>;
   /** The failed children that are functions. */
   readonly called: readonly FailedChild[];
@@ -29,12 +30,65 @@ interface Family {
   readonly belowGraphReaction: ReadonlySet<string>;
 }
 
+interface GraphSurvey {
+  /** The child graphs whose own steps or reactions matter to the repair. */
+  readonly chosen: ReadonlySet<FailedChild>;
+  /** The id of a child graph that has reacted to its failure, which a warning names as an example. Undefined if no child graph has. */
+  readonly reactedId: string | undefined;
+  /** The runs above those graphs, and the runs beside any reaction. */
+  readonly exposedIds: ReadonlySet<string>;
+}
+
+interface Family extends NearRuns {
+  readonly survey: GraphSurvey;
+}
+
+/** Bounds the searches of one repair. A child that a further search would find refuses by itself. */
+const SEARCHES_MAX = 4;
+
+/**
+ * A reaction in a child raises questions in a graph. An answer that repeats a step of that graph can then reset further children, such as an
+ * optional one, which may have reacted too. So the search is repeated with the graphs that are in question so far.
+ *
+ * The first search ignores the answers to such questions. Otherwise the pattern in `--not-happened '*'` would reset a refunded optional child,
+ * whose refund would make the charge before it a question, and the same pattern would repeat that charge.
+ */
 export async function readFamily(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RevivedRun,
   repairs: Repairs,
 ): Promise<Family> {
+  const { ofGraphs } = repairs;
+  const repeatsSteps =
+    canAnswer(ofGraphs) && ofGraphs.decisions?.some(({ answer }) => answer !== "happened") === true;
+  let askedGraphIds: ReadonlySet<string> = new Set();
+  for (let count = 1; ; count += 1) {
+    const runs = await readNearRuns(tx, dependencies, top, { ...repairs, askedGraphIds });
+    const survey = await surveyGraphs(tx, dependencies, top, { repair: ofGraphs, runs });
+    const family = { ...runs, survey };
+    const found = graphsInQuestion(family, top);
+    if (!repeatsSteps || count === SEARCHES_MAX || found.isSubsetOf(askedGraphIds)) return family;
+    askedGraphIds = askedGraphIds.union(found);
+  }
+}
+
+/** The graphs of the family whose effects a reaction in another run may have reversed. */
+function graphsInQuestion(family: Family, top: RunRow): ReadonlySet<string> {
+  const { graphs, survey, isBelowReaction, exposedIds } = family;
+  const ids = graphs
+    .filter((child) => survey.exposedIds.has(child.id) || isNearReaction(family, child))
+    .map(({ id }) => id);
+  const isTopAsked = isBelowReaction || exposedIds.has(top.id) || survey.exposedIds.has(top.id);
+  return new Set(isTopAsked && top.state.function === undefined ? [...ids, top.id] : ids);
+}
+
+async function readNearRuns(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RevivedRun,
+  repairs: Repairs,
+): Promise<NearRuns> {
   const { repair } = repairs;
   const isBelowReaction = await hasReactionAbove(tx, dependencies, top, repair);
   const { called, graphs } = await childrenByKind(tx, dependencies, top, repairs);
@@ -54,7 +108,7 @@ export async function readFamily(
 }
 
 /** Whether a run above a child graph, or a function below it, has a reaction that puts the child's effects in question. */
-function isNearReaction(family: Family, child: FailedChild): boolean {
+function isNearReaction(family: NearRuns, child: FailedChild): boolean {
   const { id, callerIds } = child;
   const { isBelowReaction, exposedIds, functions } = family;
   return (
@@ -65,25 +119,17 @@ function isNearReaction(family: Family, child: FailedChild): boolean {
   );
 }
 
-interface PlannedGraphs {
-  /** The id of a child graph that has reacted to its failure, which a warning names as an example. Undefined if no child graph has. */
-  readonly reactedId: string | undefined;
-  /** The runs above those graphs, and the runs beside any reaction. */
-  readonly exposedIds: ReadonlySet<string>;
-  readonly answers: readonly ChildAnswers[];
-}
-
-/** Adds the reactions of the child graphs to those of the family, and then plans the graphs. @throws RefusedChange */
-export async function planGraphs(
+/** Finds the reactions in the child graphs, and the runs that those reactions and the ones of the child functions put in question. */
+async function surveyGraphs(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { repair, family }: { readonly repair: Repair; readonly family: Family },
-): Promise<PlannedGraphs> {
-  const { called, graphs, functions } = family;
+  { repair, runs }: { readonly repair: Repair; readonly runs: NearRuns },
+): Promise<GraphSurvey> {
+  const { called, graphs, functions } = runs;
   const { chosen, reacted } = await surveyChildGraphs(tx, dependencies, top, {
     ...{ repair, children: graphs },
-    isNearReaction: (child) => isNearReaction(family, child),
+    isNearReaction: (child) => isNearReaction(runs, child),
   });
   const isBeside = besideReactions([
     ...reacted,
@@ -95,10 +141,20 @@ export async function planGraphs(
     ...reacted.flatMap(({ callerIds }) => callerIds),
     ...beside.map(({ id }) => id),
   ]);
-  const answers = await planChildGraphs(tx, dependencies, top, {
+  return { chosen, reactedId: reacted[0]?.id, exposedIds };
+}
+
+/** Gives the child graphs their decisions. @throws RefusedChange */
+export function planGraphs(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  top: RunRow,
+  { repair, family }: { readonly repair: Repair; readonly family: Family },
+): Promise<readonly ChildAnswers[]> {
+  const { chosen, exposedIds } = family.survey;
+  return planChildGraphs(tx, dependencies, top, {
     repair,
-    children: graphs.filter((child) => chosen.has(child) || exposedIds.has(child.id)),
+    children: family.graphs.filter((child) => chosen.has(child) || exposedIds.has(child.id)),
     isNearReaction: (child) => exposedIds.has(child.id) || isNearReaction(family, child),
   });
-  return { reactedId: reacted[0]?.id, exposedIds, answers };
 }

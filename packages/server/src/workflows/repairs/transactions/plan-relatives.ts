@@ -62,7 +62,8 @@ export async function planRelatives(
       : called;
   const family = await readFamily(tx, dependencies, top, { repair, ofGraphs });
   const asksGraphs = canAnswer(ofGraphs);
-  const graphs = await planGraphs(tx, dependencies, top, { repair: ofGraphs, family });
+  const graphs = family.survey;
+  const ofChildGraphs = await planGraphs(tx, dependencies, top, { repair: ofGraphs, family });
   const exposesOwner =
     (family.reactedId ?? graphs.reactedId) !== undefined ||
     given.hasOuterReaction === true ||
@@ -91,7 +92,7 @@ export async function planRelatives(
   const items =
     run &&
     (await planRepeatedItems(tx, dependencies, top, { run, plan: planGraphRepair(run, own) }));
-  const answers = [...graphs.answers, ...(items ?? []), ...functions];
+  const answers = [...ofChildGraphs, ...(items ?? []), ...functions];
   requireTaken(repair, answers);
   const questions = answers.flatMap((one) => one.questions);
   return { questions, repair: own, exposesOwner };

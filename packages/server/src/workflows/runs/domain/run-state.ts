@@ -315,8 +315,8 @@ export interface RunState extends Inherited, RunNotices {
   isRepeatPlanned?: true;
   /** An operator has said that this child's reactions have reversed nothing. That holds only while the run has this number of `executions`. */
   harmlessAt?: number;
-  /** The graph had failed, was reopened, and has accepted no repair since. While it has this number of `executions`, it has no new failure. */
-  failedAt?: number;
+  /** For a reopened graph with `onFailure` that has accepted no repair yet. While the run has this number of `executions`, it has no new failure. */
+  executionsAtFailure?: number;
   /** The graph's failure has started its `onFailure` workflow, and no repair has continued its work since. A later cancel changes only its outcome. */
   isFailureFollowed?: true;
   /** In a child graph, the decisions that an operator gave when repairing a run above it. They are deleted when the child goes on. */

@@ -86,7 +86,7 @@ export const GRAPH_DECIDER: Decider = {
       values = new ValueReader(row, dependencies.values);
       decided.push({ ...answer, values: [] });
     }
-    if (end !== undefined && !hadEnded && state.failedAt !== state.executions)
+    if (end !== undefined && !hadEnded && state.executionsAtFailure !== state.executions)
       await startFollower(tx, dependencies, row, program, end, children);
     return { row, program, decided, children, state, end, plan: plan ?? [] };
   },
