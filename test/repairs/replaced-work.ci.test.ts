@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
+import { durable } from "@baton/sdk/v2";
+
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { aShop, deciding } from "./a-shop.ts";
 
@@ -64,6 +66,56 @@ describe("replaced work", () => {
           ["succeeded", ["pay", "charge", "refund", "last"]],
         );
       });
+
+  it("keeps a graph's charge if the pattern of a script may be meant for an optional function", async (t) => {
+    const shop = await aShop(baton, t, ["score", "ship"]);
+    const { name, act, step, start, stateOf, effects } = shop;
+    const score = durable({
+      name: `${name}-score`,
+      run: (_: unknown, ctx) => ctx.call("score", act, "score"),
+    });
+    await baton.worker({ workflows: [score] });
+    const steps = {
+      pay: step("pay"),
+      score: { workflow: score.name, needs: ["pay"], optional: true },
+      order: { workflow: name, needs: ["score"] },
+    };
+    const id = await start({ steps });
+    await stateOf(id);
+
+    await baton.client.runs.retry(id, deciding({ "pay*": "not_happened", "*": "again" }));
+
+    await stateOf(id);
+    assert.equal(effects.filter((one) => one === "pay").length, 1);
+  });
+
+  it("takes a new key for an each, although that replaces the child whose refund has raised the question", async (t) => {
+    const { name, step, start, stateOf, runs } = await aShop(baton, t, ["ship 1", "last 1"]);
+    const tried = {
+      ship: step("ship ${input}"),
+      refund: step("refund", { needs: ["ship"], when: "failed" }),
+    };
+    const last = step("last ${input}", { needs: ["order"] });
+    await baton.client.workflows.put({
+      name,
+      steps: { order: { steps: tried, optional: true }, last },
+    });
+    const steps = {
+      reserve: step("reserve", { compensate: step("free") }),
+      order: { workflow: name, input: "${input}", needs: ["reserve"] },
+    };
+    const workflow = `${name}-item`;
+    await baton.client.workflows.put({ name: workflow, steps });
+    const orders = { each: [0, 1], parallelMax: 1, workflow, input: "${index}" };
+    const id = await start({ steps: { orders } });
+    await stateOf(id);
+    const plan = await runs.planRetry(id, deciding({}));
+    assert.equal(plan.steps.find((one) => one.step === "orders")?.danger, "maybe_reversed");
+
+    await runs.retry(id, deciding({ orders: "not_happened" }));
+
+    assert.equal(await stateOf(id), "succeeded");
+  });
 
   it("asks nothing about a tolerated item whose each gets a new key in a loop", async (t) => {
     const { name, step, start, stateOf, runs } = await aShop(baton, t, ["ship", "last"]);

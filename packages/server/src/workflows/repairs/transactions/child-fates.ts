@@ -54,8 +54,8 @@ interface Parent {
 export interface Repairs {
   readonly repair: Repair;
   readonly ofGraphs: Repair;
-  /** The graphs whose effects are known to be in question because of a reaction in another run. */
-  readonly askedGraphIds?: ReadonlySet<string>;
+  /** Whether a reaction in another run puts the effects of this graph in question, so that the answers about those effects count. */
+  readonly isInQuestion?: (graphId: string) => boolean;
 }
 
 const UNREAD: Parent = { fateOf: () => "continued" };
@@ -187,10 +187,10 @@ function functionParent({ calls }: Summary): Parent {
 async function graphParent(
   tx: Transaction,
   run: GraphRun,
-  { repair, byParent, askedGraphIds }: Search,
+  { repair, byParent, isInQuestion }: Search,
   childId?: string,
 ): Promise<Parent> {
-  const hasOuterReaction = askedGraphIds?.has(run.facts.id) === true;
+  const hasOuterReaction = isInQuestion?.(run.facts.id) === true;
   const graph = fatesOf(run, { ...repair, hasOuterReaction }, childId);
   // A restart with the latest version may have given the run a program with fewer steps.
   const hasStep = (child: FailedBelow): boolean => stepOf(child) < run.program.steps.length;

@@ -62,14 +62,17 @@ export async function readFamily(
   const { ofGraphs } = repairs;
   const repeatsSteps =
     canAnswer(ofGraphs) && ofGraphs.decisions?.some(({ answer }) => answer !== "happened") === true;
-  let askedGraphIds: ReadonlySet<string> = new Set();
+  const [askedIds, exposedIds] = [new Set<string>(), new Set<string>()];
+  const isInQuestion = (id: string): boolean => askedIds.has(id);
   for (let count = 1; ; count += 1) {
-    const runs = await readNearRuns(tx, dependencies, top, { ...repairs, askedGraphIds });
+    const runs = await readNearRuns(tx, dependencies, top, { ...repairs, isInQuestion });
     const survey = await surveyGraphs(tx, dependencies, top, { repair: ofGraphs, runs });
-    const family = { ...runs, survey };
+    // An answer can replace the child whose reaction has raised the question. The question must stay, or that answer would be refused.
+    for (const id of survey.exposedIds) exposedIds.add(id);
+    const family = { ...runs, survey: { ...survey, exposedIds } };
     const found = graphsInQuestion(family, top);
-    if (!repeatsSteps || count === SEARCHES_MAX || found.isSubsetOf(askedGraphIds)) return family;
-    askedGraphIds = askedGraphIds.union(found);
+    if (!repeatsSteps || count === SEARCHES_MAX || found.isSubsetOf(askedIds)) return family;
+    for (const id of found) askedIds.add(id);
   }
 }
 

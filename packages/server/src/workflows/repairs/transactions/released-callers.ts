@@ -32,7 +32,9 @@ export async function repairsOfCaller(
     return { repair: required, ofGraphs: required };
   const forFunctions = { repair, ofGraphs: { ...repair, isPlain: true } };
   if (decisions.length === 0) return forFunctions;
-  const { called, graphs } = await childrenByKind(tx, dependencies, top, asGiven);
+  // Every function that the list could reach counts, even one that only an answer about a step before it would reset.
+  const reached = { ...asGiven, isInQuestion: () => true };
+  const { called, graphs } = await childrenByKind(tx, dependencies, top, reached);
   const functionIds = new Set(called.map(({ id }) => id));
   if (top.state.function !== undefined) functionIds.add(top.id);
   const namesGraphStep = decisions.some(
