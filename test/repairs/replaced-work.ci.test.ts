@@ -89,33 +89,65 @@ describe("replaced work", () => {
     assert.equal(effects.filter((one) => one === "pay").length, 1);
   });
 
-  it("takes a new key for an each, although that replaces the child whose refund has raised the question", async (t) => {
-    const { name, step, start, stateOf, runs } = await aShop(baton, t, ["ship 1", "last 1"]);
-    const tried = {
-      ship: step("ship ${input}"),
-      refund: step("refund", { needs: ["ship"], when: "failed" }),
-    };
-    const last = step("last ${input}", { needs: ["order"] });
-    await baton.client.workflows.put({
-      name,
-      steps: { order: { steps: tried, optional: true }, last },
+  /** The step `orders`. In its second item, an optional part two runs further down fails and refunds, and then a later step fails. */
+  async function ordersWithOptionalRefund(t: TestContext, refunder: string) {
+    const shop = await aShop(baton, t, ["ship 1", "last 1"]);
+    const { name, act, step } = shop;
+    const { workflows } = baton.client;
+    const ship = step("ship ${input}");
+    const refund = step("refund", { needs: ["ship"], when: "failed" });
+    const refunding = durable({
+      name: `${name}-function`,
+      run: (item: number, ctx) =>
+        ctx.call("ship", act, `ship ${item}`).catch(async (error: unknown) => {
+          await ctx.call("refund", act, "refund");
+          throw error;
+        }),
     });
+    await baton.worker({ workflows: [refunding] });
+    const onFailure = `${name}-refund`;
+    await workflows.put({ name: onFailure, steps: { refund: step("refund") } });
+    await workflows.put({ name: `${name}-onFailure`, onFailure, steps: { ship } });
+    const tried =
+      refunder === "graph"
+        ? { steps: { ship, refund } }
+        : { workflow: `${name}-${refunder}`, input: "${input}" };
+    const last = step("last ${input}", { needs: ["order"] });
+    await workflows.put({ name, steps: { order: { ...tried, optional: true }, last } });
     const steps = {
       reserve: step("reserve", { compensate: step("free") }),
       order: { workflow: name, input: "${input}", needs: ["reserve"] },
     };
     const workflow = `${name}-item`;
-    await baton.client.workflows.put({ name: workflow, steps });
-    const orders = { each: [0, 1], parallelMax: 1, workflow, input: "${index}" };
-    const id = await start({ steps: { orders } });
-    await stateOf(id);
-    const plan = await runs.planRetry(id, deciding({}));
-    assert.equal(plan.steps.find((one) => one.step === "orders")?.danger, "maybe_reversed");
+    await workflows.put({ name: workflow, steps });
+    return { ...shop, orders: { each: [0, 1], parallelMax: 1, workflow, input: "${index}" } };
+  }
 
-    await runs.retry(id, deciding({ orders: "not_happened" }));
+  for (const refunder of ["graph", "function", "onFailure"]) {
+    it(`takes a new key for an each, although that replaces the child whose refund has raised the question: ${refunder}`, async (t) => {
+      const { orders, start, stateOf, runs } = await ordersWithOptionalRefund(t, refunder);
+      const id = await start({ steps: { orders } });
+      await stateOf(id);
+      const plan = await runs.planRetry(id, deciding({}));
+      assert.equal(plan.steps.find((one) => one.step === "orders")?.danger, "maybe_reversed");
 
-    assert.equal(await stateOf(id), "succeeded");
-  });
+      await runs.retry(id, deciding({ orders: "not_happened" }));
+
+      assert.equal(await stateOf(id), "succeeded");
+    });
+
+    it(`still protects the owner's charge if an answer in an item replaces the child that has refunded: ${refunder}`, async (t) => {
+      const { orders, step, start, stateOf, runs } = await ordersWithOptionalRefund(t, refunder);
+      const all = { each: [0], needs: ["charge"], steps: { orders } };
+      const id = await start({ steps: { charge: step("charge"), all } });
+      await stateOf(id);
+      const [item] = await Array.fromAsync(runs.list({ parentId: id }));
+
+      const retry = runs.retry(item?.id ?? "", deciding({ orders: "not_happened" }));
+
+      await assert.rejects(retry, /charge.*may have reversed.*Retry that run instead/);
+    });
+  }
 
   it("asks nothing about a tolerated item whose each gets a new key in a loop", async (t) => {
     const { name, step, start, stateOf, runs } = await aShop(baton, t, ["ship", "last"]);

@@ -62,28 +62,44 @@ export async function readFamily(
   const { ofGraphs } = repairs;
   const repeatsSteps =
     canAnswer(ofGraphs) && ofGraphs.decisions?.some(({ answer }) => answer !== "happened") === true;
-  const [askedIds, exposedIds] = [new Set<string>(), new Set<string>()];
+  const askedIds = new Set<string>();
   const isInQuestion = (id: string): boolean => askedIds.has(id);
+  let family: Family | undefined;
   for (let count = 1; ; count += 1) {
-    const runs = await readNearRuns(tx, dependencies, top, { ...repairs, isInQuestion });
+    const near = await readNearRuns(tx, dependencies, top, { ...repairs, isInQuestion });
+    const runs = keepExposed(near, family);
     const survey = await surveyGraphs(tx, dependencies, top, { repair: ofGraphs, runs });
-    // An answer can replace the child whose reaction has raised the question. The question must stay, or that answer would be refused.
-    for (const id of survey.exposedIds) exposedIds.add(id);
-    const family = { ...runs, survey: { ...survey, exposedIds } };
+    family = { ...runs, survey: keepExposed(survey, family?.survey) };
     const found = graphsInQuestion(family, top);
     if (!repeatsSteps || count === SEARCHES_MAX || found.isSubsetOf(askedIds)) return family;
     for (const id of found) askedIds.add(id);
   }
 }
 
+/**
+ * An answer can replace the child whose reaction has raised a question, and the next search then misses that reaction. The question must
+ * stay. Otherwise the answer would be refused as unneeded, or the owner of a repaired item would keep a charge that the child has refunded.
+ */
+function keepExposed<Found extends Pick<NearRuns, "exposedIds">>(
+  found: Found,
+  earlier: Found | undefined,
+): Found {
+  return earlier ? { ...found, exposedIds: found.exposedIds.union(earlier.exposedIds) } : found;
+}
+
 /** The graphs of the family whose effects a reaction in another run may have reversed. */
 function graphsInQuestion(family: Family, top: RunRow): ReadonlySet<string> {
-  const { graphs, survey, isBelowReaction, exposedIds } = family;
+  const { graphs, survey, isBelowReaction } = family;
   const ids = graphs
     .filter((child) => survey.exposedIds.has(child.id) || isNearReaction(family, child))
     .map(({ id }) => id);
-  const isTopAsked = isBelowReaction || exposedIds.has(top.id) || survey.exposedIds.has(top.id);
+  const isTopAsked = isBelowReaction || isAboveReaction(family, top);
   return new Set(isTopAsked && top.state.function === undefined ? [...ids, top.id] : ids);
+}
+
+/** Whether a run below the repaired one has reacted, or an `onFailure` workflow has run for the repaired run or for a run below it. */
+export function isAboveReaction({ exposedIds, survey }: Family, top: RunRow): boolean {
+  return exposedIds.has(top.id) || survey.exposedIds.has(top.id);
 }
 
 async function readNearRuns(

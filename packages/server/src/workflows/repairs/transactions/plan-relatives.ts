@@ -18,7 +18,7 @@ import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { areEffectsGuarded } from "../../functions/store/function-record.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
-import { planGraphs, readFamily } from "./family.ts";
+import { isAboveReaction, planGraphs, readFamily } from "./family.ts";
 import type { RevivedRun } from "./failure-workflows.ts";
 import { repairsOfCaller, skipsFunctions } from "./released-callers.ts";
 import { historyOf, type ChildAnswers } from "./function-summary.ts";
@@ -65,7 +65,7 @@ export async function planRelatives(
   const graphs = family.survey;
   const ofChildGraphs = await planGraphs(tx, dependencies, top, { repair: ofGraphs, family });
   const exposesOwner =
-    (family.reactedId ?? graphs.reactedId) !== undefined ||
+    isAboveReaction(family, top) ||
     given.hasOuterReaction === true ||
     (await hasItemReacted(tx, dependencies, top, repair));
   const asksFunctions = !skipsFunctions(top, repair);
