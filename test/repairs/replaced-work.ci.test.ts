@@ -136,6 +136,38 @@ describe("replaced work", () => {
       assert.equal(await stateOf(id), "succeeded");
     });
 
+    it(`asks about a charge before an each whose own question gets a new key as its answer: ${refunder}`, async (t) => {
+      const shop = await ordersWithOptionalRefund(t, refunder);
+      const { name, step, start, stateOf, effects, runs } = shop;
+      const reserve = step("reserve", { needs: ["charge"], compensate: step("free") });
+      const orders = { ...shop.orders, workflow: name, needs: ["reserve"] };
+      const id = await start({ steps: { charge: step("charge"), reserve, orders } });
+      await stateOf(id);
+      const renewed = { orders: "not_happened" } as const;
+      await assert.rejects(runs.retry(id, deciding(renewed)), /charge.*may have reversed/);
+
+      await runs.retry(id, deciding({ ...renewed, charge: "not_happened" }));
+
+      assert.deepEqual(
+        [await stateOf(id), effects.filter((one) => ["charge", "refund"].includes(one))],
+        ["succeeded", ["charge", "refund", "charge"]],
+      );
+    });
+
+    it(`asks about a charge before an each that a rerun repeats, and warns a plain rerun: ${refunder}`, async (t) => {
+      const shop = await ordersWithOptionalRefund(t, refunder);
+      const { name, step, start, stateOf, runs } = shop;
+      const orders = { ...shop.orders, workflow: name, needs: ["charge"] };
+      const id = await start({ steps: { charge: step("charge"), orders } });
+      await stateOf(id);
+
+      await assert.rejects(runs.rerun(id, "orders"), /charge.*may have reversed/);
+
+      await baton.client.runs.rerun(id, "orders");
+      const { warnings } = await runs.wait(id);
+      assert.match(warnings.join(), /goes on without/);
+    });
+
     it(`still protects the owner's charge if an answer in an item replaces the child that has refunded: ${refunder}`, async (t) => {
       const { orders, step, start, stateOf, runs } = await ordersWithOptionalRefund(t, refunder);
       const all = { each: [0], needs: ["charge"], steps: { orders } };

@@ -18,7 +18,9 @@ export const PLAIN_RETRY: Retry = { kind: "retried", isPlain: true };
  * @param state of the child. With `repeat`, an earlier repair has reset its step, and the child has not begun again yet.
  */
 export function retryBelow(repair: Repair, fate: Fate, state: Partial<RunState>): Retry {
-  if (fate === "replaced") return PLAIN_RETRY;
+  // A new child does all the work of a replaced one again, also the optional parts that have failed and refunded. Without `isAll`, the
+  // repair would overlook such a refund, and keep the charge that it has reversed.
+  if (fate === "replaced") return { ...PLAIN_RETRY, isAll: true };
   const { decisions, isBulk } = repair;
   const isAll = fate === "reset" || state.repeat !== undefined;
   return { kind: "retried", decisions, isBulk, isPlain: !canAnswer(repair), isAll };
