@@ -9,7 +9,7 @@ import { missingDependencies } from "./launch/dependencies.mjs";
 import { LaunchError } from "./launch/install.mjs";
 import { linkPackages, unlinkPackages } from "./working-copy.ts";
 
-/** The releases whose programs and data must keep working, oldest first. */
+/** The releases whose stored data must open, oldest first. */
 export const RELEASES = [
   { commit: "3ad186d", lastMigration: 1 },
   { commit: "7599a007", lastMigration: 75 },
@@ -17,7 +17,10 @@ export const RELEASES = [
   { commit: "90241035", lastMigration: 139 },
   { commit: "5405dd86", lastMigration: 156 },
   { commit: "60945079", lastMigration: 177 },
+  { commit: "1a088bc9", lastMigration: 199 },
 ] as const;
+/** Release 0.5. Its documented programs must keep working, and servers accept its SDKs. */
+export const LAST_RELEASE = RELEASES[6];
 export type ReleaseCommit = (typeof RELEASES)[number]["commit"];
 
 /** Whether a release is `first` or a later one, and so has the features of `first`. */

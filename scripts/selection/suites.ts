@@ -233,48 +233,18 @@ export const SUITES: readonly Suite[] = [
       `${SERVER}/compat/**/*.slow.test.ts`,
       `${SERVER_TESTS}/compat/{other-servers,status-listeners}.slow.test.ts`,
       "test/compat/conductor/{javascript-sdk,synchronous,differential/*}.slow.test.ts",
-      "test/upgrade/conductor-*.slow.test.ts",
     ],
     inputs: [`${SERVER}/compat/**`],
   },
   {
     name: "older releases",
-    tests: [
-      "test/upgrade/{rolling,deployment-rollback,kept-steps,fixed-decisions,decided-children,checked-repairs,managed-jobs,from-*,function-histories,untidy-programs,behaviour/*}.slow.test.ts",
-    ],
+    tests: ["test/upgrade/*.slow.test.ts"],
     inputs: [
-      `{${SDK}/functions,${SERVER}/workflows}/**`,
+      `{${SDK}/{ai,chat,functions},${SERVER}/{compat,values,workflows}}/**`,
       MIGRATIONS,
       "proto/**",
       `${SERVER}/{db/**,api/grpc/**,requests/**,**/store/**,startup/**}`,
       "scripts/revisions.ts",
-    ],
-  },
-  {
-    name: "harmless programs",
-    tests: ["test/upgrade/harmless/*.slow.test.ts"],
-    inputs: [
-      "docs/upgrading/**",
-      `{${SDK}/functions,${SERVER}/workflows,${SERVER}/app-events}/**`,
-      `${SERVER}/engine/deployments/**`,
-      "test/upgrade/harmless/**",
-      MIGRATIONS,
-    ],
-  },
-  {
-    name: "upgrades of features",
-    tests: ["test/upgrade/{handlers,streams,values}.slow.test.ts"],
-    inputs: [`{${SERVER},${SERVER}/api,${SDK}}/{streams,values}/**`, MIGRATIONS, "proto/**"],
-  },
-  {
-    name: "upgrades of Python and agents",
-    tests: ["test/upgrade/{chats,step-keys,programs-0139/*,behaviour/python-*}.slow.test.ts"],
-    inputs: [
-      "python/src/**",
-      `${SDK}/{ai,chat,functions}/**`,
-      "test/upgrade/programs-0139/**",
-      MIGRATIONS,
-      "proto/**",
     ],
   },
   {

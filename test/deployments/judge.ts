@@ -22,8 +22,6 @@ export const QUIET = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 export interface Setup {
   readonly addresses: readonly string[];
   readonly start: Start;
-  /** An SDK without manifests sends a task's schema before its subscriptions. In between, an event can fail that schema. */
-  readonly mayQuarantine?: boolean;
   /** Runs beside each step. */
   readonly disturb?: (step: number) => Promise<void>;
 }
@@ -69,7 +67,7 @@ export async function judge(t: TestContext, setup: Setup, plan: Plan): Promise<v
   );
   await reference.fleet.drain(() => true);
   await play(scene, replaceAllBy(CLOSING));
-  await replayMissed(scene, setup);
+  await replayMissed(scene);
   await business.resume();
   await until("all effects", WAIT_MS, () => missing(business, fleet).length === 0 || undefined)
     // The violations say what is missing.
@@ -173,9 +171,8 @@ async function restart(scene: Scene, place: number): Promise<void> {
 }
 
 /** Runs the first command that Baton prints for each list of missed events or ticks. */
-async function replayMissed({ client, baton }: Scene, { mayQuarantine }: Setup): Promise<void> {
-  const isReplayed = ({ kind }: { readonly kind: string }) =>
-    kind.endsWith("_missed") || (mayQuarantine === true && kind === "app_event_quarantined");
+async function replayMissed({ client, baton }: Scene): Promise<void> {
+  const isReplayed = ({ kind }: { readonly kind: string }) => kind.endsWith("_missed");
   for (const { subjects } of (await client.risks()).filter(isReplayed))
     for (const { repairs } of subjects) {
       const [program, ...words] = repairs[0]?.command.split(" ") ?? [];

@@ -3,7 +3,7 @@ import fc from "fast-check";
 
 import type { Code, Limit } from "./shop.ts";
 
-export const ORDER = { key: "${input.account}", ordered: true };
+const ORDER = { key: "${input.account}", ordered: true };
 /** No permit comes back during a test. */
 export const DAILY = { count: 3, perMs: 86_400_000, burst: 3 };
 /** Outlasts every restart. */

@@ -1,13 +1,12 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cp } from "node:fs/promises";
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { describe, it, type TestContext } from "node:test";
 
-import type { ReleaseCommit } from "../../scripts/revisions.ts";
+import { LAST_RELEASE } from "../../scripts/revisions.ts";
 import { aServer as aServerInProcess } from "../../packages/server/test/cli.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
@@ -16,7 +15,7 @@ import { aStage } from "../stage.ts";
 import { releaseTree, TODAY } from "../upgrade/release-tree.ts";
 import type { Start } from "./fleet.ts";
 import { judge } from "./judge.ts";
-import { ORDER, plans, type Plan } from "./plans.ts";
+import { plans, type Plan } from "./plans.ts";
 
 const FOLDER = "test/deployments";
 
@@ -59,7 +58,7 @@ const python: Command = () => [pythonEnvironment(), path.join(TODAY, FOLDER, "sh
 const plansOf = (setup: number) => plans(100 * SEED + setup, sized({ usual: 2, full: 6 }));
 
 /** The second server is killed during a step of each plan. */
-async function play(t: TestContext, start: Start, own: readonly Plan[], mayQuarantine = false) {
+async function play(t: TestContext, start: Start, own: readonly Plan[]) {
   const stage = aStage(t);
   // A lease that ends while its worker moves repeats a job, whatever is deployed.
   const environment = { BATON_CLUSTER_WORKER_LEASE_MS: "30000" };
@@ -75,57 +74,31 @@ async function play(t: TestContext, start: Start, own: readonly Plan[], mayQuara
     addresses: [`${first.address},${second.address}`],
     start,
     disturb,
-    mayQuarantine,
   };
   for (const [index, plan] of own.entries())
     await t.test(`plan ${index}`, (subtest) => judge(subtest, setup, plan));
 }
 
-/** The versions of these ages have the SDK of that release. */
-async function playBeside(
-  t: TestContext,
-  command: Command,
-  release: { readonly commit: ReleaseCommit; readonly ages: readonly number[] },
-  own: readonly Plan[],
-) {
-  const tree = await releaseTree(release.commit);
-  for (const file of ["shop.ts", "shop-program.ts"])
-    await cp(path.join(TODAY, FOLDER, file), path.join(tree, FOLDER, file));
-  // No release has that option.
-  for (const { versions } of own)
-    for (const age of release.ages)
-      Object.assign(versions[age] ?? {}, { restartGraceMs: undefined });
+/** The two oldest versions have the SDK of the last release. */
+async function playBeside(t: TestContext, command: Command, own: readonly Plan[]) {
+  const tree = await releaseTree(LAST_RELEASE.commit);
   await play(
     t,
-    startOf(command, (age) => (release.ages.includes(age) ? tree : TODAY)),
+    startOf(command, (age) => (age < 2 ? tree : TODAY)),
     own,
-    release.commit === "5405dd86",
   );
 }
 
 describe("generated deployments keep each event, period, limit and pause", () => {
   const withPython = { skip: lacksPython() };
-  const twoOldest = { commit: "60945079", ages: [0, 1] } as const;
 
   it("in TypeScript", (t) => play(t, startOf(node), plansOf(0)));
 
   it("in Python", withPython, (t) => play(t, startOf(python), plansOf(1)));
 
-  it("in TypeScript, beside workers of 60945079", (t) =>
-    playBeside(t, node, twoOldest, plansOf(2)));
+  it("in TypeScript, beside workers of the last release", (t) => playBeside(t, node, plansOf(2)));
 
-  it("in Python, beside workers of 60945079", withPython, (t) =>
-    playBeside(t, python, twoOldest, plansOf(3)),
+  it("in Python, beside workers of the last release", withPython, (t) =>
+    playBeside(t, python, plansOf(3)),
   );
-
-  it("in TypeScript, beside workers of 5405dd86", (t) => {
-    // That SDK sends no manifest, so it cannot prune tasks, and an order ends only where its code says so.
-    const own = plansOf(4).map((plan, index): Plan => {
-      plan.versions[0].limits.pay = [ORDER];
-      // Nor does it name its code version, so only a version can choose it.
-      const steps = plan.steps.filter(({ kind }) => plan.hasVersions || kind !== "set-current");
-      return { ...plan, steps, application: "named", last: index % 2 };
-    });
-    return playBeside(t, node, { commit: "5405dd86", ages: [0] }, own);
-  });
 });

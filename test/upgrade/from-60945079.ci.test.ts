@@ -7,7 +7,7 @@ import { sized } from "../../packages/server/test/seed.ts";
 import { missingHistory } from "../../scripts/revisions.ts";
 import { lacksPython } from "../python-environment.ts";
 import { aStage } from "../stage.ts";
-import { beginRollout, type Language } from "./behaviour/rollout.ts";
+import { beginRollout, type Language } from "./rollout.ts";
 import { Release, TODAY } from "./release.ts";
 
 const commit = "60945079";

@@ -6,7 +6,7 @@ import { aPool } from "../../packages/server/test/a-pool.ts";
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
 import { missingHistory, type ReleaseCommit } from "../../scripts/revisions.ts";
 import { aStage } from "../stage.ts";
-import { beginStories, embed } from "./behaviour/play-stories.ts";
+import { beginStories, embed } from "./play-stories.ts";
 import { releaseTree } from "./release-tree.ts";
 import { TODAY, WAIT } from "./release.ts";
 

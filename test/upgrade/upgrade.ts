@@ -1,7 +1,6 @@
 /** The course of an upgrade test: a release leaves work unfinished, and today's server finishes it for the release's clients. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import path from "node:path";
 import type { TestContext } from "node:test";
@@ -10,7 +9,6 @@ import type { Client, Run } from "@baton/sdk";
 import pg from "pg";
 
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
-import { mustRun } from "../../scripts/gates/run-tool.ts";
 import type { ReleaseCommit } from "../../scripts/revisions.ts";
 import { aStage, type Stage } from "../stage.ts";
 import { until } from "../until.ts";
@@ -97,10 +95,6 @@ export async function testRelease(t: TestContext, commit: ReleaseCommit): Promis
   await t.test("opens the data directory of the embedded PostgreSQL", () =>
     upgradeEmbedded(release, commit),
   );
-  await t.test("compiles a program that compiles with the release", async () => {
-    for (const tree of [release.directory, TODAY])
-      await compile(release, programIn(tree, `${commit}-program.ts`));
-  });
 }
 
 async function openSite(stage: Stage, { commit, settings, programs = [] }: Upgrade) {
@@ -197,18 +191,4 @@ async function upgradeEmbedded(release: Release, commit: ReleaseCommit): Promise
 
   await job.result({ timeoutMs: WAIT_MS });
   assert.deepEqual(release.calls().at(-1), { of: "embedded", value: "kept whole" });
-}
-
-async function compile({ directory }: Release, program: string): Promise<void> {
-  const config = path.join(directory, "tsconfig.program.json");
-  const compilerOptions = { typeRoots: [path.join(TODAY, "node_modules/@types")] };
-  await writeFile(
-    config,
-    JSON.stringify({
-      extends: path.join(TODAY, "tsconfig.json"),
-      compilerOptions,
-      include: [program],
-    }),
-  );
-  await mustRun(TODAY, ["tsc", "-p", config]);
 }

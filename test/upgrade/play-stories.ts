@@ -4,12 +4,12 @@ import type { TestContext } from "node:test";
 import type * as Sdk from "@baton/sdk";
 import type * as Server from "@baton/server";
 
-import { aModel } from "../../../packages/sdk/test/agent-fixture.ts";
-import { randomOf } from "../../../packages/server/src/torture/random.ts";
-import { SEED, sized } from "../../../packages/server/test/seed.ts";
-import { logger } from "../../../packages/server/test/values/a-site.ts";
-import type { Stage } from "../../stage.ts";
-import { entryOf, WAIT, WAIT_MS } from "../release.ts";
+import { aModel } from "../../packages/sdk/test/agent-fixture.ts";
+import { randomOf } from "../../packages/server/src/torture/random.ts";
+import { SEED, sized } from "../../packages/server/test/seed.ts";
+import { logger } from "../../packages/server/test/values/a-site.ts";
+import type { Stage } from "../stage.ts";
+import { entryOf, WAIT, WAIT_MS } from "./release.ts";
 import { STORIES, type Packages, type Story } from "./stories.ts";
 
 /** A server, and the tree whose SDK uses it. */

@@ -6,10 +6,9 @@ import type * as Ai from "@baton/sdk/ai";
 import { tool, type LanguageModel } from "ai";
 import { z } from "zod";
 
-import { oneOf, type Draw } from "../../../packages/server/src/torture/effects/order-plan.ts";
-import { WAIT } from "../release.ts";
-import { eventually } from "../upgrade.ts";
-import { UUID } from "./bank.ts";
+import { oneOf, type Draw } from "../../packages/server/src/torture/effects/order-plan.ts";
+import { WAIT } from "./release.ts";
+import { eventually } from "./upgrade.ts";
 
 /** The packages of one tree. */
 export interface Packages {
@@ -41,6 +40,7 @@ interface Plot {
   readonly model: LanguageModel;
 }
 
+const UUID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/g;
 const RETRY = { strategy: "fixed", baseMs: 1, jitter: "none" } as const;
 
 export const STORIES = { events, batches, order, pins, chats, retries };

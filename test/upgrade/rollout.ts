@@ -9,11 +9,11 @@ import { isDeepStrictEqual, promisify } from "node:util";
 
 import type * as Sdk from "@baton/sdk";
 
-import { logger } from "../../../packages/server/test/values/a-site.ts";
-import { pythonEnvironment } from "../../python-environment.ts";
-import type { Stage } from "../../stage.ts";
-import { entryOf, WAIT, WAIT_MS } from "../release.ts";
-import { eventually } from "../upgrade.ts";
+import { logger } from "../../packages/server/test/values/a-site.ts";
+import { pythonEnvironment } from "../python-environment.ts";
+import type { Stage } from "../stage.ts";
+import { entryOf, WAIT, WAIT_MS } from "./release.ts";
+import { eventually } from "./upgrade.ts";
 
 interface Shop {
   /** Of a server's HTTP port. */
