@@ -11,7 +11,6 @@ import { errorPageProblems } from "./docs/error-pages.ts";
 import { stalePartProblems } from "./docs/generated-parts.ts";
 import { brokenLinks } from "./docs/links.ts";
 import { readMarkdown } from "./docs/markdown.ts";
-import { oldDefaultsProblems } from "./docs/old-defaults.ts";
 
 const ERRORS_FILE = "docs/errors.md";
 
@@ -33,7 +32,6 @@ const problems = [
   ...(errorsPage === undefined
     ? [`${ERRORS_FILE} is missing`]
     : errorPageProblems(ERRORS_FILE, readFileSync(join(root, ERRORS_FILE), "utf8"), errorsPage)),
-  ...oldDefaultsProblems(root, documents),
   ...stalePartProblems(root),
   ...(await codeBlockProblems(root, documents)),
 ];

@@ -541,16 +541,6 @@ proves(
       fenced("bash", "ls"),
       /zz-alias\.md:4: .*expected ts, js or sh/,
     ),
-    "an example with an original import": document(
-      "import",
-      fenced("python show", "from batonq import task"),
-      /zz-import\.md:5: imports the original defaults/,
-    ),
-    "an example with an old switch": document(
-      "switch",
-      fenced("ts show", "createClient({ secretsInText: false });"),
-      /zz-switch\.md:5: secretsInText only turns off/,
-    ),
     "Python without a word": document(
       "python",
       fenced("python", "1"),

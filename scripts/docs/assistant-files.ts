@@ -5,7 +5,7 @@ import { readPages, type Pages } from "../../packages/server/src/manual/pages.ts
 import { sectionsOf, withoutLinks } from "../../packages/server/src/manual/sections.ts";
 
 const ABOUT =
-  "Baton runs background jobs, cron schedules and durable workflows on PostgreSQL, with workers in TypeScript (@baton/sdk/v2) and Python (batonq.v2).";
+  "Baton runs background jobs, cron schedules and durable workflows on PostgreSQL, with workers in TypeScript (@baton/sdk) and Python (batonq).";
 
 /** The sections that the skill repeats. Their code blocks keep their marks, so the gates check them there too. */
 const SKILL_SECTIONS = [

@@ -8,7 +8,6 @@ import { fileSchemas } from "./file-schemas.ts";
 import { featureTable, importTable } from "./import-table.ts";
 import { methodTable } from "./method-table.ts";
 import { metricsTable, workerMetricsTable } from "./metrics-table.ts";
-import { pagesWithMoves } from "./moved-sections.ts";
 import { optionTable } from "./option-tables.ts";
 import { permissionTable } from "./permission-table.ts";
 import { routeTable } from "./route-table.ts";
@@ -95,7 +94,7 @@ export function stalePartProblems(root: string): readonly string[] {
 }
 
 function generatedFiles(): readonly (readonly [string, string])[] {
-  return [...fileSchemas(), ...assistantFiles(), ...pagesWithMoves()];
+  return [...fileSchemas(), ...assistantFiles()];
 }
 
 function withPart(text: string, { file, name, make }: (typeof PARTS)[number]): string {

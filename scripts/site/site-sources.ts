@@ -5,7 +5,6 @@
 import { existsSync, globSync, readFileSync, statSync } from "node:fs";
 import { basename, join, posix } from "node:path";
 
-import { MOVES } from "../../packages/server/src/manual/moves.ts";
 import { readPages } from "../../packages/server/src/manual/pages.ts";
 import { sectionsOf } from "../../packages/server/src/manual/sections.ts";
 import { withTabs } from "./tabs.ts";
@@ -32,8 +31,7 @@ export function siteSources(root: string): ReadonlyMap<string, string | Buffer> 
   // For assistants: llms.txt, and the Markdown that it links to.
   for (const file of filesBelow(root, "docs"))
     sources.set(file.replace("docs", "public"), readFileSync(join(root, file)));
-  const pages = [...readPages().keys(), ...Object.keys(MOVES)];
-  const reached = new Set(pages.map((page) => `docs/${page}`));
+  const reached = new Set([...readPages().keys()].map((page) => `docs/${page}`));
   for (const path of reached) {
     const place = placeOf(root, path);
     const content = contentOf(root, path);

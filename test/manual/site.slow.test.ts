@@ -81,22 +81,13 @@ describe("the manual at /docs/", { skip: whyNoBrowser() }, () => {
     assert.deepEqual(await brokenLinks(base, ["", ...fromOutside, ...listed]), []);
   });
 
-  it("leads from the former place of a section to its new one", async (t) => {
-    const page = await aVisit(t, browser, base);
-
-    await page.goto(`${base}why.html#reasons`, { waitUntil: "commit" });
-
-    await page.getByRole("heading", { level: 1, name: "Troubleshooting" }).waitFor();
-    assert.equal(page.url(), `${base}troubleshooting.html#reasons`);
-  });
-
   it("has tabs for both languages, both themes and both API references", async (t) => {
     const page = await aVisit(t, browser, `${base}jobs.html`, { colorScheme: "dark" });
     await searchButton(page).waitFor();
     const tabs = page.locator(".vp-code-group").first();
 
     await tabs.getByText("Python", { exact: true }).click();
-    assert.match(await tabs.innerText(), /from batonq\.v2 import/);
+    assert.match(await tabs.innerText(), /from batonq import/);
     assert.doesNotMatch(await tabs.innerText(), /@baton\/sdk/);
     await page.locator("html.dark").waitFor();
     await page.getByRole("switch").click();

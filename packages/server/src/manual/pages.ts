@@ -17,10 +17,7 @@ export function manualDirectory(): string {
   return fileURLToPath(new URL("docs", import.meta.resolve("@baton/sdk")));
 }
 
-/** The generated links to sections that have left a page. See moves.ts. */
-const MOVED_PART = /\n?<!-- moved:begin -->[^]*?<!-- moved:end -->\n?/;
-
-/** Without the skill, which repeats other pages, and without the links to moved sections, which the search must not find. */
+/** Without the skill, which repeats other pages. */
 export function readPages(): Pages {
   const cwd = manualDirectory();
   const paths = globSync("**/*.md", { cwd }).map((path) => path.replaceAll("\\", "/"));
@@ -28,7 +25,6 @@ export function readPages(): Pages {
     paths
       .filter((path) => !path.startsWith("skills/"))
       .sort()
-      .map((path) => [path, readFileSync(join(cwd, path), "utf8").replace(MOVED_PART, "")] as const)
-      .filter(([, markdown]) => markdown.trim() !== ""),
+      .map((path) => [path, readFileSync(join(cwd, path), "utf8")] as const),
   );
 }

@@ -9,11 +9,6 @@ import { plainText, sectionsOf } from "./sections.ts";
 /** By part of the contents; the others weigh 1. A question is usually best answered by a guide. */
 const WEIGHTS: Readonly<Record<string, number>> = { Migrate: 0.8, Reference: 0.7 };
 const UNLISTED_WEIGHT = 0.4;
-/** Pages and sections about older forms. A newcomer who found them would take them for the present way. Links to them keep working. */
-const OLDER_FORMS: readonly string[] = [
-  "older-functions.md",
-  "defaults.md#switches-for-the-original-imports",
-];
 const CODE_BLOCK = /^ *```[^]*?^ *```/gm;
 
 /** One passage for each section. */
@@ -21,11 +16,9 @@ export function passagesOf(pages: Pages): readonly Passage[] {
   const contents = contentsOf(pages);
   const labels = linkLabels(pages);
   return [...pages].flatMap(([page, markdown]) => {
-    if (page === "README.md" || OLDER_FORMS.includes(page)) return [];
+    if (page === "README.md") return [];
     const chapter = contents.find(({ target }) => target.split("#")[0] === page);
-    const sections = sectionsOf(markdown).filter(
-      ({ anchor }) => !OLDER_FORMS.includes(`${page}#${anchor}`),
-    );
+    const sections = sectionsOf(markdown);
     return sections.map(({ title, anchor, text }, index) => ({
       page,
       anchor,

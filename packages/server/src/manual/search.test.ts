@@ -12,22 +12,6 @@ describe("the search of the manual", () => {
     assert.match(createSearch(passages)("--allow-changes")[0]?.page ?? "", /^(mcp|cli)\.md$/);
   });
 
-  it("finds no older forms", () => {
-    const search = createSearch(passages);
-
-    const hits = [
-      ...search("older form of a workflow"),
-      ...search("switches for the original imports"),
-    ];
-
-    assert.deepEqual(
-      hits.filter(
-        ({ page, title }) => page === "older-functions.md" || title.startsWith("Switches"),
-      ),
-      [],
-    );
-  });
-
   it("shows no HTML entities in excerpts", () => {
     assert.deepEqual(
       passages.flatMap(({ text }) => text.match(/&\w+;/g) ?? []),

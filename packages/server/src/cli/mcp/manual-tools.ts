@@ -2,7 +2,6 @@
 import type { McpServer } from "@modelcontextprotocol/server";
 import { z } from "zod";
 
-import { movedTo } from "../../manual/moves.ts";
 import { readPages, type Pages } from "../../manual/pages.ts";
 import { passagesOf } from "../../manual/passages.ts";
 import { createSearch, type Search } from "../../manual/search.ts";
@@ -58,10 +57,7 @@ export function addManualTools(server: McpServer): void {
 /** A section includes those below it. The library turns a thrown error into an answer. */
 function markdownAt(pages: Pages, link: string): string {
   const [path = "", wanted] = link.replace(/^(.*\bdocs|\.\.?)\//, "").split("#");
-  const name = `${path.replace(/\.(html|md)$/, "")}.md`;
-  const page = pages.get(name);
-  const moved = page === undefined || wanted !== undefined ? movedTo(name, wanted) : undefined;
-  if (moved !== undefined) return markdownAt(pages, moved);
+  const page = pages.get(`${path.replace(/\.(html|md)$/, "")}.md`);
   if (page === undefined) throw new Error(`Page "${path}" not found. Call search_manual.`);
   if (wanted === undefined) return page;
   const sections = sectionsOf(page);

@@ -272,8 +272,6 @@ describe("baton mcp", () => {
       /cron/,
     );
     assert.match(await text("read_manual"), /^# The Baton manual/);
-    assert.match(await text("read_manual", { page: "why.html#reasons" }), /^#+ Reasons/);
-    assert.match(await text("read_manual", { page: "glossary.md" }), /^#+ Glossary/);
     assert.match(await text("read_manual", { page: "cli.md" }), /Continue with offset \d+\.\]$/);
     assert.match(await text("read_manual", { page: "../package.json" }), /not found/);
     assert.match(await text("list_runs"), /connection_failed.*Is a server running/);
