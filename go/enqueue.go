@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -72,31 +71,12 @@ func (r JobRequest) sealed(ctx context.Context, sealing values.Sealing) (*gen.Jo
 	if err != nil {
 		return nil, err
 	}
-	// A server of release 0.4 would ignore these two options. It refuses a job with their suffixes; see on_conflict in job.proto.
-	guards := ""
-	if r.spec.GetUniqueScope() == "task" {
-		guards += "_in_task"
-	}
-	if r.spec.RetentionMs != nil || r.spec.DeadRetentionMs != nil {
-		guards += "_with_retention"
-	}
-	if guards == "" && bytes.Equal(input, r.spec.Input) {
+	if bytes.Equal(input, r.spec.Input) {
 		return r.spec, nil
 	}
 	spec := proto.CloneOf(r.spec)
-	spec.Input, spec.OnConflict = input, spec.OnConflict+guards
+	spec.Input = input
 	return spec, nil
-}
-
-// explainGuards rewords the error of an older server that has refused a suffix of on_conflict.
-func explainGuards(err error) error {
-	if err == nil {
-		return nil
-	}
-	if text := err.Error(); strings.Contains(text, "onConflict must be") && (strings.Contains(text, `_in_task"`) || strings.Contains(text, `_with_retention"`)) {
-		return fault.New(fault.RouteNotFound, "the server is too old for a retention, or for a unique key that belongs to its task; upgrade it. Nothing was submitted")
-	}
-	return err
 }
 
 // Enqueue submits a job, and returns after its commit.
@@ -118,7 +98,7 @@ func (t *Task[In, Out]) Enqueue(ctx context.Context, client *Client, input In, o
 		return withDefinitions(ctx, client, []JobRequest{request}, func() (*gen.SubmitResponse, error) { return client.submit(ctx, spec) })
 	})
 	if err != nil {
-		return nil, explainGuards(err)
+		return nil, err
 	}
 	return newJobHandle[Out](client, response), nil
 }
@@ -165,7 +145,7 @@ func enqueueMany[Out any](ctx context.Context, client *Client, requests []JobReq
 		return withDefinitions(ctx, client, requests, func() ([]*gen.SubmitResponse, error) { return client.submitBulk(ctx, bulk) })
 	})
 	if err != nil {
-		return nil, explainGuards(err)
+		return nil, err
 	}
 	handles := make([]*JobHandle[Out], len(responses))
 	for index, response := range responses {
@@ -234,14 +214,10 @@ func withDefinitions[Response any](ctx context.Context, c *Client, requests []Jo
 
 func (c *Client) putTask(ctx context.Context, definition *gen.TaskDefinition) error {
 	// The method is named here, because generating its service would bring all administrative messages into every program.
-	stored := &gen.TaskDefinition{}
-	if err := c.repeating.Invoke(ctx, "/baton.v1.TaskService/Put", definition, stored); err != nil {
+	if err := c.repeating.Invoke(ctx, "/baton.v1.TaskService/Put", definition, &gen.TaskDefinition{}); err != nil {
 		reason := *fault.Of(err)
 		reason.Message = "the server does not know the task " + definition.Name + ", and this client cannot define it: " + reason.Message
 		return &reason
-	}
-	if cmp.Or(definition.RetentionMs, definition.DeadRetentionMs) != nil && cmp.Or(stored.RetentionMs, stored.DeadRetentionMs) == nil {
-		return fault.New(fault.RouteNotFound, "the server is too old for the retention of a task, and has stored %q without it; upgrade the server", definition.Name)
 	}
 	return nil
 }

@@ -70,12 +70,8 @@ func (j *JobInfo) callForCheckpoint(ctx context.Context, call func(context.Conte
 	workers := gen.NewWorkerServiceClient(j.worker.channel.Repeating(transport.Safe))
 	isFinal := func(err error) bool { return !transport.IsTransient(err) && !errors.Is(err, ErrDeadlineExceeded) }
 	err := whileAttemptLasts(ctx, isFinal, func(ctx context.Context) error { return call(ctx, workers) })
-	switch {
-	case errors.Is(err, Code("stale_lease")):
+	if errors.Is(err, Code("stale_lease")) {
 		return ErrStopLeaseLost
-	case errors.Is(err, fault.RouteNotFound):
-		return fault.New(ErrInvalidArgument, "the server is too old for the checkpoints of jobs; upgrade it")
-	default:
-		return err
 	}
+	return err
 }

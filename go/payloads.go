@@ -48,10 +48,7 @@ func withSealing[Response any](ctx context.Context, c *Client, field string, sen
 	if limitsErr != nil {
 		return response, limitsErr
 	}
-	limits := values.Limits{PayloadBytesMax: int(told.PayloadBytesMax)}
-	if told.IsSupported {
-		limits.ValueBytesMax = int(told.ValueBytesMax)
-	}
+	limits := values.Limits{PayloadBytesMax: int(told.PayloadBytesMax), ValueBytesMax: int(told.ValueBytesMax)}
 	if limits == sealing.Limits {
 		return response, err
 	}

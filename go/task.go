@@ -10,7 +10,6 @@ import (
 	"baton.invalid/baton.git/go/internal/values"
 )
 
-// The current defaults give a task 10 attempts, where the server would give it 3. See docs/defaults.md.
 const taskMaxAttemptsDefault = 10
 
 // Task is a named kind of work, with the types of its input and its result. Callers enqueue it, and workers register a handler for it, so

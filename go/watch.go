@@ -21,8 +21,8 @@ const (
 	watchHealthyAfter = 25 * time.Second
 	// The server gets this long to end a stream after its last message.
 	watchEndMax = time.Second
-	// A client opens this many watches at a time. Opening a watch makes the server read its database. A server of release 0.4 does not
-	// bound those reads, so thousands of new watches would time out, be repeated without end, and keep workers from connecting.
+	// A client opens this many watches at a time. Opening a watch makes the server read its database, so thousands of new watches would
+	// time out or be refused, and then be repeated all at once.
 	watchOpeningsMax = 64
 	// A watch that stays silent counts as open after this time, so that it cannot hold up the others.
 	watchOpeningTimeMax = 2 * time.Second

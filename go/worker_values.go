@@ -100,10 +100,7 @@ func (e *execution) sealResult(outcome *gen.Outcome) *gen.Outcome {
 		limits = values.Limits{PayloadBytesMax: int(*job.ResultBytesMax)}
 	}
 	if len(text) <= limits.PayloadBytesMax {
-		// A server that names no limit for stored values knows no markers either, and would keep the escapes.
-		if welcome.ValueBytesMax != nil {
-			outcome.Result = values.Escape(text)
-		}
+		outcome.Result = values.Escape(text)
 		if len(outcome.Result) <= limits.PayloadBytesMax {
 			return outcome
 		}

@@ -82,28 +82,15 @@ func (w *Workflow[In, Out]) Start(ctx context.Context, client *Client, input In,
 			return nil, err
 		}
 		request.Input = string(sealed)
-		return submitOnce(ctx, func(ctx context.Context) (*gen.StartRunResponse, error) { return client.sendStart(ctx, request) }, client.recoverRun)
+		send := func(ctx context.Context) (*gen.StartRunResponse, error) {
+			return gen.NewRunServiceClient(client.channel).Start(ctx, request)
+		}
+		return submitOnce(ctx, send, client.recoverRun)
 	})
 	if err != nil {
 		return nil, err
 	}
 	return &RunHandle[Out]{ID: response.RunId, IsDuplicate: response.IsDuplicate, client: client}, nil
-}
-
-func (c *Client) sendStart(ctx context.Context, request *gen.StartRunRequest) (*gen.StartRunResponse, error) {
-	runs := gen.NewRunServiceClient(c.channel)
-	if request.UniqueKey == nil {
-		return runs.Start(ctx, request)
-	}
-	// A server that would ignore the unique key does not have this method.
-	response, err := runs.StartUnique(ctx, &gen.StartRunsRequest{Runs: []*gen.StartRunRequest{request}})
-	if err != nil {
-		return nil, err
-	}
-	if len(response.Runs) != 1 {
-		return nil, fault.New(fault.Internal, "the server answered the start of one run with %d", len(response.Runs))
-	}
-	return response.Runs[0], nil
 }
 
 // RunHandle refers to a run whose workflow returns Out.

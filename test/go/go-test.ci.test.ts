@@ -7,7 +7,7 @@ import path from "node:path";
 import { it } from "node:test";
 
 import { createOutbox } from "@baton/sdk";
-import { createWorker, durable, Fatal, task } from "@baton/sdk/v2";
+import { createWorker, durable, Fatal, task } from "@baton/sdk";
 import pg from "pg";
 
 import { makeAuthority, makeCertificate } from "../../packages/server/src/cli/make-certificates.ts";

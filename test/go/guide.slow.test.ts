@@ -8,7 +8,7 @@ import path from "node:path";
 import { it } from "node:test";
 import { promisify } from "node:util";
 
-import { createClient } from "@baton/sdk/v2";
+import { createClient } from "@baton/sdk";
 
 import { aServer } from "../../packages/server/test/cli.ts";
 import { until } from "../../packages/server/test/until.ts";

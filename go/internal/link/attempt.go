@@ -114,7 +114,7 @@ func (a *Attempt) Finish(outcome *gen.Outcome, isHandlerError bool) {
 	l.startWaiting()
 }
 
-// slots is how many slots the job takes. Older servers say nothing of that.
+// slots is how many slots the job takes.
 func (a *Attempt) slots() int { return max(1, int(a.Job.Slots)) }
 
 // askToStop tells the handler.

@@ -76,10 +76,6 @@ func (l *Link) receiveHeartbeatAck(ack *gen.HeartbeatAck, now instant) {
 	maps.DeleteFunc(s.beats.unanswered, func(sequence int64, _ instant) bool { return sequence <= ack.Sequence })
 	l.confirmLease(sentAt + milliseconds(ack.LeaseMs))
 	s.beats.isResting = len(s.beats.unanswered) == 0 && l.isIdle()
-	if len(l.appends.unsent) > 0 && !hasFeature(l.welcome, "streams") {
-		// Now, while the lease is fresh. To fail the attempts would repeat their effects.
-		s.end(errors.New("chunks wait: the server is too old for streams; upgrade it"))
-	}
 }
 
 // stopResting precedes the arrival of jobs.

@@ -3,7 +3,7 @@ package link
 import "time"
 
 const (
-	// defaultLease is that of servers that name no default in their Welcome.
+	// defaultLease is what an absent Welcome.default_lease_ms means.
 	defaultLease = 7 * time.Second
 	// orphanedAfter is how long handlers run without any answer from a server. No cancel or
 	// timeout could reach them in that time.

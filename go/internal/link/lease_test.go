@@ -82,7 +82,7 @@ func TestHandlersOutlastAnyOutageOfTheDatabase(t *testing.T) {
 }
 
 func withRenewals(renew func(context.Context) *gen.RenewLeaseResponse) func(*stage, *Config) {
-	return func(s *stage, _ *Config) { s.welcome.Features, s.renew, s.grantedLease = new("renewals"), renew, 0 }
+	return func(s *stage, _ *Config) { s.renew, s.grantedLease = renew, 0 }
 }
 
 func TestRenewalsFindTheServerThatAnswersAndKeepItsConnection(t *testing.T) {

@@ -22,8 +22,6 @@ const (
 // frozen or cut off from the database. So a call without a quick answer stays open, and the next
 // one goes out on a new connection. The first connection that gets the lease renewed is kept.
 type renewer struct {
-	// isOffered stays set after a rollback. Older servers just refuse the call.
-	isOffered bool
 	// failedPeer is the server of the latest call that has not renewed the lease.
 	failedPeer transport.Peer
 	dueAt      instant
@@ -37,7 +35,7 @@ type renewer struct {
 
 func (l *Link) tickRenewer(ctx context.Context, now instant) {
 	r := &l.renewer
-	if !r.isOffered || l.isIdle() || !l.lease.needsRenewals(now) {
+	if l.isIdle() || !l.lease.needsRenewals(now) {
 		l.restRenewer()
 		return
 	}
@@ -119,7 +117,7 @@ func (l *Link) restRenewer() {
 	}
 	r.cancelCalls()
 	l.keepConnection(nil)
-	*r = renewer{isOffered: r.isOffered}
+	*r = renewer{}
 }
 
 func (r *renewer) cancelCalls() {

@@ -46,9 +46,8 @@ type session struct {
 func (l *Link) beginSession(ctx context.Context, failureCount int) *session {
 	s := &session{writeNow: make(chan struct{}, 1), drainedAt: never}
 	s.ctx, s.end = context.WithCancelCause(ctx)
-	// Every other try waits longer, in case the servers were rolled back to a release that is
-	// silent until its Welcome.
-	if l.renewer.isOffered && failureCount%2 == 1 {
+	// Every other try waits longer, or a worker on a slow network would never reconnect.
+	if l.welcome != nil && failureCount%2 == 1 {
 		s.awaitWelcome(l.now(), quickWelcomeTimeout)
 	} else {
 		s.awaitWelcome(l.now(), welcomeTimeout)
@@ -217,7 +216,7 @@ func (l *Link) takeMessages(s *session, messages []*gen.WorkerMessage) []*gen.Wo
 	if outcomes := l.outcomes.take(logsTaken, bytesMax); outcomes != nil {
 		messages = append(messages, &gen.WorkerMessage{Message: &gen.WorkerMessage_Outcomes{Outcomes: outcomes}})
 	}
-	if len(l.appends.unsent) > 0 && hasFeature(l.welcome, "streams") {
+	if len(l.appends.unsent) > 0 {
 		messages = append(messages, &gen.WorkerMessage{Message: &gen.WorkerMessage_StreamAppends{StreamAppends: l.appends.take()}})
 	}
 	return messages

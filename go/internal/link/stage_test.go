@@ -47,7 +47,8 @@ type stage struct {
 func play(t *testing.T, prepare func(*stage, *Config), test func(*stage)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &stage{T: t, ended: make(chan struct{}), grantedLease: testLease, started: map[string]*Attempt{}}
-		s.welcome = &gen.Welcome{LeaseMs: 8_000, HeartbeatIntervalMs: 2_000, Features: new("streams")}
+		s.welcome = &gen.Welcome{LeaseMs: 8_000, HeartbeatIntervalMs: 2_000}
+		s.renew = func(context.Context) *gen.RenewLeaseResponse { return nil }
 		config := Config{
 			Hello:               &gen.Hello{Slots: 2, LeaseMs: 8_000},
 			Dial:                s.dial,

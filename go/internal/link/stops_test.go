@@ -140,23 +140,17 @@ func TestShutdownIsForcedAfterItsTimeout(t *testing.T) {
 	})
 }
 
-func TestWorkerStopsOnAServerThatWouldIgnoreADeclaration(t *testing.T) {
-	for words, hello := range map[string]*gen.Hello{
-		"at-most-once":  {Tasks: []*gen.TaskDefinition{{Idempotent: new(false)}}},
-		"failure-hooks": {Tasks: []*gen.TaskDefinition{{HasFailureHook: new(true)}}},
-		"retention":     {Tasks: []*gen.TaskDefinition{{DeadRetentionMs: new(int64(60_000))}}},
-		"ordered":       {Tasks: []*gen.TaskDefinition{{Limits: []*gen.JobLimit{{Ordered: new(true)}}}}},
-		"shared-orders": {Tasks: []*gen.TaskDefinition{{Limits: []*gen.JobLimit{{SharedAs: new("account")}}}}},
-		"manifests":     {Manifest: &gen.Manifest{Schedules: []*gen.ScheduleSpec{{}}}},
-	} {
-		play(t, func(s *stage, config *Config) { config.Hello, s.isSilent = hello, true; hello.Slots = 1 }, func(s *stage) {
-			s.deliver(job("a"))
-			<-s.ended
+func TestWorkerWithARefusedSubscriptionReturnsItsJobsAndStops(t *testing.T) {
+	play(t, func(s *stage, _ *Config) {
+		refusal := &gen.DeclarationRefusal{Kind: "subscription", Code: "invalid_argument", Message: "bad filter"}
+		s.welcome.Registration, s.isSilent = &gen.Registration{Refusals: []*gen.DeclarationRefusal{refusal}}, true
+	}, func(s *stage) {
+		s.deliver(job("a"))
+		<-s.ended
 
-			s.wantOutcomes("a snoozed")
-			s.equal("names "+words, strings.Contains(s.err.Error(), words), true)
-		})
-	}
+		s.wantOutcomes("a snoozed")
+		s.equal("names the cause", strings.Contains(s.err.Error(), "bad filter"), true)
+	})
 }
 
 func TestDeclarationsAreSentAgainAfterAnOutage(t *testing.T) {

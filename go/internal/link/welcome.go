@@ -3,8 +3,6 @@ package link
 import (
 	"cmp"
 	"log/slog"
-	"slices"
-	"strings"
 	"time"
 
 	"baton.invalid/baton.git/go/internal/fault"
@@ -22,7 +20,6 @@ func (l *Link) receiveWelcome(s *session, welcome *gen.Welcome) {
 		l.lease.length = cmp.Or(milliseconds(welcome.GetDefaultLeaseMs()), defaultLease)
 		l.hello.LeaseMs = l.lease.length.Milliseconds()
 	}
-	l.renewer.isOffered = l.renewer.isOffered || hasFeature(welcome, "renewals")
 
 	l.outcomes.discard(welcome.Stale)
 	for _, stale := range welcome.Stale {
@@ -53,11 +50,6 @@ func (l *Link) receiveWelcome(s *session, welcome *gen.Welcome) {
 
 // register acts on what the server says of the worker's declarations.
 func (l *Link) register(s *session, welcome *gen.Welcome) {
-	if err := unenforced(l.hello, welcome); err != nil {
-		l.log.add(slog.LevelError, err.Error())
-		l.refuse(err)
-		return
-	}
 	for _, warning := range welcome.Registration.GetWarnings() {
 		l.log.warn(warning)
 	}
@@ -78,38 +70,4 @@ func (l *Link) register(s *session, welcome *gen.Welcome) {
 		l.isReady = true
 		close(l.ready)
 	}
-}
-
-// unenforced names a declaration that an older server would silently ignore.
-func unenforced(hello *gen.Hello, welcome *gen.Welcome) error {
-	manifest := hello.Manifest
-	if welcome.Registration == nil && len(manifest.GetSchedules())+len(manifest.GetSubscriptions()) > 0 {
-		return fault.New(fault.InvalidArgument, "the worker declares schedules or subscriptions, but server %q is too old for manifests; upgrade it", welcome.Server)
-	}
-	for _, task := range hello.Tasks {
-		for _, need := range []struct {
-			feature    string
-			isDeclared bool
-		}{
-			{"at-most-once", task.Idempotent != nil && !*task.Idempotent},
-			{"failure-hooks", task.GetHasFailureHook()},
-			{"retention", task.RetentionMs != nil || task.DeadRetentionMs != nil},
-			{"ordered", slices.ContainsFunc(task.Limits, (*gen.JobLimit).GetOrdered)},
-			{"shared-orders", slices.ContainsFunc(task.Limits, func(limit *gen.JobLimit) bool { return limit.GetSharedAs() != "" })},
-		} {
-			if need.isDeclared && !hasFeature(welcome, need.feature) {
-				return fault.New(fault.InvalidArgument, "task %q needs the feature %s, but server %q is too old for it; upgrade it", task.Name, need.feature, welcome.Server)
-			}
-		}
-	}
-	return nil
-}
-
-func hasFeature(welcome *gen.Welcome, feature string) bool {
-	for offered := range strings.FieldsSeq(welcome.GetFeatures()) {
-		if offered == feature {
-			return true
-		}
-	}
-	return false
 }

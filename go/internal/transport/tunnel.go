@@ -51,7 +51,7 @@ func tunnelRefusal(response *http.Response) error {
 		return fmt.Errorf("HTTP %d: no server is ready behind this URL", status)
 	}
 	// This error is not lasting, because proxies also answer 404 while a deployment replaces their servers.
-	cause := cmp.Or(gatewayCause(status, response.Header.Get("Location")), "check its scheme and path, and that Baton is 0.4 or newer")
+	cause := cmp.Or(gatewayCause(status, response.Header.Get("Location")), "check its scheme and path")
 	return fmt.Errorf("HTTP %d in place of a WebSocket; %s", status, cause)
 }
 
