@@ -115,9 +115,6 @@ class SimulatedJob:
     def fits(self, timeout_ms):
         return True
 
-    def supports(self, _feature):
-        return True
-
     def stop(self):
         self.stop_reason = Cancelled()
         for listener in self.listeners:

@@ -1,7 +1,6 @@
 import type { ToolSet } from "ai";
 
 import { requireLibrary } from "../ai/library-version.ts";
-import { checkedUnder, defaultsOf, withDefaults } from "../base/defaults.ts";
 import { refuse } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { trusted } from "../base/trusted.ts";
@@ -71,7 +70,7 @@ export function durableChat<Tools extends ToolSet, Context = unknown>(
     limit,
     ...settings
   } = readOptions(own, OWN_OPTIONS);
-  checkedUnder(options, () => codeStep(() => undefined, { maxAttempts, retry, limit }, true));
+  codeStep(() => undefined, { maxAttempts, retry, limit }, true);
   if (prepare === undefined) {
     if (agent.model === undefined) refuse("durableChat needs a model");
     checkOptionNames(agent.steps ?? {}, Object.keys(agent.tools ?? {}));
@@ -79,7 +78,7 @@ export function durableChat<Tools extends ToolSet, Context = unknown>(
   const { totalMs } = timeoutsOf(agent.timeout);
   const policy = { maxAttempts, limit, totalMs, retry: readRetryPolicy(retry) };
   const chat = durable<CarriedInput | null>({
-    ...withDefaults(defaultsOf(options), settings),
+    ...settings,
     run: (input, ctx) => new Chat(ctx, input, { agent, prepare, policy, idleMs }).run(),
   });
   return trusted(chat);

@@ -2,7 +2,7 @@
 import type { ChatTransport, UIMessage, UIMessageChunk } from "ai";
 
 import { BatonError, refuse } from "../base/errors.ts";
-import { tolerate, warnOnce } from "../base/untidy.ts";
+import { warnOnce } from "../base/untidy.ts";
 import type { Http } from "../web/http.ts";
 import { awaitReply, encodeMessage } from "../web/messages.ts";
 import { changesOf, requireStoredInputs } from "./page-changes.ts";
@@ -84,9 +84,8 @@ export class Transport implements DurableChatTransport {
         "The last message must be the user's, or an answer that waits for the page. Use regenerate to repeat one.",
       );
     if (headers !== undefined)
-      tolerate(
-        "The headers of a request do not reach a chat",
-        "Use body, or the context of chatToken.",
+      refuse(
+        "The headers of a request do not reach a chat. Use body, or the context of chatToken.",
       );
     this.#unfinished = undefined;
     const { turn = "", waits = 0 } = waiting ?? {};
@@ -169,9 +168,8 @@ export class Transport implements DurableChatTransport {
     } = hasEnded ? {} : changesOf(stored, { shown, had, questionId: question.id });
     for (const { id } of earlier) this.#had.add(id);
     if (isBehind && !this.#loadsHistory)
-      tolerate(
-        "The model sees messages that the page has not loaded",
-        "Use useChatHistory, or show transport.history().",
+      refuse(
+        "The model sees messages that the page has not loaded. Use useChatHistory, or show transport.history().",
       );
     // A page that limits its list to the latest messages looks like one that withdraws the oldest.
     if (shown.length > 0 && removed.some((id) => id === stored.turns[0]?.question?.id))

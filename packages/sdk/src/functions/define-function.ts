@@ -2,7 +2,6 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { readDeclared, type EventSettings } from "../app-events/declarations.ts";
-import { defaultsOf, withDefaults } from "../base/defaults.ts";
 import { refuse } from "../base/errors.ts";
 import { optionNames } from "../base/option-names.ts";
 import { isStandardSchema } from "../base/schema.ts";
@@ -135,7 +134,6 @@ export function defineFunction(
   if (form === "workflow") loadLegacy().catch(() => undefined);
   const rules = form === "durable" ? form : isStrict ? "strict" : "lenient";
   const code: DurableFunction = { name, schema, run, rules, renamed, removed };
-  withDefaults(defaultsOf(given), code);
   const ofJobs = { cancelGraceMs: CANCEL_GRACE_MS, ...pickOptions(JOB_ROWS, settings) };
   const task = functionTask(code, {
     ...pickOptions(optionsAt("task"), ofJobs),

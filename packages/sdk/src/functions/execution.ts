@@ -17,7 +17,6 @@ import { permitRelease } from "./core/step-permits.ts";
 import { isReceive, type Step } from "./core/step.ts";
 import type { FunctionEnd } from "./core/undoing.ts";
 import type { Program, ProgramOptions } from "./program.ts";
-import type { Defaults } from "../base/defaults.ts";
 import { OVERDUE_MS_MAX } from "../base/limits.ts";
 import { StepAttempt } from "./step-attempt.ts";
 import { neededMs } from "./core/needed-time.ts";
@@ -61,8 +60,6 @@ export interface ExecutionOptions extends Pick<ProgramOptions, "keyPrefix" | "wa
   readonly codeVersion: string | undefined;
   /** No step may start. */
   readonly isHeld: boolean;
-  /** The defaults of the import that has defined the function. */
-  readonly defaults: Defaults;
 }
 
 export class Execution {
@@ -85,16 +82,13 @@ export class Execution {
       options,
       options.isHeld,
     ];
-    program.replay.history.pausesWithoutLoop = options.defaults.asksBeforeRetry;
     this.keys = new StepKeys(program.replay, {
       prefix: options.keyPrefix,
-      mayMark: options.defaults.shortensAllKeys && program.rules === "durable",
-      isSupported: () => this.host.supports?.("short-keys") ?? true,
+      mayMark: program.rules === "durable",
     });
     this.scheduler = new Scheduler(program.replay, {
       rules: program.rules,
       codeVersion: options.codeVersion,
-      supports: (feature) => this.host.supports?.(feature) ?? true,
       intentOf: (step) => this.#intentOf(step),
       keyOf: (step) => this.keys.of(step),
       beginKey: (step) => this.keys.begin(step),
@@ -187,8 +181,7 @@ export class Execution {
           kind: "suspended",
           revision,
           ...(program.isEnding && { isUnwinding: true }),
-          ...(program.hasCaught && { hasCaught: true }),
-          ...(program.hasCaught && this.#options.defaults.keepsOrderedKeys && { keepsKeys: true }),
+          ...(program.hasCaught && { hasCaught: true, keepsKeys: true }),
         };
       }
     }

@@ -1,5 +1,4 @@
 /** The task whose jobs run a durable function. */
-import { defaultsOf } from "../base/defaults.ts";
 import { RETAINED_BYTES_MAX } from "../base/memory/heap.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 import type { HandlerContext } from "../jobs/context.ts";
@@ -50,8 +49,6 @@ const KEPT_STEPS_MIN = 50;
 const BEGUN_MAX = 10_000;
 const MISMATCH_DELAY_MS = 1_000;
 const TOO_LARGE_SNOOZE_MS = 60_000;
-const OLD_SERVER =
-  "The function is made with durable, which its server does not support. Upgrade the server.";
 
 const codes = new WeakMap<Task, DurableFunction>();
 
@@ -93,8 +90,6 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
       (await newExecution(code, host, { ...given, id: runId, revision }, { isOriginal }));
     execution.host = host;
     const { rules, replay } = execution.program;
-    if (rules === "durable" && activation.supports?.("durable") === false)
-      return { kind: "mismatch", value: OLD_SERVER };
     const own = (): Kept => ({ execution, messageBytes: messages.bytes });
     const isClean = revision !== undefined || (job.attempt === 1 && given.isClean === true);
     const end = await (
@@ -178,7 +173,6 @@ export async function newExecution(
     waiter,
     codeVersion,
     isHeld,
-    defaults: defaultsOf(code),
   });
   return execution;
 }

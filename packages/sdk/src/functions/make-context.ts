@@ -1,7 +1,6 @@
 /** The methods of `ctx`: each checks its arguments and creates a step. */
 import { randomUUID } from "node:crypto";
 
-import { checkingUnder } from "../base/defaults.ts";
 import { refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { optionNames } from "../base/option-names.ts";
@@ -41,12 +40,11 @@ const APPROVAL_OPTIONS = optionNames<FunctionApprovalOptions>({
 });
 const withIsReplaying = sharedGetter("isReplaying");
 
-/** @param owner the function, under whose defaults the methods check their arguments */
 export function makeContext(
   steps: Steps,
   ownRun: WorkflowContext["run"],
   logOf: (() => TaskLog) | undefined,
-  owner: { readonly name: string },
+  workflow: string,
 ): WorkflowContext<unknown> {
   const { replay, isDurable } = steps;
   const create = (name: string, spec: Unnamed): Promise<never> =>
@@ -82,7 +80,7 @@ export function makeContext(
       requireFunction(`step ${name}`, run);
       const spec = codeStep(run, options, isDurable);
       if (spec.isIdempotent === false && options?.idempotent === undefined)
-        warnOfUnusedAttempts(owner.name, name, options?.maxAttempts);
+        warnOfUnusedAttempts(workflow, name, options?.maxAttempts);
       return create(name, spec);
     },
     transaction: (name, source, run, { compensate, ...options } = {}) => {
@@ -118,7 +116,7 @@ export function makeContext(
     },
     waitFor: (signal: string, given?: WaitOptions) => waitFor(signal, given),
     receive: (name: string, given?: WaitOptions) =>
-      waitFor(name, given, (record) => checkingUnder(owner, receivedOf(steps, record))),
+      waitFor(name, given, (record) => receivedOf(steps, record)),
     publish: (name, given) =>
       post(steps, { name: `publish:${checkedName(name)}`, kind: "publish", target: name }, given),
     send: (name, to, message) => create(name, outgoingStep("send", to, message)),
@@ -163,7 +161,7 @@ export function makeContext(
       return new Promise<never>(() => undefined);
     },
   };
-  return withIsReplaying(checkingUnder(owner, context), () => replay.isReplaying);
+  return withIsReplaying(context, () => replay.isReplaying);
 }
 
 function branchesOf(

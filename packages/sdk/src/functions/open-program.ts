@@ -52,7 +52,7 @@ export async function openProgram(
     removed: code.removed,
     async run(steps) {
       const value = read(steps);
-      const context = makeContext(steps, { id, generation }, open.logOf, code);
+      const context = makeContext(steps, { id, generation }, open.logOf, code.name);
       const facts: ContextFacts = {
         replay: steps.replay,
         isDurable: steps.isDurable,

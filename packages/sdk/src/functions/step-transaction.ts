@@ -1,10 +1,9 @@
 /** `ctx.transaction`: commits the writes of a step or job together with its result, in the application's PostgreSQL. */
 import { once } from "node:events";
 
-import { BatonError } from "../base/errors.ts";
+import { BatonError, refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { pause } from "../base/timeout.ts";
-import { tolerate } from "../base/untidy.ts";
 import { parseTrusted } from "../jobs/from-wire.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import { JOB_RESULT_OFFSET } from "../outbox/job-result.ts";
@@ -158,7 +157,10 @@ async function transact(
   if (has(source, "$transaction")) return transactInPrisma(source, work, signal);
   if (has(source, "begin")) return call(source, "begin", work);
   if (has(source, "executeQuery")) return call(call(source, "transaction"), "execute", work);
-  if (has(source, "transaction")) return inTurn(source, () => call(source, "transaction", work));
+  if (has(source, "transaction")) {
+    requirePool(source);
+    return call(source, "transaction", work);
+  }
   if (typeof source === "function") return Reflect.apply(source, undefined, [work]);
   // Concurrent steps would mix their transactions on a single client.
   if (!has(source, "connect") || isSingleClient(source))
@@ -202,19 +204,10 @@ function transactInPrisma(source: unknown, work: Work<unknown>, signal?: AbortSi
   return call(source, "$transaction", bounded, limits);
 }
 
-const turns = new WeakMap<object, Promise<unknown>>();
-
 /** Drizzle over a single client of pg runs all transactions on that connection, where one's rollback would undo the others. */
-function inTurn(source: unknown, start: () => unknown): unknown {
-  const client: unknown = Reflect.get(Object(source), "$client");
-  if (!isSingleClient(client)) return start();
-  tolerate(
-    "ctx.transaction needs Drizzle over a pool, got a single connection",
-    "Its steps run one at a time, and no other code may use that connection.",
-  );
-  const turn = Promise.allSettled([turns.get(client)]).then(start);
-  turns.set(client, turn);
-  return turn;
+function requirePool(source: unknown): void {
+  if (isSingleClient(Reflect.get(Object(source), "$client")))
+    refuse("ctx.transaction needs Drizzle over a pool, got a single connection");
 }
 
 function isSingleClient(target: unknown): target is object {

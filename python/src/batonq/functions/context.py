@@ -19,7 +19,6 @@ from typing_extensions import TypeVar, TypeVarTuple, Unpack, is_typeddict
 
 from ..client.submissions import Key
 from ..client.views import SentMessage
-from ..defaults import checked_under, defaults_of
 from ..duration import Duration
 from ..errors import BatonError, milliseconds, refuse, shown
 from ..gen.options import CallOptions
@@ -206,20 +205,17 @@ class WorkflowContext:
                 refuse(f"the prepared call {name} has its input, got {shown(input)} too")
             target, input = target.task if isinstance(target, Call) else target.workflow, target
         text = self._encode(lambda: specs.input_of(target, input))
-        with checked_under(self._signature):
-            spec = specs.call_of(
-                target,
-                text,
-                options,
-                fills_secrets=fill_secrets,
-                is_durable=self._steps.is_durable,
-                is_read=True,
-                idempotent=idempotent,
-                key_on_failure=key_on_failure,
-            )
+        spec = specs.call_of(
+            target,
+            text,
+            options,
+            fills_secrets=fill_secrets,
+            is_durable=self._steps.is_durable,
+            is_read=True,
+            idempotent=idempotent,
+            key_on_failure=key_on_failure,
+        )
         spec.result = specs.result_of_target(target) if returns is None else result_type(returns)
-        if returns is None and not self._steps.is_durable:
-            spec.wrap = specs.warning_of_former_text(target)
         spec.undo = None if compensate is None else specs.undo_of_call(compensate, target, options)
         return self._act(name, spec, specs.declared_for(target, idempotent))
 
@@ -270,7 +266,7 @@ class WorkflowContext:
                 payload,
                 lambda value: self._post(
                     reply,
-                    Spec("reply", self._value(reply, self._payload(value)), arrival=wait.arrival),
+                    Spec("reply", self._value(reply, with_classes(value)), arrival=wait.arrival),
                 ),
             )
 
@@ -291,7 +287,7 @@ class WorkflowContext:
         id: str | None = None,
     ) -> StepFuture[SentMessage]:
         """Gives a message to another run, exactly once."""
-        request = self._addressed(to, None, name=message, payload=self._payload(payload), id=id)
+        request = self._addressed(to, None, name=message, payload=with_classes(payload), id=id)
         spec = Spec("send", request)
         spec.wrap = lambda _, sent: sent and SentMessage(sent["runId"], bool(sent.get("isStarted")))
         return self._create(name, spec)
@@ -308,7 +304,7 @@ class WorkflowContext:
         timeout: Duration | None = None,
     ) -> StepFuture[R]:
         """Also waits for the reply. It fails with `no_reply` or `signal_timed_out`."""
-        request = self._addressed(to, timeout, name=message, payload=self._payload(payload), id=id)
+        request = self._addressed(to, timeout, name=message, payload=with_classes(payload), id=id)
         return self._create(name, Spec("ask", request, self._payload_type(name, returns)))
 
     def join(
@@ -423,9 +419,7 @@ class WorkflowContext:
     def _result_type(self, code: Callable[..., Any], returns: Any) -> ResultType:
         result = result_type_of(code) if returns is None else result_type(returns)
         is_narrowed = not self._steps.is_durable and result.shape.is_composed
-        return result._replace(
-            keeps_subclasses=not is_narrowed, defaults=defaults_of(self._signature)
-        )
+        return result._replace(keeps_subclasses=not is_narrowed)
 
     def _payload_type(self, name: str, returns: Any) -> ResultType:
         result = result_type(nested(returns) if is_typeddict(returns) else returns)
@@ -448,17 +442,12 @@ class WorkflowContext:
     def _request(self, **fields: object) -> Request:
         return Request(self._encode(lambda: to_json("step", fields)))
 
-    def _payload(self, value: object) -> Any:
-        with checked_under(self._signature):
-            return with_classes(value)
-
     def _value(self, name: str, value: object) -> Request:
         return Request(self._encode(lambda: to_json(name, value)))
 
     def _encode(self, encode: Callable[[], bytes]) -> bytes:
         try:
-            with checked_under(self._signature):
-                return encode()
+            return encode()
         except BatonError:
             # A look-ahead sends nothing, and its results have no JSON.
             if self._steps.has_made_up_results:

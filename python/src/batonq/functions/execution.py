@@ -8,7 +8,6 @@ import asyncio
 import math
 from functools import partial
 
-from ..defaults import Defaults
 from ..errors import Cancelled, LeaseLost
 from ..gen.wire import NewStepRecord
 from ..worker.activation import Activation
@@ -38,31 +37,22 @@ class Execution:
         program: Program,
         activation: Activation,
         is_paused: bool,
-        defaults: Defaults,
     ) -> None:
         self.program = program
         self.replay = program.replay
         self.activation = activation
-        self.replay.history.pauses_without_loop = defaults.asks_before_retry
-        self.keys = StepKeys(
-            self.replay,
-            program.options.key_prefix,
-            defaults.shortens_all_keys and program.rules == "durable",
-            lambda: self.activation.supports("short-keys"),
-        )
+        self.keys = StepKeys(self.replay, program.options.key_prefix, program.rules == "durable")
         self.scheduler = Scheduler(
             self.replay,
             Scheduling(
                 program.rules,
                 activation.code_version,
-                lambda feature: self.activation.supports(feature),
                 self._intent_of,
                 self.keys.of,
                 self.keys.begin,
             ),
         )
         self._workflow = workflow
-        self._defaults = defaults
         self._attempts: dict[Step, Attempt] = {}
         self._is_paused = is_paused
         #: The timeouts of the steps that the scheduler has just left out for lack of time.
@@ -131,10 +121,8 @@ class Execution:
                 return self.replay.pause_end(program.departure)
             else:
                 end = {"kind": "suspended", "revision": self.replay.history.revision}
-                if program.has_caught and self._defaults.keeps_ordered_keys:
-                    end["keepsKeys"] = True
                 if program.has_caught:
-                    return {**end, "hasCaught": True}
+                    return {**end, "hasCaught": True, "keepsKeys": True}
                 return {**end, "isUnwinding": True} if program.is_ending else end
 
     def _intent_of(self, step: Step) -> Intent:

@@ -6,7 +6,6 @@ from contextvars import Context
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from ..defaults import defaults_of
 from ..gen import wire
 from ..job_error import job_error
 from ..worker.activation import Activation
@@ -27,7 +26,6 @@ _KEPT_BYTES_MAX = 64 * 1024 * 1024
 _KEPT_STEPS_MIN = 50
 #: Unfinished runs of which it remembers that it has begun them.
 _BEGUN_MAX = 10_000
-_OLD_SERVER = "The function is made with @durable, which its server lacks. Upgrade the server."
 
 _hosts: WeakKeyDictionary[object, dict[str, "_Host"]] = WeakKeyDictionary()
 
@@ -79,8 +77,6 @@ class _Host:
         execution.activation = activation
         kind, rules = None, execution.program.rules
         try:
-            if rules == "durable" and not activation.supports("durable"):
-                return {"kind": "mismatch", "value": _OLD_SERVER}
             if given.get("isProbe"):
                 end = await execution.probe()
             else:
@@ -166,7 +162,7 @@ async def new_execution(
     program = open_program(workflow, run, given.get("input"), history, options, write_log)
     if is_new:
         program.replay.cursor.use_new_names()
-    execution = Execution(workflow.name, program, activation, is_paused, defaults_of(workflow))
+    execution = Execution(workflow.name, program, activation, is_paused)
     return execution
 
 

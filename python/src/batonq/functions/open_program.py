@@ -6,7 +6,6 @@ from collections.abc import Callable
 from typing import Any
 
 from ..context import LOG_TARGET
-from ..defaults import checked_under
 from ..errors import BatonError, Fatal
 from ..json_text import to_json
 from .context import RunInfo, WorkflowContext
@@ -43,8 +42,7 @@ def open_program(
                 if steps.has_made_up_results:
                     return b""
                 is_exact = steps.is_durable and signature.result.is_composed
-                with checked_under(workflow):
-                    return signature.result.encode_result(value, is_exact=is_exact)
+                return signature.result.encode_result(value, is_exact=is_exact)
             except BatonError as error:
                 raise Fatal(error.message, code="invalid_result") from None
 

@@ -7,7 +7,6 @@ from functools import lru_cache, partial
 from types import SimpleNamespace
 from typing import Any, NamedTuple, get_args, get_origin, get_type_hints
 
-from ..defaults import V1, Defaults, checked_under
 from ..errors import refuse
 from ..json_text import not_json
 from ..typed.shape import Shape, shape_of
@@ -20,7 +19,6 @@ class ResultType(NamedTuple):
 
     shape: Shape
     keeps_subclasses: bool = True
-    defaults: Defaults = V1
 
     def encode(self, value: object) -> bytes | None:
         """Raises unless the value can be rebuilt."""
@@ -30,10 +28,7 @@ class ResultType(NamedTuple):
                 json.dumps(value)
             except TypeError as error:
                 raise not_json("result", f"{error}; annotate it, or pass returns=") from None
-        with checked_under(self.defaults):
-            text = self.shape.encode(
-                "result", value, "omit", keeps_subclasses=self.keeps_subclasses
-            )
+        text = self.shape.encode("result", value, "omit", keeps_subclasses=self.keeps_subclasses)
         return None if value is None else text
 
     def decode(self, text: bytes | None) -> Any:

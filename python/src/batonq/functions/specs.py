@@ -1,7 +1,6 @@
 """The options of steps and calls, and their conversion to what a replay works with."""
 
 import inspect
-import json
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -16,13 +15,10 @@ from ..fatal_errors import FatalErrors, read_fatal
 from ..gen.options import CallOptions, RetryPolicy, RunOptions
 from ..json_text import tagged_json, to_json
 from ..options import read_options
-from ..secret_text import with_references
+from ..secret_text import with_references, without_escapes
 from ..signature import signature_of
 from ..tasks import Call, Rate, Task
-from ..typed.earlier import results_like
 from ..typed.shape import DECLARED_TAG
-from ..untidy import warn_once
-from .core.history import Recorded
 from .core.step import Code, Request, Spec, UndoCall, UndoCode
 from .results import UNTYPED, ResultType
 from .workflow import RunCall, Workflow
@@ -210,7 +206,7 @@ def input_of(target: object, value: object) -> bytes:
     if not isinstance(target, Task | Workflow):
         return tagged_json("input", value)
     text = tagged_json("input", target.signature.json_of(value))
-    target.signature.arguments_of(with_references(text, secrets_in_text=True))
+    target.signature.arguments_of(without_escapes(with_references(text, False)))
     return text
 
 
@@ -254,39 +250,18 @@ def call_of(
     if key_on_failure:
         request["keyOnFailure"] = key_on_failure
     head = to_json("step", {**request, kind: checked_name(name)})
-    plain = with_references(text, secrets_in_text=True)
+    escaped = with_references(text, False)
+    plain = without_escapes(escaped)
     if kind == "task" and plain != text and not fills_secrets:
         # The server fills all references of an input or none, so the other text is escaped.
-        plain, fills_secrets = with_references(text, secrets_in_text=False), True
+        plain, fills_secrets = escaped, True
     work = Request(b'%b,"input":%b}' % (head[:-1], plain), fills_secrets)
     return Spec(kind, work, target=name)
 
 
 def _keeps_untyped(task: Task[..., Any]) -> bool:
     """Otherwise the function would compute with the text of a Decimal."""
-    return not task.signature.result.nodes() and results_like() != "0.2"
-
-
-def warning_of_former_text(target: object) -> Callable[[Recorded, Any], Any] | None:
-    """Release 0.2 gave an unannotated task's `Decimal` or date as text, which a function may parse.
-
-    Returns a `Spec.wrap` that warns if the result has such a value.
-    """
-    if not isinstance(target, Task) or target.signature.result.nodes() or results_like():
-        return None
-
-    def warn(_: Recorded, value: Any) -> Any:
-        try:
-            json.dumps(value)
-        except TypeError:
-            warn_once(
-                f"The task {target.name} has no return annotation, and ctx.call gives its Decimal, "
-                "UUID and date values as objects. Release 0.2 gave them as text. If the function "
-                "parses that text, set BATON_PYTHON_RESULTS=0.2. Otherwise annotate the task."
-            )
-        return value
-
-    return warn
+    return not task.signature.result.nodes()
 
 
 def result_of_target(target: object) -> ResultType:

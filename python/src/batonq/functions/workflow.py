@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal
 from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
 
 from ..app_events.declaration import CancelOn, Declaration, SignalOn, Starts, without_events
-from ..defaults import V1, Defaults, checked_under
 from ..duration import Duration
 from ..errors import refuse, shown
 from ..gen.options import FunctionJobOptions, RunOptions
@@ -83,7 +82,6 @@ class Workflow(Generic[P, R]):
     """A durable function, made by `@durable` or `@workflow`."""
 
     _is_work = True
-    _defaults = V1
 
     def __init__(self, function: Callable[..., Awaitable[R]], options: WorkflowOptions) -> None:
         self.function = function
@@ -111,10 +109,6 @@ class Workflow(Generic[P, R]):
             old.endswith("*") != new.endswith("*") for old, new in self.renamed.items()
         ):
             refuse('renamed must be like {"old": "new"} or {"old *": "new *"}, with each name once')
-
-    def _use_defaults(self, defaults: Defaults) -> Self:
-        self._defaults = self.signature._defaults = defaults
-        return self
 
     def __repr__(self) -> str:
         return f"<Workflow {self.name}>"
@@ -144,10 +138,8 @@ class Workflow(Generic[P, R]):
     def _input(self, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
         # Every worker of `@durable` reads marks.
         level: Level = "mark" if self._rules == "durable" else "omit none"
-        with checked_under(self, self._client):
-            return self.signature.input_of(
-                args, kwargs, level, is_keyed="idempotency_key" in self.options
-            )
+        is_keyed = "idempotency_key" in self.options
+        return self.signature.input_of(args, kwargs, level, is_keyed=is_keyed)
 
     def using(
         self, *, client: "Client | AsyncClient | None" = None, **options: Unpack[RunOptions]

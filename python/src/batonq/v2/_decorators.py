@@ -14,7 +14,7 @@ def task(function: Any = None, /, **options: Any) -> Any:
 
 def durable(function: Any = None, /, **options: Any) -> Any:
     """Defines a durable function: `@durable`, or `@durable(timeout="1d")`."""
-    return _decorate(batonq.durable(**options), function)
+    return batonq.durable(function, **options)
 
 
 def _decorate(original: Any, function: Any) -> Any:

@@ -39,8 +39,6 @@ export class History {
    * [Bob]. Bob would now get the step `pay`, with Ann's key or result. `shiftedLoop` reads this map, and pauses the run instead.
    */
   readonly behindOtherList = new Map<string, string>();
-  /** Whether a step of `behindOtherList` pauses the run even if no second step of its name shows a loop. The function's defaults decide. */
-  pausesWithoutLoop = false;
   /** All code versions that have added records. Workers of earlier releases report none. */
   readonly codeVersions = new Set<string>();
   /** The code version that has last recorded a step. To get that far, it has replayed all earlier records without a mismatch. */

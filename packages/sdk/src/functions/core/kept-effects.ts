@@ -120,9 +120,9 @@ export function shiftedLoop(replay: Replay): string | undefined {
   for (const [name, list] of behindOtherList) {
     const [base, second] = [baseOf(name), `${baseOf(name)}~2`];
     // Only a second step of the name shows a loop, and a loop that has failed at its first item runs that item before it creates the second
-    // step. So the current defaults pause for any step. Released programs rely on a single step going on, and get the server's warning.
+    // step. So any step that the code has reached pauses the run.
     const isLoop = cursor.hasReached(second) || steps.has(second) || discarded.has(second);
-    const mayShift = isLoop || (history.pausesWithoutLoop && cursor.hasReached(name));
+    const mayShift = isLoop || cursor.hasReached(name);
     const { kind = "" } = steps.get(name) ?? discarded.get(name) ?? {};
     if (mayShift && isAction(kind) && !steps.has(ACCEPTED + name))
       return replay.offer(

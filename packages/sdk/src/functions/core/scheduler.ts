@@ -15,7 +15,7 @@ import { isFinal, isMarker, SHORT_KEYS } from "./fold-record.ts";
 import type { Replay } from "./replay.ts";
 import { isShortKey } from "./step-keys.ts";
 import { permitRelease, permitRequest } from "./step-permits.ts";
-import { isOutgoing, isPost, type Step, type StepCode } from "./step.ts";
+import { isPost, type Step, type StepCode } from "./step.ts";
 
 /** These three keep a worker within the server's limits. Further waits and records queue in the worker. */
 const WAITS_MAX = 1_000;
@@ -52,7 +52,6 @@ export type StepCommand =
 export interface Scheduling {
   readonly rules: string;
   readonly codeVersion: string | undefined;
-  readonly supports: (feature: string) => boolean;
   readonly intentOf: (step: Step) => Intent;
   readonly keyOf: (step: Step) => string;
   /** See `StepKeys.begin`. */
@@ -262,10 +261,8 @@ export class Scheduler {
     const wasInDoubt = history.isInDoubt(step.name);
     if (limits === undefined)
       return { kind: "run", step, code: work, wasInDoubt, hasPermits: false };
-    const record = permitRequest(step, limits, history, {
-      isSupported: this.#rules.supports("step-limits"),
-      lossesMax: isRecovery === true ? RECOVERIES_MAX : undefined,
-    });
+    const lossesMax = isRecovery === true ? RECOVERIES_MAX : undefined;
+    const record = permitRequest(step, limits, history, lossesMax);
     // A step that is due has just ended a wait, and reuses that room at once. In `#queued`, it could lose the room to a later step.
     const isDue = state === "due" && (attempts > 0 || waitsFor !== undefined);
     return isDue ? this.#record(step, record) : this.#queue(step, record);
@@ -286,10 +283,6 @@ export class Scheduler {
   /** Records a step that has no code: a value as succeeded at once, and anything else as a request that the server carries out. */
   #request(step: Step, work: Partial<NewStepRecord>): undefined {
     const { kind } = step.spec;
-    if ((isPost(kind) || isOutgoing(kind)) && !this.#rules.supports("messages"))
-      return this.#replay.reject(
-        "The function uses messages, which its server does not support. Upgrade the server.",
-      );
     if (isPost(kind) || kind === "race" || kind === "step" || kind === "failure")
       return this.#record(step, step.record({ state: "succeeded", output: work.request }));
     const idempotencyKey =

@@ -21,8 +21,6 @@ import type { Step } from "./step.ts";
 
 /** 132 bits. With a run id and one-digit numbers, a key has 63 characters, within the 64 that strict payment APIs accept. */
 const HASH_CHARACTERS = 22;
-/** In a retry, a server of release 0.4 keeps the keys of only this many calls. A later call with a short key would run again under its long key. */
-const KEPT_CALLS_MAX = 1_000;
 /** The key of a `send` or `ask` is the default id of its message. */
 const KEYED_KINDS: ReadonlySet<string> = new Set(["step", "task", "send", "ask"]);
 
@@ -57,10 +55,8 @@ export function keyOf(
 export interface KeyRules {
   /** `<run id>:<generation>` */
   readonly prefix: string;
-  /** The function follows the rules of `durable`, and its defaults allow {@link SHORT_KEYS}. */
+  /** The function follows the rules of `durable`. */
   readonly mayMark: boolean;
-  /** Whether the server knows short keys. */
-  readonly isSupported: () => boolean;
 }
 
 /** Chooses the form of the keys in one execution. */
@@ -71,8 +67,6 @@ export class StepKeys {
   #doubtedTo = -1;
   /** A step whose name fits no header may have begun under its long key, even if it has no record yet. */
   #hasLongKey = false;
-  /** The steps that this execution has begun, of which the history may lack some. */
-  #begunCount = 0;
 
   constructor(replay: Replay, rules: KeyRules) {
     [this.#replay, this.#rules] = [replay, rules];
@@ -96,9 +90,8 @@ export class StepKeys {
   /** The step is about to start, or to be cancelled. @returns whether the marker must precede that */
   begin(step: Step): boolean {
     const { cursor, history } = this.#replay;
-    const { mayMark, isSupported } = this.#rules;
+    const { mayMark } = this.#rules;
     const { kind } = step.spec;
-    this.#begunCount += 1;
     if (!mayMark || fitsHeader(step.name) || !KEYED_KINDS.has(kind)) return false;
     if (cursor.marker(SHORT_KEYS) === true) return false;
     const isDoubted = step.after <= this.#doubtedTo;
@@ -109,8 +102,7 @@ export class StepKeys {
     // key, and it could take effect twice.
     // `history.hasShortKey` holds only the steps whose names fit no header, so false there means that such a step has a long key. Steps
     // with ordinary names never prevent the marker, because it does not change their keys.
-    this.#hasLongKey ||=
-      isDoubted || !isSupported() || [...history.hasShortKey.values()].includes(false);
+    this.#hasLongKey ||= isDoubted || [...history.hasShortKey.values()].includes(false);
     return !this.#hasLongKey && cursor.mark(SHORT_KEYS);
   }
 
@@ -121,9 +113,7 @@ export class StepKeys {
 
   /** Whether the step may get a short key without the marker. */
   #mayBeginShort(step: Step): boolean {
-    const { mayMark, isSupported } = this.#rules;
-    const stepCountMax = this.#replay.history.steps.size + this.#begunCount;
-    return mayMark && isKeptByServer(step) && stepCountMax <= KEPT_CALLS_MAX && isSupported();
+    return this.#rules.mayMark && isKeptByServer(step);
   }
 }
 

@@ -6,8 +6,6 @@ import type { Step } from "./step.ts";
 
 /** A server that knows no limits of steps carries out this request instead, so the step never runs unlimited. */
 const ASK_AGAIN = '{"wait":{"forMs":10000}}';
-const UNSUPPORTED =
-  "A step with a limit has waited for a server that supports it. Upgrade all servers.";
 /**
  * How often a limited step may lose its worker, as for jobs. The worker counts this itself: to the server, each request for permits is
  * progress, so it would restart a step that kills its workers for ever.
@@ -19,7 +17,7 @@ export function permitRequest(
   step: Step,
   limits: string,
   history: History,
-  { isSupported, lossesMax = LOSSES_MAX }: { isSupported: boolean; lossesMax: number | undefined },
+  lossesMax = LOSSES_MAX,
 ): NewStepRecord {
   const { state, attempts = 0, losses = 0 } = history.steps.get(step.name) ?? {};
   const isInDoubt = history.isInDoubt(step.name) || undefined;
@@ -31,7 +29,7 @@ export function permitRequest(
   }
   return step.record(
     { state: "waiting", attempts: isLost ? attempts - 1 : attempts, isInDoubt },
-    { limits, request: Buffer.from(ASK_AGAIN), ...(!isSupported && { warning: UNSUPPORTED }) },
+    { limits, request: Buffer.from(ASK_AGAIN) },
   );
 }
 

@@ -3,7 +3,6 @@ import { randomUUID } from "node:crypto";
 import { inspect, isDeepStrictEqual } from "node:util";
 
 import type { CancelOn } from "../../app-events/declarations.ts";
-import { defaultsOf } from "../../base/defaults.ts";
 import { BatonError } from "../../base/errors.ts";
 import { jsonText } from "../../base/json-text.ts";
 import type { JsonOf } from "../../base/json-type.ts";
@@ -396,7 +395,7 @@ class MemoryRun implements TestRun<never> {
     const task = kind === "task" ? this.#tasks.get(called) : undefined;
     const ending = classifyOutcome(settlement, {
       ...{ task: called, knownTasks: [], stopReason: undefined, resultBytesMax: RESULT_BYTES_MAX },
-      isExact: task !== undefined && defaultsOf(task).refusesUntidy,
+      isExact: task !== undefined,
       fatal: [task?.fatal, this.#options.fatal],
     });
     if (ending.kind === "succeeded") return { state: "succeeded", output: ending.result };

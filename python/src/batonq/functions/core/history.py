@@ -145,9 +145,6 @@ class History:
         #: `pay~2`. After a repair, `list` returns [Bob]. Bob would now get the step `pay`, with
         #: Ann's key or result. `shifted_loop` reads this map, and pauses the run instead.
         self.behind_other_list: dict[str, str] = {}
-        #: Whether a step of `behind_other_list` pauses the run even if no second step of its name
-        #: shows a loop. The function's defaults decide.
-        self.pauses_without_loop = False
         #: For each discarded step, the number of its last record before its first reset.
         self._first_ends: dict[str, int] = {}
         #: The discarded results that may contain a list.

@@ -130,10 +130,10 @@ def shifted_loop(replay: Replay[Any]) -> str | None:
     for name, source in history.behind_other_list.items():
         second = f"{base_of(name)}~2"
         # Only a second step of the name shows a loop, and a loop that has failed at its first item
-        # runs that item before it creates the second step. So the current defaults pause for any
-        # step. Released programs rely on a single step going on, and get the server's warning.
+        # runs that item before it creates the second step. So any step that the code has reached
+        # pauses the run.
         is_loop = second in replay.cursor.reached or second in steps or second in history.discarded
-        may_shift = is_loop or (history.pauses_without_loop and name in replay.cursor.reached)
+        may_shift = is_loop or name in replay.cursor.reached
         kind = (steps.get(name) or history.discarded[name]).kind
         if may_shift and kind in ACTIONS and ACCEPTED + name not in steps:
             return replay.offer(

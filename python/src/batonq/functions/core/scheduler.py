@@ -31,7 +31,6 @@ from .step_permits import RECOVERIES_MAX, permit_release, permit_request
 _WAITS_MAX = 1_000
 _CHECKPOINT_RECORDS_MAX = 1_000
 _CHECKPOINT_BYTES_MAX = 1024 * 1024
-_MESSAGES = POSTS | OUTGOING
 _RECORDED_AT_ONCE = POSTS | {"race", "step", "failure"}
 _WORKER_LOST = "its worker was lost while it ran, and it is not declared idempotent"
 _NO_LONGER_IDEMPOTENT = "an earlier attempt is in doubt, and it is no longer declared idempotent"
@@ -61,7 +60,6 @@ class Scheduling(NamedTuple):
 
     rules: str
     code_version: str | None
-    supports: Callable[[str], bool]
     intent_of: Callable[[Any], Intent]
     key_of: Callable[[Step], str]
     #: See `StepKeys.begin`.
@@ -303,8 +301,6 @@ class Scheduler:
             # A step that has queued for permits asks again even if a deployment has removed its
             # limits. The empty request takes it out of the queues of those limits.
             record = permit_request(step, work.limits or "[]", self._history)
-            if not self._run.supports("step-limits"):
-                record.warning = "A step with a limit waits for a server that supports it."
             # A step that is due has just ended a wait, and reuses that room at once. In `_queued`,
             # it could lose the room to a later step.
             is_due = recorded.state == "due" and (recorded.attempts or recorded.has_queued)
@@ -329,9 +325,7 @@ class Scheduler:
 
     def _request(self, step: Step, work: Request) -> None:
         kind = step.spec.kind
-        if kind in _MESSAGES and not self._run.supports("messages"):
-            self._replay.reject("The function uses messages, which its server lacks. Upgrade it.")
-        elif kind in _RECORDED_AT_ONCE:
+        if kind in _RECORDED_AT_ONCE:
             self._record(step, step.record("succeeded", output=work.json or None))
         else:
             record = step.record("waiting")

@@ -15,7 +15,6 @@ key, and none will:
 
 import re
 from base64 import urlsafe_b64encode
-from collections.abc import Callable
 from hashlib import sha256
 from typing import Any
 
@@ -26,9 +25,6 @@ from .step import Step
 #: 132 bits. With a run id and one-digit numbers, a key has 63 characters, within the 64 that strict
 #: payment APIs accept.
 _HASH_CHARACTERS = 22
-#: In a retry, a server of release 0.4 keeps the keys of only this many calls. A later call with a
-#: short key would run again under its long key.
-_KEPT_CALLS_MAX = 1_000
 #: The key of a `send` or `ask` is the default id of its message.
 _KEYED_KINDS = ("step", "task", "send", "ask")
 
@@ -64,24 +60,18 @@ def key_owner(step: Step) -> str:
 class StepKeys:
     """Chooses the form of the keys in one execution.
 
-    `may_mark`: the function follows the rules of `@durable`, and its defaults allow the marker.
-    `is_supported`: the server has short keys.
+    `may_mark`: the function follows the rules of `@durable`.
     """
 
-    def __init__(
-        self, replay: Replay[Any], prefix: str, may_mark: bool, is_supported: Callable[[], bool]
-    ) -> None:
+    def __init__(self, replay: Replay[Any], prefix: str, may_mark: bool) -> None:
         self._replay = replay
         self._prefix = prefix
         self._may_mark = may_mark
-        self._is_supported = is_supported
         #: An earlier job may have run the steps that follow from the records up to this number,
         #: without recording them.
         self._doubted_to = -1
         #: A step whose name fits no header may have begun under its long key, even unrecorded.
         self._has_long_key = False
-        #: The steps that this execution has begun, of which the history may lack some.
-        self._begun_count = 0
 
     def is_clean_after(self, kind: str) -> bool:
         """Whether a job that ends with this kind of result has left no step unrecorded.
@@ -102,10 +92,9 @@ class StepKeys:
     def begin(self, step: Step) -> bool:
         """The step is about to start or be cancelled. Returns whether the marker goes first."""
         cursor, history = self._replay.cursor, self._replay.history
-        self._begun_count += 1
         if not self._may_mark or fits_header(step.name) or step.spec.kind not in _KEYED_KINDS:
             return False
-        is_doubted, is_supported = step.after <= self._doubted_to, self._is_supported()
+        is_doubted = step.after <= self._doubted_to
         # Where a lost worker may have come this far, the marker cannot be set. But a call takes
         # effect only through its record, so it can begin with a short key of its own.
         if cursor.marker(SHORT_KEYS) or (is_doubted and self._may_begin_short(step)):
@@ -115,11 +104,7 @@ class StepKeys:
         # `history.has_short_key` holds only the steps whose names fit no header, so false there
         # means that such a step has a long key. Steps with ordinary names never prevent the marker,
         # because it does not change their keys.
-        if (
-            self._has_long_key
-            or is_doubted
-            or not (is_supported and all(history.has_short_key.values()))
-        ):
+        if self._has_long_key or is_doubted or not all(history.has_short_key.values()):
             self._has_long_key = True
             return False
         cursor.mark(SHORT_KEYS)
@@ -134,13 +119,7 @@ class StepKeys:
 
     def _may_begin_short(self, step: Step) -> bool:
         """Whether the step may get a short key without the marker."""
-        step_count_max = len(self._replay.history.steps) + self._begun_count
-        return (
-            self._may_mark
-            and _is_kept_by_server(step)
-            and step_count_max <= _KEPT_CALLS_MAX
-            and self._is_supported()
-        )
+        return self._may_mark and _is_kept_by_server(step)
 
 
 def _is_kept_by_server(step: Step) -> bool:
