@@ -89,25 +89,6 @@ CREATE OR REPLACE FUNCTION baton.event_sequence(kind baton.event_kind)
  LANGUAGE sql
 AS $function$select (pg_current_xact_id()::text::bigint + baton.event_offset()) * 64 + array_position(enum_range(null::baton.event_kind), kind)$function$;
 
-CREATE OR REPLACE FUNCTION baton.failure_hook_drop_ticket()
- RETURNS trigger
- LANGUAGE plpgsql
-AS $function$
-begin
-  -- An ordered limit that names the hook's task does apply, and so does its shared order. A job that dies may have moved already.
-  if exists (select from baton.lane
-               join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
-               join baton.job_limit as given on given.id = split_part(new.key, ':', 1)::integer
-              where lane.id = coalesce((select lane_id from baton.job where id = new.job_id),
-                                       (select lane_id from baton.job_dead where id = new.job_id limit 1))
-                and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)')) then
-    return null;
-  end if;
-  update baton.job set permits = (permits::jsonb - new.key)::json where id = new.job_id;
-  delete from baton.job_turn where job_id = new.job_id and key = new.key;
-  return null;
-end $function$;
-
 CREATE OR REPLACE FUNCTION baton.failure_hook_keep_value()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -159,44 +140,6 @@ begin
    where state = 'dead' and lane_id in (select id from hooked)
    order by id;
   return null;
-end $function$;
-
-CREATE OR REPLACE FUNCTION baton.failure_hook_skip_member()
- RETURNS trigger
- LANGUAGE plpgsql
-AS $function$
-begin
-  return case when not exists (select from baton.job where id = new.job_id and options ? 'failure') then new end;
-end $function$;
-
-CREATE OR REPLACE FUNCTION baton.failure_hook_skip_ticket()
- RETURNS trigger
- LANGUAGE plpgsql
-AS $function$
-declare
-  hook_lane_id integer := (select lane_id from baton.job where id = new.job_id and options ? 'failure');
-begin
-  if hook_lane_id is null then
-    return new;
-  end if;
-  -- An ordered limit that names the hook's task does apply, and so does its shared order.
-  if exists (select from baton.lane
-               join baton.job_limit as own on own.namespace_id = lane.namespace_id and own.definition ->> 'task' = lane.task
-               join baton.job_limit as given on given.id = split_part(new.key, ':', 1)::integer
-              where lane.id = hook_lane_id and given.name in (own.name, (own.definition ->> 'sharedAs') || ' (shared order)')) then
-    return new;
-  end if;
-  update baton.job set permits = (permits::jsonb - new.key)::json where id = new.job_id and state <> 'running';
-  if found then
-    delete from baton.job_turn where job_id = new.job_id and key = new.key;
-    return null;
-  end if;
-  -- That server counts the key's permit for a running job, so the job must keep the key in order to give the permit back. Its ticket goes
-  -- before all others, whose positions are at least -2^61, so that a retry does not wait behind the dead job.
-  if new.position >= -(1::bigint << 61) then
-    new.position := new.position - (1::bigint << 62);
-  end if;
-  return new;
 end $function$;
 
 CREATE OR REPLACE FUNCTION baton.instance_id()
@@ -456,42 +399,6 @@ begin
   state := case when found then 'alias' when is_open then 'uncommitted' when is_usable then 'gone' else 'unseen' end;
 end $function$;
 
-CREATE OR REPLACE FUNCTION baton.outbox_look(own_is_on boolean, default_is_on boolean)
- RETURNS TABLE(role text, is_notified boolean, namespaces text[], due_in_ms double precision)
- LANGUAGE plpgsql
-AS $function$
-declare
-  watched_until timestamptz;
-begin
-  select setting.role into role from baton.outbox_setting as setting where coalesce(own_is_on, is_on, default_is_on);
-  if not found or not baton.outbox_is_usable() then return; end if;
-  if current_setting('max_prepared_transactions') = '0'
-     and baton.outbox_allows('watch', 'select') and baton.outbox_allows('watch', 'update')
-     and exists (select from pg_trigger where tgrelid = to_regclass('baton_outbox.entry') and tgname = 'wake' and tgenabled <> 'D') then
-    select until into watched_until from baton_outbox.watch;
-    if watched_until < now() + interval '5 minutes' then
-      update baton_outbox.watch set until = now() + interval '10 minutes' where is_only;
-    end if;
-  end if;
-  is_notified := (watched_until > now()) is true;
-  -- Skips through the index, however many entries wait.
-  with recursive used(name) as (
-    select min(namespace) from baton_outbox.entry where due_at is not null
-     union all
-    select (select min(namespace) from baton_outbox.entry where due_at is not null and namespace > used.name)
-      from used where used.name is not null
-  ), due as materialized (
-    select used.name,
-           least((select min(due_at) from baton_outbox.entry where namespace = used.name and (attempts > 0) = false),
-                 (select min(due_at) from baton_outbox.entry where namespace = used.name and (attempts > 0) = true)) as at
-      from used
-  )
-  select array(select name from due where at <= now() order by at limit 1000),
-         (select (extract(epoch from min(at)) - extract(epoch from now())) * 1000 from due)
-    into namespaces, due_in_ms;
-  return next;
-end $function$;
-
 CREATE OR REPLACE FUNCTION baton.outbox_look(own_is_on boolean, default_is_on boolean, has_entries boolean, is_busy boolean)
  RETURNS TABLE(role text, is_notified boolean, is_muted boolean, namespaces text[], due_in_ms double precision)
  LANGUAGE plpgsql
@@ -678,45 +585,16 @@ begin
   return null;
 end $function$;
 
-CREATE OR REPLACE FUNCTION baton.server_require_admission()
+CREATE OR REPLACE FUNCTION baton.server_require_schema()
  RETURNS trigger
  LANGUAGE plpgsql
 AS $function$
 declare
-  shared text := (select min(name) from baton.job_limit where definition->>'sharedAs' is not null);
-  subscribed text := (select min(event) from baton.app_subscription where definition->>'options' is not null);
+  unknown text := (select max(name) from baton.migration where name like '____-offline-%' and number > coalesce(new.last_migration, 0));
 begin
-  if shared is not null then
-    raise exception 'This server is too old for the shared order of the limit "%". Upgrade it, or delete the limit.', shared;
-  end if;
-  if subscribed is not null then
-    raise exception 'This server is too old for the options of a subscription to "%". Upgrade it, or subscribe without them.', subscribed;
-  end if;
-  return new;
-end $function$;
-
-CREATE OR REPLACE FUNCTION baton.server_require_homes()
- RETURNS trigger
- LANGUAGE plpgsql
-AS $function$
-declare
-  joined text := (select name from baton.membership where first_id is distinct from id);
-begin
-  if joined is not null then
-    raise exception 'This server is too old for "%", which is one of several installations. Upgrade it, or see "Leave" in docs/installations.md.', joined;
-  end if;
-  return new;
-end $function$;
-
-CREATE OR REPLACE FUNCTION baton.server_require_order()
- RETURNS trigger
- LANGUAGE plpgsql
-AS $function$
-declare
-  ordered text := (select min(name) from baton.job_limit where definition->>'ordered' = 'true');
-begin
-  if ordered is not null then
-    raise exception 'This server is too old for the ordered limit "%". Upgrade it, or delete the limit.', ordered;
+  if unknown is not null then
+    raise exception 'This server is too old for the database, which has migration %. Stop it, and start the newer release.', unknown
+      using errcode = 'BT300';
   end if;
   return new;
 end $function$;
@@ -733,20 +611,6 @@ begin
 exception when others then
   return null;
 end $function$;
-
-CREATE OR REPLACE FUNCTION baton.timer_await_newer_server()
- RETURNS trigger
- LANGUAGE plpgsql
-AS $function$
-begin
-  if current_setting('baton.follows_decisions', true) = 'on'
-     or not exists (select from baton.run where id = old.run_id and strpos(state::text, '"needsNewerServer":true') > 0) then
-    return old;
-  end if;
-  update baton.timer set due_at = baton.clock() + interval '2 seconds' where id = old.id;
-  return null;
-end
-$function$;
 
 CREATE OR REPLACE FUNCTION baton.turn_passer(blocked_key text, passing_run_id uuid)
  RETURNS uuid
@@ -946,13 +810,12 @@ create table baton.bulk_change (
   change jsonb,
   constraint bulk_change_pkey PRIMARY KEY (id),
   constraint bulk_change_kind_check CHECK (kind = ANY (ARRAY['cancel'::text, 'redrive'::text, 'change'::text, 'delete'::text])),
-  constraint bulk_change_state_check CHECK (state = ANY (ARRAY['running'::text, 'pending'::text, 'done'::text, 'stopped'::text, 'failed'::text])),
-  constraint finished_unless_running CHECK ((state = ANY (ARRAY['running'::text, 'pending'::text])) = (finished_at IS NULL)),
-  constraint older_servers_see_only_their_kinds CHECK (state <> 'running'::text OR (kind = ANY (ARRAY['cancel'::text, 'redrive'::text])))
+  constraint bulk_change_state_check CHECK (state = ANY (ARRAY['running'::text, 'done'::text, 'stopped'::text, 'failed'::text])),
+  constraint finished_unless_running CHECK ((state = 'running'::text) = (finished_at IS NULL))
 );
 CREATE INDEX bulk_change_age ON baton.bulk_change USING btree (finished_at) WHERE (finished_at IS NOT NULL);
 CREATE INDEX bulk_change_list ON baton.bulk_change USING btree (namespace_id, id DESC);
-CREATE INDEX bulk_change_running ON baton.bulk_change USING btree (stepped_at) WHERE (state = ANY (ARRAY['running'::text, 'pending'::text]));
+CREATE INDEX bulk_change_running ON baton.bulk_change USING btree (stepped_at) WHERE (state = 'running'::text);
 
 create table baton.calendar (
   namespace_id integer not null,
@@ -1610,7 +1473,6 @@ create table baton.manifest_state (
   namespace_id integer not null,
   stamp text,
   notes json default '[]'::json not null,
-  full_stamp text,
   due_at timestamp with time zone,
   constraint manifest_state_pkey PRIMARY KEY (namespace_id)
 );
@@ -2172,15 +2034,9 @@ create table baton.server (
   http_address text,
   is_draining boolean default false not null,
   clock_ahead_ms bigint default 0 not null,
-  writes_receipts boolean default false not null,
   renewal_count bigint default 0 not null,
-  has_messages boolean default false not null,
   lease_ms integer default 5000 not null,
-  has_pins boolean default false not null,
-  keeps_order boolean default false not null,
-  has_app_events boolean default false not null,
-  has_at_most_once boolean default false not null,
-  honours_renewals boolean default false not null,
+  last_migration integer,
   constraint server_pkey PRIMARY KEY (id)
 );
 CREATE INDEX server_alive ON baton.server USING btree (id) WHERE (stopped_at IS NULL);
@@ -2613,17 +2469,11 @@ CREATE TRIGGER job_expiry_note AFTER INSERT ON baton.job_finished FOR EACH ROW W
 
 CREATE TRIGGER note_failure_hooks AFTER INSERT ON baton.job_finished REFERENCING NEW TABLE AS ended FOR EACH STATEMENT EXECUTE FUNCTION baton.failure_hook_note();
 
-CREATE TRIGGER drop_failure_hooks AFTER UPDATE OF is_dead ON baton.job_turn FOR EACH ROW WHEN ((new."position" < (- ((1)::bigint << 61)))) EXECUTE FUNCTION baton.failure_hook_drop_ticket();
-
 CREATE TRIGGER renew_mark BEFORE UPDATE OF "position" ON baton.job_turn FOR EACH ROW WHEN (((new."position" >= 0) AND (new."position" < old."position"))) EXECUTE FUNCTION baton.job_turn_renew_mark();
-
-CREATE TRIGGER skip_failure_hooks BEFORE INSERT ON baton.job_turn FOR EACH ROW EXECUTE FUNCTION baton.failure_hook_skip_ticket();
 
 CREATE TRIGGER lane_id_set BEFORE INSERT ON baton.lane FOR EACH ROW WHEN ((new.namespace_id >= 2000)) EXECUTE FUNCTION baton.lane_id_set();
 
 CREATE TRIGGER limit_change_release BEFORE UPDATE ON baton.limit_change FOR EACH ROW WHEN ((new.is_again AND (new.held_tasks <> '{}'::text[]))) EXECUTE FUNCTION baton.limit_change_release();
-
-CREATE TRIGGER skip_failure_hooks BEFORE INSERT ON baton.limit_member FOR EACH ROW EXECUTE FUNCTION baton.failure_hook_skip_member();
 
 CREATE TRIGGER require_home BEFORE INSERT ON baton.namespace FOR EACH ROW EXECUTE FUNCTION baton.namespace_require_home();
 
@@ -2633,12 +2483,6 @@ CREATE TRIGGER note_pin AFTER UPDATE OF pinned_version ON baton.run FOR EACH ROW
 
 CREATE TRIGGER note_rules AFTER INSERT ON baton.run REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION baton.run_note_rules();
 
-CREATE TRIGGER require_admission BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.has_at_most_once)) EXECUTE FUNCTION baton.server_require_admission();
-
-CREATE TRIGGER require_homes BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.has_at_most_once)) EXECUTE FUNCTION baton.server_require_homes();
-
-CREATE TRIGGER require_order BEFORE INSERT ON baton.server FOR EACH ROW WHEN ((NOT new.keeps_order)) EXECUTE FUNCTION baton.server_require_order();
+CREATE TRIGGER require_schema BEFORE INSERT OR UPDATE OF renewed_at ON baton.server FOR EACH ROW EXECUTE FUNCTION baton.server_require_schema();
 
 CREATE TRIGGER keep_for_failure_hooks BEFORE UPDATE OF is_abandoned ON baton.stored_value FOR EACH ROW WHEN ((new.is_abandoned AND (NOT old.is_abandoned))) EXECUTE FUNCTION baton.failure_hook_keep_value();
-
-CREATE TRIGGER timer_await_newer_server BEFORE DELETE ON baton.timer FOR EACH ROW WHEN (((old.what = 'resume'::text) AND (old.step = ANY (ARRAY[2, 4])))) EXECUTE FUNCTION baton.timer_await_newer_server();

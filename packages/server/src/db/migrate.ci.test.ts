@@ -5,6 +5,10 @@ import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
 import { aDatabase, anEmptyDatabaseConnection } from "../../test/database.ts";
+import { bulkChangeNext } from "../engine/changes/store/bulk-change.ts";
+import { isShutOut, serverStart } from "../engine/cluster/store/server.ts";
+import { settingList } from "../settings/store/setting.ts";
+import { RESUME_KINDS } from "../workflows/runs/store/timer.ts";
 import { openDatabase, type Database } from "./db.ts";
 import { migrate, migrationStatus } from "./migrate.ts";
 import { sql } from "./sql.ts";
@@ -73,20 +77,20 @@ describe("migrate", () => {
     assert.equal(half.length, 0);
   });
 
-  it("accepts the schema of the next release, so that servers can be replaced one by one", async (t) => {
+  it("accepts later migrations, so that servers can be replaced one by one", async (t) => {
     const database = await anEmptyDatabase(t);
     await migrate(database, {
-      directory: await migrations(t, { "0001-first.sql": FIRST, "0100-note.sql": SECOND }),
+      directory: await migrations(t, { "0001-first.sql": FIRST, "0900-note.sql": SECOND }),
     });
     const directory = await migrations(t, { "0001-first.sql": FIRST });
 
     assert.deepEqual(await migrate(database, { directory }), { applied: [] });
   });
 
-  it("refuses the schema of a release after the next one", async (t) => {
+  it("refuses a database with a later offline migration", async (t) => {
     const database = await anEmptyDatabase(t);
     await migrate(database, {
-      directory: await migrations(t, { "0001-first.sql": FIRST, "0200-note.sql": SECOND }),
+      directory: await migrations(t, { "0001-first.sql": FIRST, "0002-offline-note.sql": SECOND }),
     });
     const directory = await migrations(t, { "0001-first.sql": FIRST });
 
@@ -94,17 +98,48 @@ describe("migrate", () => {
     await assert.rejects(migrationStatus(database, { directory }), { code: "schema_too_new" });
   });
 
-  it("skips no release while servers are running", async (t) => {
+  it("applies nothing while a server runs and an offline migration is pending", async (t) => {
     const database = await aDatabase(t);
-    await database.query(sql`
-      insert into baton.server (name, version, renewed_at) values ('earlier', '0', now() + interval '1 hour')`);
-    const directory = await migrations(t, { "9900-later.sql": "" });
+    await serverStart(database, "earlier", "1.0.0");
+    await database.query(sql`update baton.server set renewed_at = 'infinity'`);
+    const directory = await migrations(t, { "9900-a.sql": "", "9901-offline-b.sql": "" });
+    await cp(MIGRATIONS, directory, { recursive: true });
+
+    await assert.rejects(migrate(database, { directory, stopWaitMs: 0 }), {
+      code: "schema_too_old",
+      message: /9901-offline-b .*: earlier \(1\.0\.0\)\. Stop all .*kubectl scale.*embeds Baton/,
+    });
+
+    await database.query(sql`update baton.server set stopped_at = now()`);
+    assert.deepEqual(await migrate(database, { directory }), {
+      applied: ["9900-a", "9901-offline-b"],
+    });
+  });
+
+  it("refuses an offline migration if a server has started during the ones before it", async (t) => {
+    const database = await aDatabase(t);
+    const directory = await migrations(t, {
+      "9900-a.sql":
+        "insert into baton.server (name, version, last_migration, renewed_at) values ('late', '0', 9899, 'infinity');",
+      "9901-offline-b.sql": "",
+    });
     await cp(MIGRATIONS, directory, { recursive: true });
 
     await assert.rejects(migrate(database, { directory }), { code: "schema_too_old" });
+  });
 
-    await database.query(sql`update baton.server set stopped_at = now()`);
-    assert.deepEqual(await migrate(database, { directory }), { applied: ["9900-later"] });
+  it("waits for the lease of a crashed server, which then can neither renew nor register", async (t) => {
+    const database = await aDatabase(t);
+    await serverStart(database, "crashed", "1.0.0");
+    await database.query(sql`update baton.server set renewed_at = baton.clock() - interval '4 s'`);
+    const directory = await migrations(t, { "9900-offline-a.sql": "" });
+    await cp(MIGRATIONS, directory, { recursive: true });
+
+    assert.deepEqual(await migrate(database, { directory }), { applied: ["9900-offline-a"] });
+
+    const renewal = sql`update baton.server set renewed_at = baton.clock()`;
+    await assert.rejects(database.query(renewal), isShutOut);
+    await assert.rejects(serverStart(database, "crashed", "1.0.0"), isShutOut);
   });
 
   it("refuses an applied file that was edited", async (t) => {
@@ -190,6 +225,81 @@ describe("0002-namespaces", () => {
   });
 });
 
+describe("0300-offline-one-release", () => {
+  /** What PostgreSQL's JSON operators refuse, what jsonb would change, and what looks like either. */
+  const DATA = String.raw`"variables":{"z":"\u0000\ud800","a":"\\u0000 \\\u0001 \\u005c \"\\","n":1.10}`;
+  const BROKEN =
+    '{"state":"failed","error":{"code":"run_broken","message":"The run needs a newer server. Retry it on one."}}';
+  const WAITS =
+    '"The retry of a parent run has stored decisions in this run. A server of release 0.4 cannot follow them."';
+  const STATES = [
+    [
+      `{${DATA},"open":{"0":7,"2":8},"errors":{"1":{"code":"change_refused"},"2":{"code":"own"}},"kept":[1,2],"keptWaiting":[1,2],"steps":"rcc."}`,
+      `{${DATA},"open":{"0":7,"2":8},"errors":{"2":{"code":"own"}},"kept":[1,2],"steps":"rsc."}`,
+    ],
+    [
+      `{${DATA},"isStarted":false,"isClosing":true,"ending":${BROKEN},"journal":{"isStarted":true},"steps":"r"}`,
+      `{${DATA},"isStarted":true,"journal":{"isStarted":true},"steps":"r"}`,
+    ],
+    [
+      `{"warnings":["Other.",${WAITS}],"warningTopics":[["decided_child",${WAITS}]],"steps":"f"}`,
+      '{"warnings":["Other."],"steps":"f"}',
+    ],
+    [
+      '{"variables":{"keptWaiting":[0],"text":"needs a newer server"},"steps":"c"}',
+      '{"variables":{"keptWaiting":[0],"text":"needs a newer server"},"steps":"c"}',
+    ],
+  ] as const;
+
+  it("converts the states of runs that were stored for older servers, and keeps their data", async (t) => {
+    const database = await aDatabaseOf05(t);
+    await database.query(sql`set session_replication_role = replica`);
+    for (const [index, [state]] of STATES.entries())
+      await database.query(sql`
+        with live as (
+          insert into baton.run (id, namespace_id, program_id, workflow, state, input)
+          values (gen_random_uuid(), 1, 1, ${String(index)}, ${state}::json, 'null')
+          returning *)
+        insert into baton.run_finished (id, created_at, namespace_id, program_id, revision, generation, depth, outcome, workflow, state, input)
+        select gen_random_uuid(), created_at, 1, 1, 1, 1, 0, 'failed', workflow, state, input from live`);
+
+    await migrate(database);
+
+    for (const table of [sql`run`, sql`run_finished`])
+      assert.deepEqual(
+        await database.query(sql`select state::text from baton.${table} order by workflow`),
+        STATES.map(([, state]) => ({ state })),
+      );
+    const woken = await database.query(sql`
+      select what, step from baton.timer join baton.run on run.id = run_id where workflow = '0'`);
+    assert.deepEqual(woken, [{ what: "resume", step: RESUME_KINDS.indexOf("woken") }]);
+  });
+
+  it("continues a pending deletion, and doubts the retention after a server of 0.3", async (t) => {
+    const database = await aDatabaseOf05(t);
+    await database.query(sql`
+      insert into baton.server (name, version, stopped_at, keeps_order) values ('old', '0.3.0', now(), true);
+      insert into baton.bulk_change (id, namespace_id, kind, state, filter, by, matched_count, is_partial)
+      values (gen_random_uuid(), 1, 'delete', 'pending', '{}', 'test', 1, false)`);
+
+    await migrate(database);
+
+    assert.notEqual(await bulkChangeNext(database), undefined);
+    assert.equal((await settingList(database)).values["BATON_RETENTION_DEAD_DAYS"], null);
+  });
+
+  async function aDatabaseOf05(t: TestContext): Promise<Database> {
+    const database = await anEmptyDatabase(t, 1);
+    const directory = await migrations(t, {});
+    await cp(MIGRATIONS, directory, {
+      recursive: true,
+      filter: (file) => !file.endsWith(".sql") || Number.parseInt(path.basename(file), 10) < 300,
+    });
+    await migrate(database, { directory });
+    return database;
+  }
+});
+
 describe("migrationStatus", () => {
   it("reports all files as pending, and changes nothing, on an empty database", async (t) => {
     const database = await anEmptyDatabase(t);
@@ -204,10 +314,10 @@ describe("migrationStatus", () => {
   });
 });
 
-async function anEmptyDatabase(t: TestContext): Promise<Database> {
+async function anEmptyDatabase(t: TestContext, connectionsMax = 10): Promise<Database> {
   const database = openDatabase({
     connection: await anEmptyDatabaseConnection(t),
-    connectionsMax: 10,
+    connectionsMax,
     applicationName: "test",
     onError: () => undefined,
   });

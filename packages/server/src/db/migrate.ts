@@ -5,10 +5,11 @@
  * servers may start at once, and one that dies half way leaves nothing behind. Forward only; a released file is never
  * edited. Statements that cannot run in a transaction (`create index concurrently`) have no place in a migration.
  *
- * Servers are replaced one after the other, so a release also works with the schema of the next one: migrations add, and take away
- * only what the release before did not use. The hundreds of a migration's number say of which release it is.
+ * There are two kinds. An ordinary migration runs beside the servers of earlier releases, which ignore it. An offline migration, named like
+ * `0300-offline-one-release.sql`, is applied only while no server runs, and a server that does not know it cannot use the database.
  */
 import { createHash } from "node:crypto";
+import { readdirSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -28,6 +29,8 @@ export interface MigrateOptions {
    * again: while it waits, everybody behind it waits too. @default 2 000, at most 60 000
    */
   readonly lockTimeoutMs?: number;
+  /** How long an offline migration waits for running servers to stop, or for the lease of a crashed one to expire. @default 15 000 */
+  readonly stopWaitMs?: number;
   /** Called after each file's commit, with its name. */
   readonly onApplied?: (name: string) => void;
 }
@@ -62,14 +65,23 @@ const ADVISORY_WAIT_MS_MAX = 10 * 60_000;
 // "baton" in ASCII: the same number in every version, so that old and new programs exclude each other.
 const ADVISORY_KEY = 0x62_61_74_6f_6e;
 const SERVER_VERSION_MIN = 150_000;
-const NUMBERS_PER_RELEASE = 100;
+/** Three leases of a server. An embedded server also outlives its application by some seconds. */
+const STOP_WAIT_MS_DEFAULT = 3 * SERVER_LEASE_MS_DEFAULT;
+const STOP_POLL_MS = 250;
+/** The trigger `require_schema` has the same pattern. */
+const OFFLINE = /^\d{4}-offline-/;
+
+/** The number of the last migration that this program knows. */
+export function lastMigration(): number {
+  return Math.max(...readdirSync(DEFAULT_DIRECTORY).map((name) => Number.parseInt(name, 10) || 0));
+}
 
 /**
  * Applies what is missing, in order. Idempotent; safe to call from many processes at once.
  *
  * @returns the names of the files that this call applied
- * @throws AppError schema_too_new when the database has the schema of a release after the next one
- * @throws AppError schema_too_old when servers are running with the schema of a release before the last one
+ * @throws AppError schema_too_new when the database has an offline migration that this program does not know
+ * @throws AppError schema_too_old when an offline migration is pending, and servers are running
  * @throws AppError invalid_config when an applied file has changed or is missing, or a file has a wrong name
  * @throws AppError postgres_version_mismatch when the server is older than PostgreSQL 15
  * @throws AppError unavailable when other sessions keep the tables locked
@@ -81,11 +93,7 @@ export async function migrate(
   const files = await readMigrations(options.directory ?? DEFAULT_DIRECTORY);
   await requireServerVersion(database);
   await database.transaction(prepare);
-  // Asked first: a server that is found now has migrated before, so that nothing is pending because of it.
-  const isInUse = await hasRunningServer(database);
-  const before = await migrationList(database);
-  const pending = pendingOf(files, before);
-  if (isInUse) requireNearSchema(before, pending);
+  const pending = await pendingWhenAllowed(database, files, options);
 
   const applied: string[] = [];
   for (const file of pending) {
@@ -109,6 +117,46 @@ export async function migrationStatus(
   const files = await readMigrations(options.directory ?? DEFAULT_DIRECTORY);
   const applied = (await hasMigrationTable(database)) ? await migrationList(database) : [];
   return { applied, pending: pendingOf(files, applied).map((file) => file.name) };
+}
+
+/**
+ * Waits until no server runs, if an offline migration is pending. The migrations before that one wait too, so that a refusal leaves the
+ * database as the running servers know it.
+ *
+ * @throws AppError schema_too_old
+ */
+async function pendingWhenAllowed(
+  db: Db,
+  files: readonly MigrationFile[],
+  { stopWaitMs = STOP_WAIT_MS_DEFAULT }: MigrateOptions,
+): Promise<readonly MigrationFile[]> {
+  const deadlineMs = performance.now() + stopWaitMs;
+  for (;;) {
+    // Servers are read first. One of this release registers after it has migrated, so it is never found together with a pending migration.
+    const servers = await runningServers(db);
+    const pending = pendingOf(files, await migrationList(db));
+    const offline = pending.find(({ name }) => OFFLINE.test(name));
+    if (offline === undefined || servers.length === 0) return pending;
+    if (performance.now() >= deadlineMs) throw serversMustStop(offline.name, servers);
+    await sleep(STOP_POLL_MS);
+  }
+}
+
+/** For a process that would use the running servers instead of starting one. @throws AppError schema_too_old, schema_too_new */
+export async function requireNoOfflineMigration(db: Db): Promise<void> {
+  const offline = (await migrationStatus(db)).pending.find((name) => OFFLINE.test(name));
+  if (offline !== undefined) throw serversMustStop(offline, await runningServers(db));
+}
+
+function serversMustStop(migration: string, servers: readonly string[]): AppError {
+  return new AppError(
+    "schema_too_old",
+    `Cannot apply migration ${migration} while servers of an earlier release are running${servers.length > 0 ? `: ${servers.join(", ")}` : ""}. ` +
+      "Stop all of them, and then start this release. " +
+      'With Helm, run "kubectl scale deployment <release>-server --replicas=0", wait until the pods are gone, and run "helm upgrade". ' +
+      "If your application embeds Baton, stop all its replicas before you start the new version: a rolling deployment cannot do this upgrade.",
+    { migration, servers },
+  );
 }
 
 /** Steps back and tries again when the tables are in use. */
@@ -148,6 +196,12 @@ async function applyOne(
   await lockMigrations(tx);
   if (!pendingOf(files, await migrationList(tx)).includes(file)) return false;
   await setLockTimeout(tx, lockTimeoutMs);
+  if (OFFLINE.test(file.name) && (await hasServerTable(tx))) {
+    // A server may have started since the first check. The lock keeps others from registering until the commit.
+    await tx.query(sql`lock table baton.server in access exclusive mode`);
+    const servers = await runningServers(tx);
+    if (servers.length > 0) throw serversMustStop(file.name, servers);
+  }
   const prelude = MIGRATION_PRELUDES[file.name];
   if (prelude !== undefined) await tx.query(prelude);
   await runScript(tx, file);
@@ -208,16 +262,21 @@ async function migrationList(db: Db): Promise<readonly AppliedMigration[]> {
      order by number`);
 }
 
-async function hasRunningServer(db: Db): Promise<boolean> {
-  const tables = await db.query(sql`select where to_regclass('baton.server') is not null`);
-  if (tables.length === 0) return false;
-  const servers = await db.query(sql`
-    select
+async function hasServerTable(db: Db): Promise<boolean> {
+  return (await db.query(sql`select where to_regclass('baton.server') is not null`)).length > 0;
+}
+
+/** The names and versions of the servers with a valid lease. No server relies on a renewal for longer than the default lease. */
+async function runningServers(db: Db): Promise<readonly string[]> {
+  if (!(await hasServerTable(db))) return [];
+  const servers = await db.query<{ name: string; version: string }>(sql`
+    select name, version
       from baton.server
      where stopped_at is null
        and renewed_at > baton.clock() - ${SERVER_LEASE_MS_DEFAULT}::integer * interval '1 millisecond'
-     limit 1`);
-  return servers.length > 0;
+     order by id
+     limit 10`);
+  return servers.map(({ name, version }) => `${name} (${version})`);
 }
 
 async function requireServerVersion(db: Db): Promise<void> {
@@ -233,28 +292,6 @@ async function requireServerVersion(db: Db): Promise<void> {
   );
 }
 
-/** @throws AppError schema_too_old when the running servers could not work with the schema that would be made */
-function requireNearSchema(
-  applied: readonly AppliedMigration[],
-  pending: readonly MigrationFile[],
-): void {
-  const [from, to] = [applied.at(-1), pending.at(-1)];
-  if (from === undefined || to === undefined) return;
-  // The first release shares its hundred with the second one, whose schema it cannot use.
-  const fromRelease = from.name === "0001-jobs" ? -1 : releaseOf(from.number);
-  if (releaseOf(to.number) <= fromRelease + 1) return;
-  throw new AppError(
-    "schema_too_old",
-    `Servers are running with the schema of migration ${from.name}, which is more than one release older than this Baton. They ` +
-      "would fail with its schema. Stop all servers first, or upgrade them to each release in between.",
-    { database: from.number, program: to.number },
-  );
-}
-
-function releaseOf(migrationNumber: number): number {
-  return Math.floor(migrationNumber / NUMBERS_PER_RELEASE);
-}
-
 /**
  * What the database lacks.
  *
@@ -268,11 +305,11 @@ function pendingOf(
   const newest = files.at(-1)?.number ?? 0;
   for (const migration of applied) {
     if (migration.number > newest) {
-      if (releaseOf(migration.number) <= releaseOf(newest) + 1) continue;
+      if (!OFFLINE.test(migration.name)) continue;
       throw new AppError(
         "schema_too_new",
         `The database has migration ${migration.name}, and this Baton knows none above ${newest}: ` +
-          "a Baton that is more than one release newer has used it. Start that version, or use another database.",
+          "a newer release has upgraded it. Start that release, or restore a backup from before the upgrade.",
         { database: migration.number, program: newest },
       );
     }

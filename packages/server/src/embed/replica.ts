@@ -4,9 +4,7 @@
  * Where connections are scarce, it also forwards while seats are free. That must not keep it from starting, so it counts only the
  * servers of its own release, which have all that its worker needs, and takes a seat after all if it cannot reach them.
  */
-import { readdirSync } from "node:fs";
 import { Socket } from "node:net";
-import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { aborted } from "node:util";
 
@@ -20,6 +18,7 @@ import { runEvery } from "../base/loop.ts";
 import type { Config } from "../config/config.ts";
 import { openDatabase } from "../db/db.ts";
 import { isFull } from "../db/errors.ts";
+import { lastMigration } from "../db/migrate.ts";
 import type { Seat } from "../db/server-pools.ts";
 import { areForeignKeys, ForeignGuests } from "./foreign-guests.ts";
 import type { Sockets } from "./protocol.ts";
@@ -49,11 +48,7 @@ const START_WAIT_MS_MAX = 10 * 60_000;
 /** Between the creation of a database and the start of a restore into it. */
 const SETTLE_MS = 3_000;
 /** By its latest migration: installs from git differ in that, and not in their version. */
-const RELEASE = Math.max(
-  ...readdirSync(path.resolve(import.meta.dirname, "../../migrations")).map(
-    (name) => Number.parseInt(name, 10) || 0,
-  ),
-);
+const RELEASE = lastMigration();
 
 export interface ReplicaOptions {
   readonly databaseUrl: string;

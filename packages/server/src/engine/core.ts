@@ -26,6 +26,7 @@ import type { JobSpans } from "./workers/dispatch/job-spans.ts";
 import { Lanes } from "./queues/dispatch/lanes.ts";
 import { Leaser } from "./assignment/dispatch/leaser.ts";
 import { Notifier } from "./cluster/dispatch/notifier.ts";
+import { isShutOut } from "./cluster/store/server.ts";
 import { ServerLease } from "./cluster/dispatch/server-lease.ts";
 import { Outcomes } from "./outcomes/dispatch/outcomes.ts";
 import { Reports } from "./outcomes/dispatch/reports.ts";
@@ -178,12 +179,14 @@ export async function requireUnrestored(core: Core, connection: Db): Promise<voi
 }
 
 /**
- * Rethrows an error. If the error shows that the schema was dropped and `failsAtReset` is set, it also makes the server fail.
+ * Rethrows an error. If the error shows that the schema was dropped and `failsAtReset` is set, it also makes the server fail. So does
+ * the refusal of its lease after an offline migration.
  *
  * @param error of a statement that uses only tables that every release has, so a missing table cannot be a pending migration
  * @throws always
  */
 export function failIfReset(core: Core, error: unknown): never {
+  if (isShutOut(error)) core.failed.resolve(new AppError("schema_too_new", error.message));
   if (core.failsAtReset === true && DROPPED.test(errorCode(error))) cutOff(core, "reset");
   throw error;
 }

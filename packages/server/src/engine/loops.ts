@@ -122,7 +122,7 @@ function leaseLoops(core: Core, { workerEndpoint, departure }: Dispatch): Loops 
       logger.warn(
         "this server was declared dead; it rejoins the cluster and its workers reconnect",
       );
-      await lease.retake();
+      await lease.retake().catch((error: unknown) => failIfReset(core, error));
       workerEndpoint.reopen("server_lease_lost");
     }
     // Another live server had this name first.

@@ -125,24 +125,12 @@ describe("the settings of an installation", () => {
     assert.doesNotMatch(JSON.stringify(await settingList(db)), /a{16}/);
   });
 
-  it("delete nothing by default when an earlier release has run after the migration", async (t) => {
-    const db = await aDatabase(t);
-    await db.query(sql`insert into baton.server (name, version) values ('released', '0')`);
-    await clockSkip(db, DAY_MS);
-
-    const { settings } = await start(db, "script", { BATON_AUDIT_DAYS: "5" });
-
-    assert.deepEqual(Object.values(await settings.retention()), [3_650, 3_650, 5]);
-    await clockSkip(db, DAY_MS);
-    assert.deepEqual(Object.values(await settings.retention()), [7, 30, 5]);
-  });
-
   for (const isLonger of [true, false]) {
     it(`delete nothing after an upgrade, until ${isLonger ? "a long history gets its retention" : "a server has run for half a day"}`, async (t) => {
       const db = await aDatabase(t);
       await db.query(sql`
         drop table baton.setting, baton.server_setting;
-        insert into baton.server (name, version, stopped_at) values ('released', '0', now())`);
+        insert into baton.server (name, version, stopped_at, last_migration) values ('released', '0', now(), 9999)`);
       if (isLonger)
         await db.query(
           sql`create table baton.job_ended_20200101 partition of baton.job_ended for values from ('2020-01-01') to ('2020-01-02')`,

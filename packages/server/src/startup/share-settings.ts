@@ -5,18 +5,15 @@ import { DATABASE_ANSWER_MS_MAX } from "../base/limits.ts";
 import type { Config } from "../config/config.ts";
 import { openSecretKeys } from "../config/secret-keys.ts";
 import { openDatabase } from "../db/db.ts";
-import { errorCode } from "../db/error-code.ts";
+import { requireNoOfflineMigration } from "../db/migrate.ts";
 import { SharedSettings } from "../settings/dispatch/shared-settings.ts";
 import { KEYS } from "../settings/domain/agreement.ts";
 import { settingList } from "../settings/store/setting.ts";
 
-const UNDEFINED_TABLE = "42P01";
-
-/** @returns false if it has secrets keys, and no running server is known to have them */
+/** @returns false if it has secrets keys, and no running server is known to have them @throws AppError schema_too_old, schema_too_new */
 export async function shareSettings(config: Config, logger: Logger): Promise<boolean> {
   const secretKeys = await openSecretKeys(config, undefined, logger);
   const keys = await secretKeys();
-  if (keys.length === 0 && Object.keys(config.stated).length === 0) return true;
   const db = openDatabase({
     connection: { connectionString: config.databaseUrl, currentPassword: config.databasePassword },
     connectionsMax: 1,
@@ -25,13 +22,12 @@ export async function shareSettings(config: Config, logger: Logger): Promise<boo
     onError: () => undefined,
   });
   try {
+    // Otherwise this replica would forward to a server of an earlier release, and fail only when that one stops and leaves it a seat.
+    await requireNoOfflineMigration(db);
+    if (keys.length === 0 && Object.keys(config.stated).length === 0) return true;
     await SharedSettings.open({ ...config, db, logger, secretKeys });
     const running = Object.values((await settingList(db)).running);
     return keys.every(({ id }) => running.some((stated) => stated[KEYS]?.includes(id)));
-  } catch (error) {
-    // Servers of an earlier release have all seats. After their upgrade nothing is deleted until a server states a retention.
-    if (errorCode(error) === UNDEFINED_TABLE) return true;
-    throw error;
   } finally {
     await db.close();
   }

@@ -55,7 +55,6 @@ import { withScheduledRuns } from "./starts/transactions/start-scheduled-runs.ts
 import { runApart } from "../engine/background/dispatch/run-apart.ts";
 import { keyDeadlockSteps } from "./decisions/transactions/end-key-deadlocks.ts";
 import { wakeAfterRollout } from "./deployments/transactions/wake-for-code.ts";
-import { wakeKeptRuns } from "./repairs/transactions/wake-kept-runs.ts";
 import { clockMs } from "../db/clock.ts";
 import { Checkpoints } from "./decisions/dispatch/checkpoints.ts";
 import { FUNCTIONS } from "./functions/operations/functions.ts";
@@ -155,7 +154,6 @@ export async function workflowModule(
       take: (_most, among) => wakeAfterRollout(db, among),
     },
   );
-  let hasWokenKeptRuns = false;
   return {
     dependencies,
     deliveryHint,
@@ -164,13 +162,6 @@ export async function workflowModule(
     declares: { workflow: workflowSection({ ...engine, ...dependencies }) },
     loops: {
       end_rollouts: unlessIdle(ROLLOUT_POLL_MS, async () => lease.isLeader && rollouts.passOnce()),
-      // A server of 0.4 does not continue a run past a step that an operator's repair has kept, so this loop wakes such runs. Every server
-      // makes one pass, because the leader may still be of that release, which lacks the loop. The runs would otherwise stay stuck until a
-      // newer server leads.
-      wake_kept_runs: unlessIdle(KEPT_RUNS_POLL_MS, async () => {
-        if (lease.isLeader || !hasWokenKeptRuns) announce(await wakeKeptRuns(db));
-        hasWokenKeptRuns = true;
-      }),
       end_key_deadlocks: unlessIdle(DEADLOCK_POLL_MS, async () => {
         if (lease.isLeader)
           await runApart(db, "end_key_deadlocks", await keyDeadlockSteps(db, runs, announce));
@@ -198,9 +189,6 @@ const ROLLOUT_POLL_MS = 5_000;
 
 /** How often the leader looks for runs that wait for each other's ordered keys. */
 const DEADLOCK_POLL_MS = 5_000;
-
-/** How often the leader wakes runs that may wait behind a kept step after a rolling upgrade. Each pass reads all commands of runs. */
-const KEPT_RUNS_POLL_MS = 60_000;
 
 /** Runs whose history one statement renews. Small, because each run can have thousands of changes. */
 const RENEWED_RUNS_MAX = 100;

@@ -492,20 +492,6 @@ describe("app events", () => {
     );
   });
 
-  it("are refused for runs while an older server runs", async (t) => {
-    await baton.pool.query("update baton.server set has_app_events = false");
-    t.after(() => baton.pool.query("update baton.server set has_app_events = true"));
-    const body = JSON.stringify({ name: "old", steps: { a: { pass: 1 } }, cancelOn: [by("e")] });
-
-    const response = await fetch(`${origin()}/api/v1/workflows/old`, {
-      method: "PUT",
-      headers: { "content-type": "application/json" },
-      body,
-    });
-
-    assert.match(await response.text(), /Finish the upgrade/);
-  });
-
   it("carry large and encrypted payloads, and no references to secrets", async (t) => {
     const codec = `k:${Buffer.alloc(32).toString("base64")}`;
     const client = createClient({ address: baton.server.address, codec });

@@ -157,17 +157,4 @@ describe("a job that is not idempotent", () => {
     await worker.connection.outcomes([{ ...refOf(await worker.job()), kind: "retry" }]);
     assert.equal(await endOf(job.id), "dead in_doubt");
   });
-
-  it("is refused while a server runs that would repeat it", async () => {
-    const declared = { name: "pay", idempotent: false };
-    await db.query(sql`update baton.server set has_at_most_once = false where name = 'second'`);
-    await operations.taskPut({ name: "pay" });
-
-    await assert.rejects(operations.taskPut(declared), /Finish the upgrade/);
-    await assert.rejects(aPlayedWorker(first, { tasks: [declared] }), /Finish the upgrade/);
-    await assert.rejects(
-      operations.submit([{ task: "pay", input: "1", idempotent: false }]),
-      /Finish the upgrade/,
-    );
-  });
 });

@@ -136,21 +136,6 @@ describe("a client on a lossy network", () => {
 
     assert.deepEqual(await storedIds(mark), [told.id]);
   });
-
-  it("does not repeat a call that a server of 0.1.0 may have taken", async (t) => {
-    await query(
-      "insert into baton.server (name, version, stopped_at) values ('old', '0.1.0', now())",
-    );
-    t.after(() => query("delete from baton.server where name = 'old'"));
-    const mark = randomUUID();
-    proxy.faults.push("lose_request");
-
-    await assert.rejects(client.enqueue("plain", mark), {
-      code: "connection_failed",
-      details: { address: proxy.address, mayHaveHappened: true },
-    });
-    assert.deepEqual(await storedIds(mark), []);
-  });
 });
 
 function idsOf(handles: Handles) {

@@ -244,12 +244,6 @@ describe("an ordered limit", () => {
     assert.notDeepEqual(ran, ids);
     assert.ok(!(await isWarned()));
     await assert.rejects(operations.limitDelete("accounts (shared order)"), /last limit/);
-    await assert.rejects(
-      db.query(
-        sql`insert into baton.server (name, version, keeps_order) values ('old', '0', true)`,
-      ),
-      /too old/,
-    );
     const restricted = await engine.entrance.enterAs(
       { ...LOCAL_ADMINISTRATOR, tasks: new Set(["own"]) },
       namespace,
@@ -395,15 +389,5 @@ describe("an ordered limit", () => {
     await assert.rejects(worker({ ...ORDER, count: 2 }), /task "t".*Remove: count: 2/);
     await assert.rejects(worker({ ...ORDER, key: "account" }), /Write a template/);
     await assert.rejects(worker({ name: "l", count: 1, whenDead: "skip" }), /Add: ordered: true/);
-  });
-
-  it("never runs beside an older server", async () => {
-    await operations.limitPut(ORDER);
-    await assert.rejects(
-      db.query(sql`insert into baton.server (name, version) values ('old', '0')`),
-      /too old/,
-    );
-    await db.query(sql`update baton.server set keeps_order = false`);
-    await assert.rejects(worker(ORDER), /Finish the upgrade/);
   });
 });

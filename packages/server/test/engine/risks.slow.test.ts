@@ -131,7 +131,9 @@ describe("the diagnosis", () => {
   it("reports a server that has died", async (t) => {
     const { db, reports } = await start(t);
 
-    await db.query(sql`insert into baton.server (name, version) values ('killed', '0.3.0')`);
+    await db.query(
+      sql`insert into baton.server (name, version, last_migration) values ('killed', '0', 9999)`,
+    );
 
     await reports("server_lost", /killed/);
   });

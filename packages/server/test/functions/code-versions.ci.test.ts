@@ -261,19 +261,9 @@ describe("the code version of a run", () => {
     assert.deepEqual(pins, [undefined, true, undefined, false, true]);
   });
 
-  it("is not pinned by a graph, or while an older server runs", async (t) => {
+  it("is not pinned by a graph", async () => {
     const { workflows } = baton.client;
     const graph = { name: "g", pin: true, steps: { one: { pass: 1 } } };
     await assert.rejects(workflows.put(graph), /pin is only for a workflow with function/);
-    await baton.pool.query("update baton.server set has_pins = false");
-    t.after(() => baton.pool.query("update baton.server set has_pins = true"));
-
-    const response = await fetch(`http://127.0.0.1:${baton.server.httpPort}/api/v1/workflows/f`, {
-      method: "PUT",
-      headers: { "content-type": "application/json" },
-      body: JSON.stringify({ name: "f", pin: true, steps: {}, function: { task: "function:f" } }),
-    });
-
-    assert.match(await response.text(), /older release/);
   });
 });

@@ -249,21 +249,6 @@ describe("messages", () => {
     await assert.rejects(run.send({ name: "other" }), { code: "resource_exhausted" });
   });
 
-  it("are refused while a server of an older release runs", async (t) => {
-    await baton.pool.query("update baton.server set has_messages = false");
-    t.after(() => baton.pool.query("update baton.server set has_messages = true"));
-
-    const answers = await Promise.all([
-      post("messages", { to: at("old"), name: "add" }),
-      post("runs", { workflow: "ledger", uniqueKey: "old" }),
-    ]);
-
-    assert.deepEqual(
-      answers.map(({ status }) => status),
-      [503, 503],
-    );
-  });
-
   it("need a worker that may send them and start their runs", () => {
     const sent = { request: { ...at("k"), name: "add" }, idempotencyKey: "key" };
     const all = ["runs:change", "runs:start", "payloads:read"] as const;

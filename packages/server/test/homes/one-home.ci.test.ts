@@ -42,9 +42,6 @@ async function installations(t: TestContext) {
   };
 }
 
-const anOldServer = (db: Database) =>
-  db.query(sql`insert into baton.server (name, version) values ('old', '0.3.0')`);
-
 describe("several installations", () => {
   it("never both create a namespace, through races, outages and restores of the first", async (t) => {
     const { east, west, join, link, restoreFirst } = await installations(t);
@@ -162,13 +159,11 @@ describe("several installations", () => {
     await assert.rejects(sync(west.db), /\/at\/west\//);
   });
 
-  it("let no older server, and none without the settings, create a namespace twice", async (t) => {
+  it("let no server without the settings create a namespace twice", async (t) => {
     const { east, west } = await installations(t);
     await west.create("shop");
 
-    await anOldServer(east.db);
     await assert.rejects(makeNamespace(east.db, "shop"), /not the home/);
-    await assert.rejects(anOldServer(west.db), /too old for "west"/);
     await assert.rejects(
       (await Homes.open({ db: west.db })).claim("new"),
       /lacks BATON_HOMES_DATABASE_URL/,

@@ -17,7 +17,6 @@ import {
   notificationLease,
 } from "../../src/notifications/store/notification.ts";
 import { applyChannels } from "../../src/notifications/transactions/apply-channels.ts";
-import { resealChannels } from "../../src/notifications/transactions/seal-channels.ts";
 import { anEngine, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { present } from "../engine/a-job.ts";
@@ -156,27 +155,6 @@ describe("the credentials of channels", () => {
     const { recipient } = await operations.channelTest("mail");
 
     assert.deepEqual([asked, [recipient]], [["hidden-key@example.com"], to]);
-  });
-
-  it("are readable for a server without encryption while it runs", async () => {
-    const { db, operations, stored } = await start(cleanup);
-    const referring = { name: "referring", kind: "slack", url: "${secret.url}" };
-
-    await db.query(
-      sql`insert into baton.server (name, version, renewed_at) values ('old', '0.1.0', 'infinity')`,
-    );
-    await resealChannels(db, OLD_KEYS);
-    assert.doesNotMatch(await stored(), /sealed/);
-    await operations.channelApply({ channels: [...CHANNELS, referring], rules: [] });
-    const sealed = (await channelList(db, 1)).filter((channel) => "sealed" in channel);
-    await db.query(sql`update baton.server set stopped_at = baton.clock() where name = 'old'`);
-    await resealChannels(db, OLD_KEYS);
-
-    assert.deepEqual(
-      sealed.map(({ name }) => name),
-      ["referring"],
-    );
-    assert.doesNotMatch(await stored(), /hidden/);
   });
 
   it("make such a server retry, if it meets them encrypted", async (t) => {

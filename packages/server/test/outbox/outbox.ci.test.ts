@@ -278,7 +278,7 @@ describe("the outbox", () => {
     assert.deepEqual(await errors(), [...invalid, ["set_aside", "payload_too_large"]]);
   });
 
-  it("leaves entries untouched while its key is wrong or a server without receipts runs", async () => {
+  it("leaves entries untouched while its key is wrong", async () => {
     await enqueue("'job', 'plain'");
     const warnings: unknown[] = [];
     const watching = {
@@ -287,9 +287,6 @@ describe("the outbox", () => {
     };
 
     await site.relayUntil(async () => warnings.length === 1, { apiKey: "wrong", logger: watching });
-    await site.baton.query("update baton.server set writes_receipts = false");
-    await site.relayUntil(async () => warnings.length === 2, { logger: watching });
-    await site.baton.query("update baton.server set writes_receipts = true");
 
     assert.partialDeepStrictEqual(await site.outbox.list(), [{ state: "pending", attempts: 0 }]);
   });

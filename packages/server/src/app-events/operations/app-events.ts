@@ -1,5 +1,4 @@
 /** Operations on app events. */
-import { hasOpaque } from "@baton/sdk/internal";
 
 import { AppError } from "../../base/errors.ts";
 import { newJobId } from "../../base/job-id.ts";
@@ -15,7 +14,6 @@ import { withRetry } from "../../db/retry.ts";
 import { requireValues } from "../../engine/jobs/dispatch/require-values.ts";
 import { checkTags } from "../../engine/jobs/domain/check-spec.ts";
 import type { EngineContext } from "../../engine/context.ts";
-import { requireAppEvents } from "../../engine/jobs/store/old-server.ts";
 import type { EmitParts, Emits } from "../dispatch/emits.ts";
 import { withStarts } from "../dispatch/plan-starts.ts";
 import type { AppEventFilter, AppEventView, Emitted, NewAppEvent } from "../domain/app-event.ts";
@@ -155,8 +153,6 @@ async function checkedEvent(context: Context, given: NewAppEvent): Promise<Named
       `payload must be at most ${bytesMax} bytes, got ${bytes}`,
       { field: "payload", bytes, bytesMax },
     );
-  if (hasOpaque(payload))
-    await withRetry(db, () => requireAppEvents(db, "emit a large or encrypted payload"));
   await requireValues(db, context, [payload]);
   return {
     namespaceId,

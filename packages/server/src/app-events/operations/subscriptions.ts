@@ -15,7 +15,6 @@ import { withRetry } from "../../db/retry.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import type { EngineContext } from "../../engine/context.ts";
 import { systemJobNeeds } from "../../engine/jobs/operations/job-policy.ts";
-import { requireRetentions, requireStartOptions } from "../../engine/jobs/store/old-server.ts";
 import { fullLimitWarning } from "../dispatch/full-limit-warning.ts";
 import { fillStartOptions, isDebounced } from "../domain/start-options.ts";
 import type { SubscriptionSpec, SubscriptionView } from "../domain/app-event.ts";
@@ -166,15 +165,12 @@ export async function problemOf(
   spec: SubscriptionSpec,
   declaresOrder?: boolean,
 ): Promise<SpecProblem | undefined> {
-  const { db, lanes, namespaceId } = context;
+  const { lanes, namespaceId } = context;
   const { task, options } = spec;
   const problem = checkSubscription(spec);
   if (problem !== undefined) return problem;
-  if (options !== undefined) await withRetry(db, () => requireStartOptions(db));
   if (task === undefined) return undefined;
-  const { queue, retentionMs, deadRetentionMs } = fillStartOptions(CHECKED_OPTIONS, options, {});
-  if ((retentionMs ?? deadRetentionMs) !== undefined)
-    await withRetry(db, () => requireRetentions(db));
+  const { queue } = fillStartOptions(CHECKED_OPTIONS, options, {});
   if ((await systemJobNeeds(context, [{ task, queue }])).length > 0)
     return problemAt("task", `must not be one that servers run, got ${show(task)}`);
   const lane = queueOf({ queue }, lanes.task(namespaceId, task));

@@ -16,7 +16,7 @@ export async function activityRead(db: Db): Promise<Activity> {
              or (select lane_id from baton.job where is_in_line order by lane_id limit 1) is not null
              or (select min(waits_for) from baton.job) is not null
              or exists (select from baton.worker where ${detachedWorker})
-             or exists (select from baton.bulk_change where state in ('running', 'pending'))
+             or exists (select from baton.bulk_change where state = 'running')
              or exists (select from baton.limit_change)
              or exists (select from baton.failure_hook)
              or exists (select from baton.rule_change)

@@ -11,7 +11,6 @@ export const SEAT_TIMEOUT_MS = 20_000;
 // "bato" in ASCII.
 const LOCK_CLASS = 0x62_61_74_6f;
 const UNDEFINED_TABLE = "42P01";
-const UNDEFINED_COLUMN = "42703";
 /** Only of this database: a copy in the same cluster has the rows of its original's servers, and must not connect to them. */
 const pidsOf = (lockClass: number): Statement =>
   sql`select pid from pg_locks
@@ -99,7 +98,7 @@ export function peerList(
     select public_key as "publicKey", host, port
       from baton.embedded_peer
      where backend_pid in (${pidsOf(LOCK_CLASS + release)})
-     -- Through JSON, because the schema of an earlier release lacks the column.
+     -- Through JSON, because this runs before the migrations, and schemas before 0180 lack the column.
      order by (to_jsonb(embedded_peer)->'key_ids' ?| ${keyIds}::text[]) is true desc, random()`,
   ).catch((error: unknown) => {
     if (errorCode(error) !== UNDEFINED_TABLE) throw error;
@@ -115,7 +114,7 @@ export async function ticketPut(session: pg.Client, publicKey: string): Promise<
   );
 }
 
-/** Adds the fingerprints of a replica's secrets keys to its row. Does nothing in the schema of an earlier release. */
+/** Adds the fingerprints of a replica's secrets keys to its row. */
 export async function peerKeysPut(
   session: pg.Client,
   publicKey: string,
@@ -124,9 +123,7 @@ export async function peerKeysPut(
   await run(
     session,
     sql`update baton.embedded_peer set key_ids = ${keyIds}::text[] where public_key = ${publicKey}`,
-  ).catch((error: unknown) => {
-    if (errorCode(error) !== UNDEFINED_COLUMN) throw error;
-  });
+  );
 }
 
 /** @returns the fingerprints of the guest's secrets keys, or undefined if it has no ticket */

@@ -35,7 +35,7 @@ const SENDING_MAX = 32;
 /** A channel that sends this many gets no more, so that a receiver that hangs leaves room for the others. */
 const CHANNEL_BUSY_COUNT = 8;
 const HEARTBEAT_INTERVAL_MS = 60_000;
-/** The form of channels follows the start and stop of older servers within this time. */
+/** A channel that was stored without a key is encrypted within this time after the server has got one. */
 const RESEAL_INTERVAL_MS = 10_000;
 /** Behind the time limit of an attempt and of the note about its end. */
 const LEASE_MS = SEND_MS_MAX * 2 + 30_000;

@@ -6,7 +6,6 @@ import type { RiskReader } from "../../engine/risks/dispatch/risk-reader.ts";
 import { countOf, type Found } from "../../engine/risks/domain/risk-list.ts";
 import { RISKS } from "../../engine/risks/domain/risks.ts";
 import { namespaceNames } from "../../engine/jobs/store/namespace.ts";
-import { hasServerWithoutAtMostOnce } from "../../engine/jobs/store/old-server.ts";
 import { RISK_EVENT, selects, tells, type NotificationRule } from "../domain/notification-rule.ts";
 import { channelLock, riskRuleAll } from "../store/channel.ts";
 import {
@@ -25,8 +24,7 @@ const GROUP_MS_DEFAULT = 60_000;
 /** A namespace that fails does not stop the others. */
 export async function tellRisksOnce(db: Database, risks: Pick<RiskReader, "find">): Promise<void> {
   const rules = await riskRuleAll(db);
-  // Servers of earlier releases cannot write these messages.
-  if (rules.length === 0 || (await hasServerWithoutAtMostOnce(db))) return;
+  if (rules.length === 0) return;
   const byNamespace = Map.groupBy(rules, (rule) => rule.namespace_id);
   const failures: unknown[] = [];
   for (const [namespaceId, namespace] of await namespaceNames(db, [...byNamespace.keys()])) {

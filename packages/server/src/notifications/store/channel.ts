@@ -1,7 +1,6 @@
 /** Statements about channels and the rules that use them. */
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
-import { serverOf010 } from "../../engine/jobs/store/old-server.ts";
 import { NOTIFY_EVENTS, NOTIFY_RULE, type NotificationRule } from "../domain/notification-rule.ts";
 import type { StoredChannel } from "../domain/sealed-channel.ts";
 
@@ -25,7 +24,7 @@ export interface ChannelRow {
   readonly text: string;
 }
 
-/** Channels of all namespaces that are encrypted although such a server runs, or the reverse, or have another key than `keyId`. */
+/** Channels of all namespaces that are not encrypted, or have another key than `keyId`. */
 export function channelListUnfit(
   db: Db,
   keyId: string | undefined,
@@ -33,7 +32,7 @@ export function channelListUnfit(
   return db.query(sql`
     select namespace_id as "namespaceId", definition, definition::text as text
       from baton.channel
-     where (${sealingKeyId} is not null) = ${serverOf010}
+     where ${sealingKeyId} is null
         or ${sealingKeyId} <> ${keyId ?? null}::text`);
 }
 

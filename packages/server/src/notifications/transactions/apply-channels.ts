@@ -35,7 +35,7 @@ export function applyChannels(
       .filter(({ name }) => names.has(name))
       .map((stored) => requireChannel(keys, namespaceId, stored));
     const { channels, rules } = readWanted(wanted, known, kinds);
-    const toStored = await storedForm(tx, keys);
+    const toStored = storedForm(keys);
     const sealed = channels.map((channel) => toStored(namespaceId, channel));
     const before = subjectsOf(present, await notificationRuleList(tx, namespaceId));
     const after = subjectsOf(channels, rules);

@@ -1,15 +1,10 @@
-/**
- * Decides in which form channels are stored. They are encrypted, unless this server has no key or a server of a release without
- * encryption runs: that one must be able to send, during an upgrade and after a rollback.
- */
+/** Channels are stored encrypted, unless the server has no key. Those of schema 0075, and of such a server, are encrypted afterwards. */
 import { randomBytes } from "node:crypto";
 
 import { AppError } from "../../base/errors.ts";
-import { mayNameSecrets } from "../../base/secret-text.ts";
 import type { Db } from "../../db/db.ts";
 import { isolate } from "../../db/isolate.ts";
 import { NONCE_BYTES, type SecretKey } from "../../engine/secrets/domain/sealed-secret.ts";
-import { hasServerOf010 } from "../../engine/jobs/store/old-server.ts";
 import { quarantineNote } from "../../engine/background/store/quarantine.ts";
 import type { Channel } from "../domain/channel.ts";
 import { NOTIFICATION_LOOP } from "../domain/notification.ts";
@@ -18,13 +13,9 @@ import { channelListUnfit, channelReseal, type ChannelRow } from "../store/chann
 
 export type ToStored = (namespaceId: number, channel: Channel) => StoredChannel;
 
-export async function storedForm(db: Db, [key]: readonly SecretKey[]): Promise<ToStored> {
-  const mustBePlain = await hasServerOf010(db);
+export function storedForm([key]: readonly SecretKey[]): ToStored {
   return (namespaceId, channel) =>
-    // An older server would send a reference as if it were the credential.
-    key === undefined || (mustBePlain && !mayNameSecrets(JSON.stringify(channel)))
-      ? channel
-      : sealChannel(key, namespaceId, channel, randomBytes(NONCE_BYTES));
+    key === undefined ? channel : sealChannel(key, namespaceId, channel, randomBytes(NONCE_BYTES));
 }
 
 /**
@@ -42,15 +33,13 @@ export async function resealChannels(
   if (newest === undefined) return;
   const rows = await channelListUnfit(db, isRotation ? newest.id : undefined);
   if (rows.length === 0) return;
-  const toStored = await storedForm(db, keys);
+  const toStored = storedForm(keys);
   const reseal = async (some: readonly ChannelRow[]): Promise<void> => {
     for (const row of some) {
       const { namespaceId, definition } = row;
       const channel = (isRotation ? requireChannel : openChannel)(keys, namespaceId, definition);
       if (channel === undefined) continue;
-      const stored = toStored(namespaceId, channel);
-      const isSameForm = "sealed" in stored === "sealed" in definition;
-      if (isRotation || !isSameForm) await channelReseal(db, row, stored);
+      await channelReseal(db, row, toStored(namespaceId, channel));
     }
   };
   if (isRotation) return reseal(rows);

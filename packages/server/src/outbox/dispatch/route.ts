@@ -55,10 +55,7 @@ export function routeOf(
   };
   const values = new ClientValues(
     {
-      limits: async () => {
-        const limits = await call((operations) => operations.valueLimits());
-        return limits.isSupported ? limits : undefined;
-      },
+      limits: () => call((operations) => operations.valueLimits()),
       childInput: () => Promise.resolve(undefined),
       store: () => ({
         put: (part) => call((operations) => operations.valuePartPut(part)),

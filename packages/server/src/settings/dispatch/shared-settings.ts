@@ -21,7 +21,6 @@ import {
 } from "../domain/agreement.ts";
 import {
   keyIdsInUse,
-  settingDoubt,
   settingList,
   settingLock,
   settingPut,
@@ -111,7 +110,6 @@ export class SharedSettings {
   /** For a pass that deletes. It is read anew, because another server may just have raised it. */
   async retention(): Promise<SharedConfig["retention"]> {
     const { db, serverName } = this.#options;
-    await settingDoubt(db);
     await settingSettle(db, serverName);
     return readShared(settingsInForce(this.#stated, await settingList(db))).retention;
   }

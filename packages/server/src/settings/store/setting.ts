@@ -4,7 +4,7 @@ import { sql, type Db } from "../../db/sql.ts";
 type Texts = Readonly<Record<string, string>>;
 
 export interface StoredSettings {
-  /** Null: unknown since an upgrade. */
+  /** Null: unknown, because the database is from a release before 0.4, which stored no settings. */
   readonly values: Readonly<Record<string, string | null>>;
   /** What each running server states, by its name. */
   readonly running: Readonly<Record<string, Texts>>;
@@ -15,7 +15,7 @@ export async function settingList(db: Db): Promise<StoredSettings> {
     sql`
     select coalesce((select json_object_agg(name, value) from baton.setting), '{}') as values,
            coalesce((select json_object_agg(server, stated) from baton.server_setting
-                      where server in (select name from baton.server where stopped_at is null and has_at_most_once)), '{}') as running`,
+                      where server in (select name from baton.server where stopped_at is null)), '{}') as running`,
     "setting_list",
   );
   return row ?? { values: {}, running: {} };
@@ -31,7 +31,7 @@ export async function settingLock(tx: Db, server: string): Promise<number> {
 }
 
 /**
- * Statements and earlier releases read the leases and the outbox's settings from tables of their own.
+ * Statements read the leases and the outbox's settings from tables of their own.
  *
  * @param stated all that this server states
  * @param values those of them to store for the installation
@@ -66,17 +66,6 @@ export async function settingPut(
      where setting.value is distinct from excluded.value`);
 }
 
-/** An earlier release stores no retention, also when it starts after the migration, as in a rollback. */
-export async function settingDoubt(db: Db): Promise<void> {
-  await db.query(sql`
-    insert into baton.setting (name)
-    select unnest(array['BATON_RETENTION_FINISHED_DAYS', 'BATON_RETENTION_DEAD_DAYS', 'BATON_AUDIT_DAYS'])
-      from (select max(renewed_at) as seen_at from baton.server where not has_at_most_once) as earlier
-     where seen_at is not null
-       and not exists (select from baton.server where renewed_at > greatest(started_at, seen_at) + interval '12 hours')
-        on conflict (name) do nothing`);
-}
-
 /**
  * Ends the doubt about a retention after an upgrade. A server that has run for half a day without one is no one-off script, and under
  * the earlier release it has applied the default too, unless the history shows otherwise.
@@ -86,8 +75,7 @@ export async function settingSettle(db: Db, server: string): Promise<void> {
   await db.query(sql`
     delete from baton.setting
      where value is null and not is_longer
-       and exists (select from baton.server where name = ${server} and stopped_at is null and started_at < ${since})
-       and not exists (select from baton.server where not has_at_most_once and renewed_at > ${since})`);
+       and exists (select from baton.server where name = ${server} and stopped_at is null and started_at < ${since})`);
 }
 
 /** The unknown retentions that do not settle by themselves. */

@@ -6,7 +6,6 @@ import { LOWEST_ID } from "../../base/job-id.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import { quotaExceeded } from "../../engine/submit/dispatch/quotas.ts";
-import { hasServerWithoutMessages } from "../../engine/jobs/store/old-server.ts";
 import * as store from "../store/stored-value.ts";
 import type { GuardedBucket } from "./bucket-ownership.ts";
 
@@ -31,10 +30,6 @@ export class ValueStore {
     this.#db = db;
     this.#bucket = bucket;
     this.#onError = onError;
-  }
-
-  async isSupported(): Promise<boolean> {
-    return !(await withRetry(this.#db, () => hasServerWithoutMessages(this.#db)));
   }
 
   /** @throws AppError resource_exhausted, value_not_found, unavailable */

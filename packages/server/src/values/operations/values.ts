@@ -34,10 +34,11 @@ export const VALUES = {
     ...OF_PART,
     permission: "none",
     namespace: "none",
-    run: async ({ values, payloadBytesMax, valueBytesMax }: Context) => ({
+    run: async ({ payloadBytesMax, valueBytesMax }: Context) => ({
       payloadBytesMax,
       valueBytesMax,
-      isSupported: await values.isSupported(),
+      // SDKs of 0.5 store and encrypt no values without it.
+      isSupported: true,
     }),
   }),
 
@@ -61,10 +62,6 @@ export const VALUES = {
       if (bytesMax === 0 || index * PART_BYTES + data.length > bytesMax + CODEC_BYTES) {
         const message = `A stored value has at most ${bytesMax} bytes. The setting is BATON_VALUE_BYTES_MAX.`;
         throw new AppError("payload_too_large", message, { bytesMax });
-      }
-      if (index === 0 && !(await values.isSupported())) {
-        const message = `While a server of an earlier release runs, a payload has at most ${context.payloadBytesMax} bytes.`;
-        throw new AppError("payload_too_large", message);
       }
       // Such a caller has no other use for a value than a submit, which would be refused.
       if (anyOf(context, "runs:start", "runs:change", "workers:connect").length > 0)

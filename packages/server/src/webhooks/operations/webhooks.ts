@@ -23,8 +23,6 @@ import type {
 } from "../domain/webhook.ts";
 import { deliveryList, type DeliveryRow } from "../store/delivery.ts";
 import * as store from "../store/webhook.ts";
-import { requireNewServers } from "../../workflows/mailboxes/store/run-key.ts";
-import { requireAppEvents } from "../../engine/jobs/store/old-server.ts";
 
 export interface WebhookContext extends EngineContext {
   readonly receiver: Receiver;
@@ -124,10 +122,6 @@ async function putWebhook(
   const { db, secretKeys, namespaceId, caller } = context;
   const { name, task, secrets: names } = definition;
   checkWebhook(definition);
-  if (definition.emit !== undefined)
-    await withRetry(db, () => requireAppEvents(db, "emit from a webhook"));
-  if ((definition.uniqueKey ?? definition.replyTimeoutMs) !== undefined)
-    await withRetry(db, () => requireNewServers(db));
   if (task !== undefined && (await systemJobNeeds(context, [{ task }])).length > 0)
     refuse({ field: "task", message: `task must not be one that servers run, got ${show(task)}` });
   const secrets = await withRetry(db, () => readSecrets(db, secretKeys, namespaceId, names));

@@ -2,7 +2,7 @@
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import { refuse } from "../../../base/pages.ts";
-import { limitsOfTask, requireOrderKept } from "../../../engine/limits/dispatch/job-limits.ts";
+import { limitsOfTask } from "../../../engine/limits/dispatch/job-limits.ts";
 import {
   checkManifest,
   type CheckedManifest,
@@ -25,7 +25,6 @@ import {
 } from "../../../engine/deployments/domain/templates.ts";
 import { renamedOrders } from "../../../engine/limits/domain/renamed-order.ts";
 import { sharedOrderName } from "../../../engine/ordering/domain/shared-order.ts";
-import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
 import { checkHello, type WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
 import { limitList } from "../../../engine/limits/store/job-limit.ts";
 import { declaredAround } from "../../../engine/deployments/store/declared.ts";
@@ -121,11 +120,9 @@ export async function checkDeployment(
 
 /** @throws AppError what the worker would get */
 async function admit(context: ScheduleContext, hello: WorkerHello): Promise<CheckedManifest> {
-  const { reads, lanes, namespaceId, namespace, caller, manifests } = context;
+  const { namespaceId, namespace, caller, manifests } = context;
   refuse(checkHello(hello));
   await requireTaskRoom(context, namespaceId, hello.tasks);
-  await requireOrderKept(reads, hello.tasks.flatMap(limitsOfTask));
-  if (hello.tasks.some(isAtMostOnce)) await lanes.requireAtMostOnce();
   // The worker will have another key than the check, which only reads.
   const scope = {
     namespaceId,

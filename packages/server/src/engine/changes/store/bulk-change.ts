@@ -2,9 +2,6 @@
  * Statements about bulk changes. A row of `baton.bulk_change` has the filter, the counts, and a cursor (`after`): the highest job id that
  * was looked at. A step locks the row, changes jobs and moves the cursor in one transaction, so each job is handled once, whichever
  * server dies. The filter is stored as given, and every read narrows it with `frozenFilter`.
- *
- * A server of release 0.4 takes every row in the state `running` that is no cancel for a redrive. So the later kinds are stored as `pending`
- * while they run, and callers see both states as `running`.
  */
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
@@ -28,7 +25,7 @@ type StoredFilter = Omit<JobFilter, (typeof INSTANTS)[number]> & {
   readonly [Name in (typeof INSTANTS)[number]]?: string;
 };
 
-const isRunning = sql`state in ('running', 'pending')`;
+const isRunning = sql`state = 'running'`;
 
 interface Row {
   readonly id: string;
@@ -39,7 +36,7 @@ interface Row {
   readonly reason: string | null;
   readonly by: string;
   readonly created_at: Date;
-  readonly state: BulkChangeState | "pending";
+  readonly state: BulkChangeState;
   readonly finished_at: Date | null;
   readonly error: string | null;
   readonly matched_count: number;
@@ -77,11 +74,10 @@ export async function bulkChangeInsert(
   runningMax: number,
 ): Promise<boolean> {
   const { id, namespaceId, kind, filter, reason, by, matchedCount, isPartial } = change;
-  const state = kind === "cancel" || kind === "redrive" ? "running" : "pending";
   const rows = await db.query(sql`
     insert into baton.bulk_change (id, namespace_id, kind, filter, reason, by, matched_count, is_partial, state, change)
     select ${id}, ${namespaceId}, ${kind}, ${JSON.stringify(filter)}::jsonb, ${reason ?? null}, ${by},
-           ${matchedCount}, ${isPartial}, ${state}, ${JSON.stringify(change.change) ?? null}::jsonb
+           ${matchedCount}, ${isPartial}, 'running', ${JSON.stringify(change.change) ?? null}::jsonb
      where (select count(*) from baton.bulk_change where namespace_id = ${namespaceId} and ${isRunning}) < ${runningMax}
     -- A try whose answer was lost may have written it.
     on conflict (id) do update set id = excluded.id
@@ -270,7 +266,7 @@ function toView(row: Row): BulkChangeView {
     change: row.change === null ? undefined : { ...row.change, runAt: dateOf(row.change.runAt) },
     reason: row.reason ?? undefined,
     by: row.by,
-    state: row.state === "pending" ? "running" : row.state,
+    state: row.state,
     createdAt: row.created_at,
     finishedAt: row.finished_at ?? undefined,
     error: row.error ?? undefined,

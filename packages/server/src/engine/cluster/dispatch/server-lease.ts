@@ -92,7 +92,7 @@ export class ServerLease implements LeaseTerms {
 
   /**
    * How long this server relies on a renewal. It is at most the default lease, even if the cluster has set a longer one: a new row has the
-   * default, and servers of earlier releases judge every server by it.
+   * default, and an offline migration judges every server by it.
    */
   get trustedMs(): number {
     return Math.min(this.serverLeaseMs, SERVER_LEASE_MS_DEFAULT);

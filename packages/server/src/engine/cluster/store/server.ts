@@ -5,6 +5,8 @@
 import assert from "node:assert/strict";
 
 import type { Db } from "../../../db/db.ts";
+import { errorCode } from "../../../db/error-code.ts";
+import { lastMigration } from "../../../db/migrate.ts";
 import { sql } from "../../../db/sql.ts";
 import type { ServerView } from "../domain/server-view.ts";
 import { leadershipPassed } from "./leadership.ts";
@@ -68,12 +70,17 @@ export async function serverStart(
   formerId?: number,
 ): Promise<number> {
   const rows = await db.query<{ id: number }>(sql`
-    insert into baton.server (name, version, writes_receipts, has_messages, has_pins, has_app_events, keeps_order, has_at_most_once, honours_renewals, is_draining)
-    values (${name}, ${version}, true, true, true, true, true, true, true, exists (select from baton.server where id = ${formerId ?? null} and is_draining))
+    insert into baton.server (name, version, last_migration, is_draining)
+    values (${name}, ${version}, ${lastMigration()}, exists (select from baton.server where id = ${formerId ?? null} and is_draining))
     returning id`);
   const id = rows[0]?.id;
   if (id === undefined) throw new Error("insert … returning gave no row");
   return id;
+}
+
+/** Whether the trigger `require_schema` has refused a start or a renewal, because of an offline migration that this server does not know. */
+export function isShutOut(error: unknown): error is Error {
+  return errorCode(error) === "BT300";
 }
 
 /**

@@ -78,13 +78,6 @@ describe("renewing a worker's lease outside its stream", () => {
     assert.deepEqual([await renew(), await jobState()], [0, "queued"]);
   });
 
-  it("grants nothing while a server of an earlier release runs", async (t) => {
-    const { db, renew } = await aWorkerElsewhere(t);
-    await db.query(sql`insert into baton.server (name, version) values ('old', '0.4.0')`);
-
-    assert.equal(await renew(), 0);
-  });
-
   it("changes nothing for another identity or namespace", async (t) => {
     const { db, id, renew, detach, leftMs } = await aWorkerElsewhere(t);
     await db.query(sql`update baton.worker set caller = 'owner' where id = ${id}`);

@@ -59,8 +59,7 @@ export class LeaseRenewals {
       withRetry(db, () => incidentNote(db, incident)).catch(onError);
     }
     // The worker must not count on a longer lease than its row has (`lease_ms`), or it could start jobs that a reaper has given to another
-    // worker. That is less than it asked for if an attached row has a shorter lease. It is 0 while a server of an earlier release runs,
-    // whose reaper ignores these renewals.
+    // worker. That is less than it asked for if an attached row has a shorter lease.
     return { leaseMs: Math.min(leaseMs, renewed?.lease_ms ?? 0), hasOtherServers: lease.hasOthers };
   }
 

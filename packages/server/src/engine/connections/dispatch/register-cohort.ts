@@ -99,11 +99,8 @@ export async function registerCohort(
   cohort: readonly [Applicant, ...Applicant[]],
 ): Promise<(applicant: Applicant) => Registered> {
   if (cohort.every(({ sink }) => sink.isOver)) throw streamEnded();
-  const { db, lanes } = dependencies;
+  const { db } = dependencies;
   const [{ scope, hello, row, isHolding: hasRunningJobs }] = cohort;
-  // A worker with `idempotent: false` tasks is refused while a server runs whose release lacks that option, and would repeat their jobs.
-  // A worker that reconnects with running jobs is not checked, because a refusal would cost it those jobs.
-  if (row.atMostOnceTasks.length > 0 && !hasRunningJobs) await lanes.requireAtMostOnce();
   const findNamesakes = (): Promise<readonly Namesake[]> =>
     withRetry(db, () => namesakesOf(db, scope.namespaceId, hello));
   const disputed = hello.isTentative === true ? await findNamesakes() : [];

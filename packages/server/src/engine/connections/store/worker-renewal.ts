@@ -17,7 +17,6 @@ export interface RenewedWorker {
   readonly instance: string;
   readonly caller_name: string | null;
   readonly name: string;
-  /** 0 while a server of an earlier release runs, because its reaper does not wait for the renewed lease. */
   readonly lease_ms: number;
 }
 
@@ -50,9 +49,7 @@ export function workerRenew(
                 for no key update skip locked))
        and worker.namespace_id = asked.namespace_id and worker.instance = asked.instance
        and not ${isOfOther(sql`asked.caller_name`)}
-    returning worker.namespace_id, worker.instance, asked.caller_name, worker.name,
-              case when exists (select from baton.server where stopped_at is null and not honours_renewals) then 0
-                   else worker.lease_ms end as lease_ms`,
+    returning worker.namespace_id, worker.instance, asked.caller_name, worker.name, worker.lease_ms`,
     "worker_renew",
   );
 }

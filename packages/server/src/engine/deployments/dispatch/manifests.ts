@@ -27,7 +27,7 @@ import { manifestArrive, manifestLink, releasedWorkers, type Arriving } from "..
 import { overridePut } from "../store/override.ts";
 import {
   inForceList,
-  stampsOf,
+  stampOf,
   stateRelease,
   stateListDue,
   stateRead,
@@ -212,20 +212,20 @@ export class Manifests {
     claim: ReconcileClaim,
     before: readonly Note[],
   ): Promise<Settled> {
-    const { namespace, revision, epoch } = claim;
+    const { namespace, revision } = claim;
     const { db, onError } = this.#options;
-    // If the reconciliation throws, the claim is released without stamps, so the namespace stays due.
+    // If the reconciliation throws, the claim is released without a stamp, so the namespace stays due.
     let done: Parameters<typeof stateRelease>[3] = { revision };
     try {
       const dependencies = { db, onError, handlers: this.handlers, audit: this.audit };
-      const reconciled = await reconcile(dependencies, { namespaceId, namespace }, epoch);
+      const reconciled = await reconcile(dependencies, { namespaceId, namespace });
       const notes = datedNotes(notesOf(reconciled.rollout, namespace), before, Date.now());
       done = {
         revision,
         notes,
-        stamps: mustRetry(reconciled.rollout)
+        stamp: mustRetry(reconciled.rollout)
           ? undefined
-          : stampsOf(claim, reconciled.rollout.listed),
+          : stampOf(claim, reconciled.rollout.listed),
         dueInMs: reconciled.rollout.dueInMs,
       };
       return { ...reconciled, notes };
@@ -239,7 +239,7 @@ export class Manifests {
 }
 
 /**
- * Whether a write for a live manifest has failed with `unavailable`, as during a rolling upgrade. The namespace must then stay due, because
+ * Whether a write for a live manifest has failed with `unavailable`. The namespace must then stay due, because
  * the cause can end without any change of its workers. Otherwise the declaration would stay unwritten until something else causes an election.
  */
 function mustRetry({ inForce, manifests }: ElectionInput): boolean {

@@ -61,12 +61,12 @@ export interface StoredRollout extends ElectionInput, Standing {
 export async function readRollout(
   { db, handlers }: Pick<ReconcileDependencies, "db" | "handlers">,
   namespaceId: number,
-  epoch = "",
 ): Promise<StoredRollout> {
   const listed = await manifestList(db, namespaceId);
   const choices = await choiceList(db, namespaceId);
   return {
-    ...{ listed, choices, epoch },
+    listed,
+    choices,
     ...standingOf(listed, choices),
     ...(await readStored(db, handlers, namespaceId)),
   };
@@ -90,12 +90,11 @@ async function readStored(
 export async function reconcile(
   dependencies: ReconcileDependencies,
   inNamespace: Omit<Scope, "caller">,
-  epoch: string,
 ): Promise<Reconciled> {
   const { db, handlers } = dependencies;
   const { namespaceId } = inNamespace;
   await manifestNoteIdle(db, namespaceId);
-  const rollout = await readRollout(dependencies, namespaceId, epoch);
+  const rollout = await readRollout(dependencies, namespaceId);
   const warnings = new Map<number, readonly string[]>();
   /**
    * The targets whose task or workflow could not be written. Their later sections are skipped. Otherwise a new subscription or schedule

@@ -158,7 +158,6 @@ export function elect(rollout: ElectionInput, section: Section): readonly Electi
         signature: hashText(
           JSON.stringify([
             manifest.id,
-            rollout.epoch,
             [...new Set([...withheld, ...lingering].map(keyOf))].sort(),
             ...borrowed.map(({ hash }) => hash),
           ]),

@@ -125,7 +125,6 @@ export interface Problem extends Named {
   readonly index?: number | undefined;
   /** The field of the declaration that the message is about. */
   readonly field?: string | undefined;
-  readonly isUpgrading?: boolean | undefined;
 }
 
 /** What a worker learns of an error. */
@@ -136,7 +135,6 @@ export function refusalOf({ code, message, details }: AppError): Omit<Problem, k
     code,
     message: storableText(message),
     ...(typeof field === "string" && { field: storableText(field) }),
-    ...(details["isUpgrading"] === true && { isUpgrading: true }),
   };
 }
 
@@ -211,11 +209,6 @@ export interface ElectionInput {
   readonly inForce: readonly InForce[];
   readonly overrides: readonly Override[];
   readonly owned: readonly RegisteredTrigger[];
-  /**
-   * Changes when a server of an earlier release starts or stops. Such a server writes declarations by its own rules, so a new epoch makes
-   * every election write its target again.
-   */
-  readonly epoch: string;
 }
 
 interface Sender {

@@ -1,8 +1,8 @@
 /**
  * Statements about what is in force (`baton.manifest_target`), and about the reconciliation of a namespace (`baton.manifest_state`).
  *
- * One server at a time has the claim to reconcile a namespace. When it has finished, it stores a stamp of what it has seen: the revision,
- * the epoch and the states of the workers. The next reconciliation is due when the present stamp differs from the stored one.
+ * One server at a time has the claim to reconcile a namespace. When it has finished, it stores a stamp of what it has seen: the revision
+ * and the states of the workers. The next reconciliation is due when the present stamp differs from the stored one.
  */
 import { textArray } from "../../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../../db/sql.ts";
@@ -13,47 +13,29 @@ import { isAsked, namespaceName } from "../../risks/store/risk.ts";
 import { liveManifests, type ListedManifest } from "./manifest.ts";
 
 /**
- * See `ElectionInput.epoch`. The servers without `has_at_most_once` are those of earlier releases. The highest id reveals one that has
- * started and stopped between two reconciliations. Without it, the declarations that such a server has overwritten would stay as it left them.
- */
-const epoch = sql`array(select id from baton.server where stopped_at is null and not has_at_most_once order by id)::text
-                  || coalesce((select max(id) from baton.server where not has_at_most_once), 0)`;
-/**
- * An expression on the relation `state`: the `full` stamp that {@link stampsOf} would give at present. Both must build the same text, or
+ * An expression on the relation `state`: the stamp that {@link stampOf} would give at present. Both must build the same text, or
  * the namespace would be reconciled at every poll.
  */
-const fullStamp = sql`revision || ${epoch} || array_to_string(array(
+const presentStamp = sql`revision || array_to_string(array(
     select ' ' || manifest_id || is_open || workers from ${liveManifests(sql`state.namespace_id`)} as live order by manifest_id), '')`;
 /**
  * A condition on the relation `state`: a reconciliation is under way, the last one did not finish, a grace period has ended, or the stamp
  * has changed.
  */
 export const isStateDue: Statement = sql`(
-  server_id is not null or stamp is null or (due_at <= baton.clock()) is true or full_stamp is distinct from (${fullStamp}))`;
-
-export interface Stamps {
-  readonly full: string;
-  /**
-   * The stamp that servers of release 0.4 compare. With any other text in its column, the two releases would reconcile alternately for
-   * ever.
-   */
-  readonly released: string;
-}
+  server_id is not null or (due_at <= baton.clock()) is true or stamp is distinct from (${presentStamp}))`;
 
 export interface ReconcileClaim {
   readonly namespace: string;
   readonly revision: number;
-  readonly epoch: string;
 }
 
-/** Changes with everything about workers and servers that can change an election. */
-export function stampsOf(claim: ReconcileClaim, manifests: readonly ListedManifest[]): Stamps {
+/** Changes with everything about workers that can change an election. */
+export function stampOf(claim: ReconcileClaim, manifests: readonly ListedManifest[]): string {
   const live = manifests.filter(({ isOpen }) => isOpen !== null);
-  const full = live.map(({ id, isOpen, workers }) => ` ${id}${isOpen}${workers}`).join("");
-  return {
-    full: `${claim.revision}${claim.epoch}${full}`,
-    released: claim.epoch + live.map(({ id, isOpen }) => ` ${id}${isOpen}`).join(""),
-  };
+  return (
+    claim.revision + live.map(({ id, isOpen, workers }) => ` ${id}${isOpen}${workers}`).join("")
+  );
 }
 
 export async function stateListDue(db: Db): Promise<readonly number[]> {
@@ -91,17 +73,17 @@ export async function stateClaim(
      where namespace_id = ${namespaceId}
        and (server_id is null or server_id = ${serverId}
             or not exists (select from baton.server where id = server_id and stopped_at is null offset 0))
-    returning revision, ${epoch} as epoch, (select name from baton.namespace where id = namespace_id) as namespace`);
+    returning revision, (select name from baton.namespace where id = namespace_id) as namespace`);
   return claim;
 }
 
 /**
- * Ends a claim, and stores the stamps and notes.
+ * Ends a claim, and stores the stamp and notes.
  *
  * If this server was declared dead meanwhile, another server may have taken the claim, and this server's late writes may have overwritten
  * that server's work. So if the claim is no longer this server's, all signatures are cleared, and everything is written again.
  *
- * @param done `stamps` is absent if the next pass must try again
+ * @param done `stamp` is absent if the next pass must try again
  */
 export async function stateRelease(
   db: Db,
@@ -109,7 +91,7 @@ export async function stateRelease(
   serverId: number,
   done: {
     readonly revision: number;
-    readonly stamps?: Stamps | undefined;
+    readonly stamp?: string | undefined;
     /** When the next election is due although no worker has come or left. */
     readonly dueInMs?: number | undefined;
     readonly notes?: readonly Note[];
@@ -119,7 +101,7 @@ export async function stateRelease(
     with ended as (
       update baton.manifest_state
          set server_id = null, reconciled_revision = ${done.revision},
-             stamp = ${done.stamps?.released ?? null}, full_stamp = ${done.stamps?.full ?? null},
+             stamp = ${done.stamp ?? null},
              due_at = baton.clock() + ${done.dueInMs ?? null}::float8 * interval '1 ms',
              notes = coalesce(${done.notes ? JSON.stringify(done.notes) : null}::json, notes)
        where namespace_id = ${namespaceId} and server_id = ${serverId}

@@ -20,7 +20,7 @@ describe("a database with the first schema", () => {
   it("keeps its event positions, and is not migrated under a running server", async (t) => {
     const db = await aFirstDatabase(t);
     await db.query(sql`update baton.server set stopped_at = null, renewed_at = 'infinity'`);
-    await assert.rejects(migrate(db), { code: "schema_too_old" });
+    await assert.rejects(migrate(db, { stopWaitMs: 0 }), { code: "schema_too_old" });
     await db.query(sql`update baton.server set stopped_at = now()`);
 
     await migrate(db);

@@ -11,6 +11,8 @@
  *
  * Signals, messages and emits of app events have receipts too, besides submits and starts of runs.
  */
+import assert from "node:assert/strict";
+
 import { uuidOf, type RequestId } from "../../../base/job-id.ts";
 import { NAMED_RECEIPT_KEPT_MS, RECEIPT_KEPT_MS, TOMBSTONE_KEPT_MS } from "../../../base/limits.ts";
 import { isPermitted, type Scope } from "../../../base/scope.ts";
@@ -135,32 +137,23 @@ export async function receiptFind(
 /**
  * Reads the receipt of a request, or leaves a tombstone. Waits for a transaction that is inserting the receipt.
  *
- * A tombstone proves nothing while a server that writes no receipts runs, or has stopped only recently: that server may have committed the
- * request without a trace. Without `is_known`, the client would be told that nothing was committed, and would create its jobs twice.
- *
- * @returns no items for a tombstone; undefined when a server without receipts may have taken the request
+ * @returns no items for a tombstone
  */
 export async function receiptSettle(
   db: Db,
   namespaceId: number,
   requestId: string,
-): Promise<readonly Required<ReceiptItem>[] | undefined> {
+): Promise<readonly Required<ReceiptItem>[]> {
   const [row] = await db.query<{
     ids: readonly string[];
     is_duplicates: readonly boolean[] | null;
-    is_known: boolean;
   }>(sql`
     insert into baton.receipt (namespace_id, request_id, ids, expires_at)
     values (${namespaceId}, ${requestId}, '{}', baton.clock() + ${TOMBSTONE_KEPT_MS}::integer * interval '1 ms')
     -- An update, so that the commit waits until synchronous standbys have what the receipt confirms.
     on conflict (namespace_id, request_id) do update set expires_at = receipt.expires_at
-    returning ids, is_duplicates,
-              ids <> '{}' or not exists (
-                select from baton.server
-                 where not writes_receipts
-                   and coalesce(stopped_at, 'infinity') > baton.clock() - ${RECEIPT_KEPT_MS}::integer * interval '1 ms'
-              ) as is_known`);
-  if (row?.is_known !== true) return undefined;
+    returning ids, is_duplicates`);
+  assert(row !== undefined, "an upsert returns its row");
   return row.ids.map((id, index) => ({ id, isDuplicate: row.is_duplicates?.[index] === true }));
 }
 
@@ -168,35 +161,29 @@ export async function receiptSettle(
  * Lets deferred receipts expire like others, except those of jobs or runs that the caller could not have asked for. They cannot belong to one
  * identity: relays with different keys finish each other's entries. Without the exception, a restricted caller could release the receipt
  * of another relay's entry. After it has expired, that relay could send the entry again, and create its job or run twice.
- *
- * @returns false while a server runs that writes no receipts
  */
 export async function receiptRelease(
   db: Db,
   { namespaceId, caller }: Pick<Scope, "namespaceId" | "caller">,
   requestIds: readonly string[],
-): Promise<boolean> {
+): Promise<void> {
   const tasks = caller.tasks && [...caller.tasks];
   const hasRuns =
     !tasks && (isPermitted(caller, "runs:start") || isPermitted(caller, "runs:change"));
-  const rows = await db.query(
+  await db.query(
     sql`
-    with released as (
-      update baton.receipt
-         set expires_at = least(expires_at, baton.clock() + ${RECEIPT_KEPT_MS}::integer * interval '1 ms')
-       where namespace_id = ${namespaceId} and request_id = any(${uuidArray(requestIds)}::uuid[]) and ${IS_DEFERRED} and ids <> '{}'
-         and (${hasRuns}::boolean or not exists (
-               select from baton.run where id = any(ids) union all select from baton.run_finished where id = any(ids)))
-         and (${tasks === undefined}::boolean or not exists (
-               select from baton.lane
-                where task <> all(${tasks ?? []}::text[])
-                  and lane.id in (select lane_id from baton.job where id = any(ids)
-                                  union all select lane_id from baton.job_finished where id = any(ids))))
-    )
-    select from baton.server where not writes_receipts and stopped_at is null`,
+    update baton.receipt
+       set expires_at = least(expires_at, baton.clock() + ${RECEIPT_KEPT_MS}::integer * interval '1 ms')
+     where namespace_id = ${namespaceId} and request_id = any(${uuidArray(requestIds)}::uuid[]) and ${IS_DEFERRED} and ids <> '{}'
+       and (${hasRuns}::boolean or not exists (
+             select from baton.run where id = any(ids) union all select from baton.run_finished where id = any(ids)))
+       and (${tasks === undefined}::boolean or not exists (
+             select from baton.lane
+              where task <> all(${tasks ?? []}::text[])
+                and lane.id in (select lane_id from baton.job where id = any(ids)
+                                union all select lane_id from baton.job_finished where id = any(ids))))`,
     "receipt_release",
   );
-  return rows.length === 0;
 }
 
 /** Deletes expired receipts and tombstones. @returns how many of at most `limit` */

@@ -30,11 +30,6 @@ import {
   limitPausedList,
   taskLimitPut,
 } from "../store/job-limit.ts";
-import {
-  hasServerWithoutAtMostOnce,
-  hasServerWithoutOrder,
-  upgradeUnfinished,
-} from "../../jobs/store/old-server.ts";
 import { limitChangePause } from "../store/limit-change.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
 import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
@@ -145,7 +140,6 @@ export class JobLimits {
     ];
     requireOwnOrders(caller, stored, given);
     requireRoom(stored, names, wanted);
-    await requireOrderKept(this.#db, wanted);
     const write = async (tx: Db, end: EndLimit) => {
       // The ids of the deleted limits, each with the task that declared it.
       const ended = new Map<number | undefined, string | undefined>();
@@ -194,7 +188,7 @@ export class JobLimits {
   }
 
   /**
-   * Keeps the ordered limits that the declarations omit, or declare without `ordered`. Older SDKs and clients do not know that field, so
+   * Keeps the ordered limits that the declarations omit, or declare without `ordered`. Code from before the order does not state that field, so
    * one old worker would otherwise end the order. Only `ordered: false` ends it here.
    */
   async #keepingOrder(
@@ -316,19 +310,9 @@ function needsOtherPermits(limit: JobLimit, before: readonly JobLimit[]): boolea
 
 function covers(limit: JobLimit, queue: string, task: string): boolean {
   // A hook's job has the input of its dead job, and so the same ordered key. It would wait behind that dead job, which blocks the key.
-  // The trigger `skip_failure_hooks` only repairs what a server of release 0.4 writes: an insert also parks jobs by their ordered keys.
   if (limit.ordered === true && limit.task === undefined && task.startsWith(FAILURE_HOOK_PREFIX))
     return false;
   return (limit.queue ?? queue) === queue && (limit.task ?? task) === task;
-}
-
-/** Refuses an ordered limit while a server of an older release is running that would ignore the order. @throws AppError unavailable */
-export async function requireOrderKept(db: Db, limits: readonly JobLimit[]): Promise<void> {
-  if (!limits.some(({ ordered }) => ordered)) return;
-  const isShared = limits.some(({ sharedAs }) => sharedAs !== undefined);
-  // Shared orders came in the same release as at-most-once jobs, so the flag of that feature identifies the older servers.
-  if (!(await (isShared ? hasServerWithoutAtMostOnce : hasServerWithoutOrder)(db))) return;
-  throw upgradeUnfinished(`use ${isShared ? "sharedAs" : "an ordered limit"}`);
 }
 
 /**

@@ -9,7 +9,6 @@ import { read } from "../../../db/read.ts";
 import { withRetry } from "../../../db/retry.ts";
 import type { Db } from "../../../db/sql.ts";
 import { applyLimitsOf } from "../dispatch/apply-limits.ts";
-import { requireOrderKept } from "../dispatch/job-limits.ts";
 import { checkJobLimit, withImpliedCount, type StoredLimit } from "../domain/job-limit.ts";
 import { isSharedOrder, keepingSharedOrder } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
@@ -139,12 +138,11 @@ async function put(
       `Limit ${JSON.stringify(limit.name)}`,
       stored?.updatedAt?.toISOString(),
     );
-    // A put replaces all fields. A caller that only changes the rate, or an older client, must not end the order by omitting the field.
+    // A put replaces all fields. A caller that only changes the rate must not end the order by omitting the field.
     if (stored?.ordered === true && limit.ordered === undefined) {
       const message = `Limit ${JSON.stringify(limit.name)} is ordered. Set ordered to true to keep the order, or to false (--no-ordered) to end it.`;
       throw new AppError("invalid_argument", message, { field: "ordered" });
     }
-    await requireOrderKept(tx, [limit]);
     return limitPut(
       tx,
       namespaceId,

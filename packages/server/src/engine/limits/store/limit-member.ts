@@ -78,7 +78,7 @@ async function memberDelete(
 
 /**
  * Makes these jobs members of their caps. Jobs without a cap, and jobs that are already members, are left alone. The stored definition
- * omits `whenFull: "wait"`, so only caps have that field. The trigger `skip_failure_hooks` leaves out the jobs of failure hooks.
+ * omits `whenFull: "wait"`, so only caps have that field.
  */
 export async function memberAdd(tx: Db, jobIds: readonly string[]): Promise<void> {
   await tx.query(
@@ -91,6 +91,8 @@ export async function memberAdd(tx: Db, jobIds: readonly string[]): Promise<void
      where job.id = any(${uuidArray(jobIds)}::uuid[])
        and job.permits is not null
        and job_limit.definition->>'whenFull' is not null
+       -- No new job may replace the job of a failure hook. It would not do the hook's work, which would be lost.
+       and (job.options ? 'failure') is not true
      order by taken.key, job.id
     on conflict do nothing`,
     "member_add",

@@ -37,6 +37,7 @@ export async function reservationAdd(
      cross join lateral json_each_text(job.permits) as taken
       join baton.job_limit on job_limit.id = split_part(taken.key, ':', 1)::integer
      where job_limit.name = job_limit.of_task || '/' || given.name and job_limit.count is not null
+       and (job.options ? 'failure') is not true
     on conflict do nothing`);
 }
 

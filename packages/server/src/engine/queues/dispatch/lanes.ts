@@ -13,7 +13,6 @@ import { withRetry } from "../../../db/retry.ts";
 import type { TaskDefinition } from "../domain/task-view.ts";
 import { ANYWHERE } from "../../jobs/domain/worker-selector.ts";
 import * as store from "../store/lane.ts";
-import { hasServerWithoutAtMostOnce, upgradeUnfinished } from "../../jobs/store/old-server.ts";
 import {
   laneKey,
   laneRefusals,
@@ -45,8 +44,6 @@ interface KnownNames {
 
 export class Lanes {
   readonly limits: JobLimits;
-  /** Whether {@link requireAtMostOnce} has passed since the last load. */
-  hasAtMostOnce = false;
   readonly #db: Database;
   /** The pool that creates lanes. Transactions that wait for a new lane may use all connections of `#db`, and would wait for ever. */
   readonly #dbToMake: Database;
@@ -79,9 +76,6 @@ export class Lanes {
    * bounds of one read are read when they are first used.
    */
   async load(): Promise<void> {
-    // An older server can join again after a rollback, and would repeat jobs with `idempotent: false`. So the next such submit checks
-    // again.
-    this.hasAtMostOnce = false;
     const [lanes, paused, tasks] = await Promise.all([
       store.laneList(this.#db, LANES_MAX),
       lanePaused(this.#db),
@@ -91,13 +85,6 @@ export class Lanes {
     for (const row of lanes) this.#know(row);
     this.#setPaused(paused);
     for (const { namespaceId, task } of tasks) this.#names(namespaceId).tasks.set(task.name, task);
-  }
-
-  /** @throws AppError unavailable while a server runs that would repeat jobs with `idempotent: false` */
-  async requireAtMostOnce(): Promise<void> {
-    this.hasAtMostOnce = !(await withRetry(this.#db, () => hasServerWithoutAtMostOnce(this.#db)));
-    if (this.hasAtMostOnce) return;
-    throw upgradeUnfinished("use idempotent: false");
   }
 
   /** Reloads which lanes are paused. The jobs of resumed lanes can be leased again. */

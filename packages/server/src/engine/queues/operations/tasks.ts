@@ -9,7 +9,6 @@ import type { Database } from "../../../db/db.ts";
 import { read } from "../../../db/read.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { defineLimits } from "../../limits/dispatch/apply-limits.ts";
-import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
 import { checkDefinition } from "../../jobs/domain/check-spec.ts";
 import type { TaskDefinition } from "../domain/task-view.ts";
 import * as laneStore from "../store/lane.ts";
@@ -51,7 +50,6 @@ export const TASKS = {
       const { db, lanes, namespaceId, announce, manifests } = context;
       const { name } = given;
       const known = await withRetry(db, () => checkTask(db, namespaceId, given));
-      if (isAtMostOnce(given)) await lanes.requireAtMostOnce();
       const definition = {
         ...given,
         // Only the REST API sets `keepsLimits`, when the request has no `limits`. Without this, changing only a description would delete

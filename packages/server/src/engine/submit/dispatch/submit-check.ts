@@ -9,7 +9,6 @@ import { AppError, refuseBadJobs, type BadJob } from "../../../base/errors.ts";
 import { newJobId, type RequestId } from "../../../base/job-id.ts";
 import { BULK_JOBS_MAX } from "../../../base/limits.ts";
 import type { SpecProblem } from "../../../base/names.ts";
-import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
 import { checkSpec, maxAttemptsOf } from "../../jobs/domain/check-spec.ts";
 import type { PermitsOfJob } from "../../limits/domain/job-limit.ts";
 import type { JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
@@ -101,9 +100,6 @@ export class SubmitCheck {
     const jobs: CheckedJob[] = [];
     let hasSchema = false;
     for (const spec of specs) {
-      // A server of an older release would retry a job with `idempotent: false`. `hasAtMostOnce` caches that none is running. Until it is
-      // set, the slow path looks that up, and refuses the call if one is.
-      if (isAtMostOnce(spec) && !lanes.hasAtMostOnce) return undefined;
       const task = lanes.task(namespaceId, spec.task);
       const queue = queueOf(spec, task);
       const limits = this.#permitsOf(namespaceId, spec, queue);
@@ -127,7 +123,6 @@ export class SubmitCheck {
     unread: readonly BadJob[],
   ): Promise<CheckedJob[]> {
     const { lanes } = this.#options;
-    if (!lanes.hasAtMostOnce && specs.some(isAtMostOnce)) await lanes.requireAtMostOnce();
     const problems: BadJob[] = [...unread];
     const sound = numberedSpecs(specs, unread).filter(({ spec, index }) => {
       const error = this.#problem(spec);

@@ -26,7 +26,7 @@ import {
  * What a request has created. An empty answer means that it was not committed and never will be.
  *
  * @param given with a fingerprint it leaves no tombstone, so an empty answer only means that it is not committed yet
- * @throws AppError invalid_argument, idempotency_conflict, outcome_unknown, unavailable
+ * @throws AppError invalid_argument, idempotency_conflict, unavailable
  */
 export async function settleRequest(
   db: Database,
@@ -37,16 +37,10 @@ export async function settleRequest(
   // An id with a fingerprint comes from a REST caller, which sends the same id again after a refusal. A tombstone would then keep that
   // request from being accepted, even after the cause of the refusal is gone.
   if (typeof given !== "string" && !(await hasReceipt(db, namespaceId, given))) return [];
-  const items = await withRetry(db, () => receiptSettle(db, namespaceId, requestId));
-  if (items !== undefined) return items;
-  throw new AppError(
-    "outcome_unknown",
-    `Cannot tell whether request ${requestId} was committed: a server of an older release may have received it.`,
-    { requestId },
-  );
+  return withRetry(db, () => receiptSettle(db, namespaceId, requestId));
 }
 
-/** Lets the deferred receipts of outbox entries expire. @throws AppError invalid_argument, outcome_unknown, unavailable */
+/** Lets the deferred receipts of outbox entries expire. @throws AppError invalid_argument, unavailable */
 export async function releaseRequests(
   db: Database,
   scope: Scope,
@@ -56,11 +50,7 @@ export async function releaseRequests(
     const message = `requestIds must be at most ${BULK_JOBS_MAX} UUIDs`;
     throw new AppError("invalid_argument", message, { field: "requestIds" });
   }
-  if (await withRetry(db, () => receiptRelease(db, scope, requestIds))) return;
-  throw new AppError(
-    "outcome_unknown",
-    "Cannot hold receipts while a server of an older release is running. Finish the upgrade.",
-  );
+  await withRetry(db, () => receiptRelease(db, scope, requestIds));
 }
 
 /** The id for the job or run of a relay's request, if its outbox is in this database. */

@@ -58,12 +58,10 @@ export async function writeRuns(
 ): Promise<Effects> {
   const live = runs
     .filter(({ end }) => !isNew && end === undefined)
-    .map(({ row, state, stateText, interpreted }) => ({
+    .map(({ row, state, stateText }) => ({
       id: row.id,
       state: stateText,
-      // A live interpreted run always stores an `ending`, for old servers (see interpreter-decider.ts). If that counted, its children would
-      // see a stopping parent and be cancelled.
-      isEnding: state.ending !== undefined && interpreted === undefined,
+      isEnding: state.ending !== undefined,
     }));
   const ended = runs.flatMap(({ row, stateText: state, end }) =>
     end === undefined

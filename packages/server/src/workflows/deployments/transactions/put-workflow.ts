@@ -20,11 +20,7 @@ import {
   type WorkflowRow,
 } from "../../definitions/store/workflow.ts";
 import { changeVersions } from "./change-versions.ts";
-import {
-  isOutlineOf,
-  keepNewProgram,
-  mustWait,
-} from "../../definitions/transactions/keep-program.ts";
+import { isOutlineOf, storeProgram } from "../../definitions/transactions/keep-program.ts";
 
 export interface PutWorkflowOptions extends Precondition {
   /** Saves nothing if any earlier version has the same definition. */
@@ -89,16 +85,6 @@ async function putVersion(
   // The same Conductor definition is stored as a translation into steps, which the children of its running executions still need.
   if (latest !== undefined && isOutlineOf(latest.definition, definition))
     return { workflow: latest, isNew: false };
-  // `origin` is the Conductor definition as it was sent, and functions have none. The first test matters only while a server of schema 0075
-  // runs (`mustWait`). Without it, the save of a changed function would then report success below, instead of being refused.
-  const isSameOrigin =
-    definition.function === undefined &&
-    JSON.stringify(latest?.definition.origin) === JSON.stringify(definition.origin);
-  // While a server of schema 0075 runs, `keepNewProgram` refuses Conductor's definitions. Clients register theirs at every start, so an
-  // unchanged one must succeed without being saved.
-  if (latest !== undefined && isSameOrigin && (await mustWait(tx, definition))) {
-    return { workflow: latest, isNew: false };
-  }
   const text = JSON.stringify(definition);
   // An unchanged definition is not compiled again. It keeps its program, and so behaves as it did under the release that stored it.
   if (latest !== undefined && JSON.stringify(latest.definition) === text) {
@@ -106,7 +92,7 @@ async function putVersion(
   }
   if (latest !== undefined && isNewOnly && (await isOutdated(tx, namespaceId, definition, latest)))
     return { workflow: latest, isNew: false };
-  const programId = await keepNewProgram(tx, definition);
+  const programId = await storeProgram(tx, definition);
   const version = given ?? (latest?.version ?? 0) + 1;
   await workflowInsert(tx, namespaceId, { name, version, program_id: programId, definition });
   const workflow = await workflowFind(tx, namespaceId, name, version);

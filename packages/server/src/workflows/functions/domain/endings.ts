@@ -5,7 +5,6 @@
  * - `close` ends the run.
  */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
-import { withdrawNewerServerWarning } from "../../repair-rules/domain/decided-child.ts";
 import type { RunEvent, RunEnd } from "../../runs/domain/decision.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import { startsAtMs, type Ending } from "../../runs/domain/run-state.ts";
@@ -176,7 +175,6 @@ export function revive(run: FunctionDraft): void {
   Object.assign(own, { stop: undefined, ended: undefined, undoing: undefined, isRepaired: true });
   setUnresolved(state, own.carried ?? []);
   delete own.fromParent;
-  withdrawNewerServerWarning(state);
   delete own.lastUndo;
   delete own.hasCleanedUp;
   delete own.publishError;

@@ -48,10 +48,7 @@ export interface FunctionState {
   decisions?: KeptDecision[] | undefined;
   /** The operator's answers from the retry of an ancestor. They are kept here until the parent continues this run. */
   fromParent?:
-    | (Pick<Retry, "decisions" | "hasOuterReaction" | "isPlain" | "requiresDecisions"> & {
-        /** See repair-rules/domain/decided-child.ts. */
-        readonly needsNewerServer?: true;
-      })
+    | Pick<Retry, "decisions" | "hasOuterReaction" | "isPlain" | "requiresDecisions">
     | undefined;
   /** The arrivals of the buffered signals, by name, in the order of `RunState.signals`. See `ReceivedSignal`. */
   arrivals?: Record<string, number[]> | undefined;

@@ -13,12 +13,10 @@ import { attemptTimedOut, nextAttempt } from "./attempts.ts";
 import { begin } from "./begin.ts";
 import { cancel, restart } from "./commands.ts";
 import { undoAll, withdrawEntry } from "./compensate.ts";
-import { countRunning } from "./count-running.ts";
 import { repairGraph, retryForParent } from "./decided-repair.ts";
 import { rememberFailure } from "./handled-failures.ts";
 import { prepareDoubt } from "./doubts.ts";
 import { advanceResolving, resolve, showUnresolved } from "./resolve.ts";
-import { passedState } from "./readiness.ts";
 import { NOT_YET, RunDraft } from "./run-draft.ts";
 import { UnknownValue } from "./run-values.ts";
 import { handed, signalled, waitOver } from "./wait.ts";
@@ -80,12 +78,6 @@ export function decide(
       close(run);
     }
     if (run.end === undefined) showUnresolved(run);
-    draft.running = countRunning(run);
-    // Records which kept steps later steps must not pass yet, so that `writeState` can protect them from a server of 0.4.
-    if (draft.kept !== undefined)
-      draft.keptWaiting = draft.kept.filter(
-        (step) => run.isKept(step) && passedState(run, step) !== "succeeded",
-      );
     return run.result();
   } catch (error) {
     if (error instanceof UnknownValue) return { kind: "needs", values: error.refs };

@@ -6,10 +6,7 @@ import { RefusedChange, UnchangedRun } from "../../runs/domain/decision.ts";
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import { PLAIN_RETRY } from "../../repair-rules/domain/children.ts";
 import { repeatedReversalText, warnOfRepair } from "../../repair-rules/domain/dangers.ts";
-import {
-  warnOfRefusal,
-  withdrawNewerServerWarning,
-} from "../../repair-rules/domain/decided-child.ts";
+import { warnOfRefusal } from "../../repair-rules/domain/decided-child.ts";
 import {
   UndecidedRepair,
   undecidedText,
@@ -53,7 +50,6 @@ export function repairGraph(
 ): readonly PlannedStep[] {
   const { state } = run;
   const { questions, undecided, warnings } = plan;
-  withdrawNewerServerWarning(state);
   const continuesWork = !hasLeftovers(state);
   const renewed = questions.filter(isRenewed).map(({ step }) => step);
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
@@ -170,7 +166,6 @@ function takeParentDecisions({ state }: RunDraft): readonly RetryDecision[] | un
   const { fromParent, executions } = state;
   if (fromParent === undefined) return undefined;
   delete state.fromParent;
-  withdrawNewerServerWarning(state);
   // An operator may have retried the child directly since the parent's repair, and the child may have failed in another way. With the old
   // answers, a charge that stands would run again under a new key. Without answers, the child refuses the retry if it has questions.
   return fromParent.executions === executions ? fromParent.decisions : [];

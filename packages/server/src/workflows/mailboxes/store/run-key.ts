@@ -6,17 +6,7 @@
  */
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
-import {
-  hasServerWithoutMessages,
-  upgradeUnfinished,
-} from "../../../engine/jobs/store/old-server.ts";
 import { keyHashOf, type Address } from "../../runs/domain/message.ts";
-
-/** Refuses while a server that knows no messages and unique keys is still running. @throws AppError unavailable */
-export async function requireNewServers(db: Db): Promise<void> {
-  if (!(await hasServerWithoutMessages(db))) return;
-  throw upgradeUnfinished("use messages or unique keys of runs");
-}
 
 /**
  * An SQL expression for the run at an address: the given id, or the latest run of the key. A given id can be of any namespace, so callers

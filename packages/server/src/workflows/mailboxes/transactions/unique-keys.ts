@@ -11,7 +11,7 @@ import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import { keyHashOf, type KeyAddress, type KeyedStart } from "../../runs/domain/message.ts";
 import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
-import { keyClaim, requireNewServers } from "../store/run-key.ts";
+import { keyClaim } from "../store/run-key.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { workflowProgram } from "../../definitions/store/workflow.ts";
 import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
@@ -29,11 +29,8 @@ export async function claimUniqueKeys(
     key === undefined ? [] : [[keyHashOf(namespaceId, { workflow, key }), id] as const],
   );
   if (claims.length === 0) return new Map();
-  const [holders] = await Promise.all([
-    // A Map keeps the last entry of a key, so the list is reversed to let the first start win.
-    keyClaim(tx, new Map(claims.toReversed())),
-    requireNewServers(tx),
-  ]);
+  // A Map keeps the last entry of a key, so the list is reversed to let the first start win.
+  const holders = await keyClaim(tx, new Map(claims.toReversed()));
   const results = claims.map(([keyHash, id]) => [id, holders.get(keyHash) ?? id] as const);
   return new Map(results.filter(([id, holderId]) => id !== holderId));
 }

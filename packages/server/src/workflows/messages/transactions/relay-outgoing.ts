@@ -20,7 +20,7 @@ import { waitsOf } from "../../functions/domain/function-state.ts";
 import { warn } from "../../runs/domain/unresolved.ts";
 import { EMPTY_MAILBOX } from "../../functions/domain/mailbox.ts";
 import { addressNotFound, isOtherPayload } from "../../runs/domain/message.ts";
-import { requireNewServers, runIdFind } from "../../mailboxes/store/run-key.ts";
+import { runIdFind } from "../../mailboxes/store/run-key.ts";
 import { mailboxSet, messageFind, messagePayload } from "../../mailboxes/store/run-message.ts";
 import * as store from "../../mailboxes/store/run-outgoing.ts";
 import { runEndRead, runLock, runOutcome } from "../../runs/store/run.ts";
@@ -157,7 +157,6 @@ async function join(
   row: store.OutgoingRow,
   targetId: string | undefined,
 ): Promise<Progress> {
-  await requireNewServers(tx);
   const outcome =
     targetId === undefined ? undefined : await runOutcome(tx, row.namespace_id, targetId);
   if (targetId === undefined || outcome === undefined) throw addressNotFound(row.request.to);

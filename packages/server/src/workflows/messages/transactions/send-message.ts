@@ -27,7 +27,7 @@ import {
   MAILBOX_COUNT_MAX,
 } from "../../functions/domain/mailbox.ts";
 import { addressNotFound, isOtherPayload, type Message } from "../../runs/domain/message.ts";
-import { requireNewServers, runIdAt, runIdFind } from "../../mailboxes/store/run-key.ts";
+import { runIdAt, runIdFind } from "../../mailboxes/store/run-key.ts";
 import {
   mailboxSet,
   messageFind,
@@ -96,8 +96,6 @@ export async function sendMessage(
     runLockOne(tx, namespaceId, runIdAt(namespaceId, to)),
     messageFind(tx, namespaceId, to, id),
   ]);
-  // A run that has a mailbox has passed this check before, so the statement is saved.
-  if (row?.state.mailbox === undefined) await requireNewServers(tx);
   if (first !== undefined) {
     // A function's step or a webhook's delivery that is repeated may compute another payload under its derived id. That is no conflict:
     // the first payload counts.

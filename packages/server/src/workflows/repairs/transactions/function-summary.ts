@@ -1,6 +1,6 @@
 /** Plans the repair of one function from its stored history, and keeps only what the plans of its relatives need. */
 import type { Transaction } from "../../../db/transaction.ts";
-import { isValue, resetsOf, stepsOf } from "../../functions/domain/history.ts";
+import { resetsOf, stepsOf } from "../../functions/domain/history.ts";
 import { RepairPlan } from "../../functions/domain/repair-plan.ts";
 import { requestOf } from "../../functions/domain/repairs.ts";
 import { questionsOf } from "../../functions/domain/reset-steps.ts";
@@ -28,8 +28,6 @@ export interface Summary extends ChildAnswers {
   /** It goes on only because the retry is a plain one. */
   readonly isPlain: boolean;
   readonly requiresDecisions: boolean | undefined;
-  /** Whether one of the decisions is about a `ctx.uuid` or `ctx.random`. */
-  readonly decidesValues: boolean;
   /** The fates of the child runs of its discarded calls. */
   readonly calls: ReadonlyMap<string | undefined, Fate>;
   /** Why a child would refuse its decisions. */
@@ -82,7 +80,6 @@ export async function summaryOf(
     requiresDecisions: repair.requiresDecisions,
     questions: asked.map((one) => ({ ...one, step: nameInChild(one.step, id) })),
     decisions: [...new Set(plan.decisions.values())],
-    decidesValues: plan.decisions.keys().some(isValue),
     calls,
     refusal: childId === undefined ? undefined : refusalOf(plan),
   };

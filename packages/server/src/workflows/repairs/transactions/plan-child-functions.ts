@@ -2,7 +2,6 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
-import { warnOfNewerServer } from "../../repair-rules/domain/decided-child.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { runFinishedStateSet } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
@@ -86,7 +85,7 @@ export async function functionsBelow(
 async function handDown(
   tx: Transaction,
   { id, state }: Row,
-  { decisions, decidesValues, isPlain, requiresDecisions }: Summary,
+  { decisions, isPlain, requiresDecisions }: Summary,
   hasOuterReaction: boolean,
 ): Promise<void> {
   if (decisions.length === 0 && !isPlain) return;
@@ -97,9 +96,8 @@ async function handDown(
   const fromParent = { decisions, hasOuterReaction, isPlain, requiresDecisions };
   const own = {
     ...state.function,
-    fromParent: { ...fromParent, ...(decidesValues && { needsNewerServer: true }) },
+    fromParent,
   };
   const stored = { ...state, function: own };
-  if (decidesValues) warnOfNewerServer(stored);
   await runFinishedStateSet(tx.unawaited(), id, JSON.stringify(stored));
 }

@@ -15,7 +15,6 @@ import { hasReactions } from "../../graphs/domain/reactions.ts";
 import { refusalOf } from "../../graphs/domain/refusals.ts";
 import { PLAIN_RETRY, retryBelow } from "../../repair-rules/domain/children.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
-import { warnOfNewerServer } from "../../repair-rules/domain/decided-child.ts";
 import { canAnswer, nameInChild, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
 import type { Repair, RunState } from "../../runs/domain/run-state.ts";
 import { warn } from "../../runs/domain/unresolved.ts";
@@ -184,9 +183,8 @@ async function handDown(
     const { hasOuterReaction = false } = plan.command;
     const stored: Partial<RunState> = {
       ...state,
-      fromParent: { decisions, hasOuterReaction, executions, needsNewerServer: true },
+      fromParent: { decisions, hasOuterReaction, executions },
     };
-    warnOfNewerServer(stored);
     await runFinishedStateSet(tx.unawaited(), id, JSON.stringify(stored));
   }
   const questions = plan.undecided.map((one) => ({ ...one, step: nameInChild(one.step, id) }));

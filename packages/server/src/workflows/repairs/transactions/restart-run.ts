@@ -12,7 +12,7 @@ import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/ef
 import type { Approver } from "../../approvals/domain/approvers.ts";
 import { impliedSchemaOf } from "../../definitions/domain/program.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
-import { hasStarted, initialState, writeState } from "../../runs/domain/run-state.ts";
+import { initialState, writeState } from "../../runs/domain/run-state.ts";
 import { setUnresolved } from "../../runs/domain/unresolved.ts";
 import { runDescendantsForget } from "../../runs/store/run-tree.ts";
 import * as store from "../../runs/store/run.ts";
@@ -141,7 +141,7 @@ async function restartWithLimit(
   await requireOwnRoom(tx, dependencies, after);
   await store.runLimitSet(tx, after);
   const hasNext = await wakeWaiting(tx, [before]);
-  const kind = hasStarted(before.state) ? "restarted" : "started";
+  const kind = before.state.isStarted === true ? "restarted" : "started";
   const effects = await advanceRuns(tx, dependencies, [after], () => [{ kind, isLatest }]);
   return mergeEffects([effects, { timerInMs: hasNext ? 0 : undefined }]);
 }

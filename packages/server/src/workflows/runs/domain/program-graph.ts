@@ -17,8 +17,6 @@ export const FINALLY = -2;
 
 export interface ProgramGraph {
   readonly dependencies: readonly Dependencies[];
-  /** The steps with a dependency that is missing from their stored `needs`, which is all that a server of 0.1.0 waits for. */
-  readonly derived: readonly number[];
   /** The steps that depend on a step. */
   readonly next: readonly (readonly number[])[];
   /** The steps that refer to a step's output. `TOP`: the run's output does. */
@@ -80,11 +78,7 @@ function build(program: Program): ProgramGraph {
     const block = steps[number]?.block;
     if (block !== undefined) end[block] = Math.max(end[block] ?? 0, end[number] ?? 0);
   }
-  const derived = [...steps.keys()].filter((number) => {
-    const { all = [], any = [] } = dependencies[number] ?? {};
-    return !new Set(steps[number]?.needs).isSupersetOf(new Set([...all, ...any]));
-  });
-  return { dependencies, derived, next, readers, children, end, compensations };
+  return { dependencies, next, readers, children, end, compensations };
 }
 
 /**

@@ -1,9 +1,6 @@
 /**
  * The state of a run: all that it remembers between two decisions, stored as JSON in `baton.run.state`. The deciders change it while the
  * run is locked. Most members belong to graphs; `function` is for durable functions, and `journal` for interpreted runs.
- *
- * During a rolling upgrade, servers of earlier releases read and write the same states. So some members exist only for those servers, and
- * others count only together with an execution number, because such a server leaves them stale.
  */
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
@@ -263,8 +260,6 @@ export interface RunState extends Inherited, RunNotices {
     readonly stamp: string;
     readonly wakeMs?: number | undefined;
     readonly memo: object;
-    /** Overrides `RunState.isStarted`, which a live interpreted run stores as false for old servers. */
-    readonly isStarted?: boolean | undefined;
   };
   /** The key by which messages address the run. At most one live run of the workflow has it. */
   readonly uniqueKey?: string | undefined;
@@ -282,8 +277,6 @@ export interface RunState extends Inherited, RunNotices {
   executionsBefore?: number;
   /** The latest execution of each step that runs or can be tried again. */
   open: Record<number, number>;
-  /** How many steps run in each block. Only servers of 0.1.0 read it. */
-  running: Record<number, number>;
   forks: Record<number, Fork>;
   loops: Record<number, Loop>;
   values: Record<number, KeptValue>;
@@ -299,7 +292,7 @@ export interface RunState extends Inherited, RunNotices {
   entered?: Record<number, true>;
   /** By approval step: a link is void if it was made when the run had fewer executions than this. */
   linksFrom?: Record<number, number>;
-  /** What each approval asks. Servers of 0.1.0 do not update an entry, so it is valid only for the execution that it names. */
+  /** What each approval asks. In a state of schema 0075 an entry can be stale, so it is valid only for the execution that it names. */
   requests?: Record<number, ApprovalRequest & { readonly execution: number }>;
   /** Steps that an operator has skipped. */
   skips?: number[];
@@ -307,8 +300,6 @@ export interface RunState extends Inherited, RunNotices {
   skippedEffects?: number[];
   /** Succeeded steps that an operator has kept while a step before them runs again. Later steps wait for that earlier step through them. */
   kept?: number[];
-  /** Those of `kept` that later steps must not pass yet. See {@link disguiseKept} for how they are stored. */
-  keptWaiting?: number[];
   /** The run's latest repair, or the repair of the parent that has continued it, had `requiresDecisions`. The run passes that on to its children. */
   requiresDecisions?: true;
   /** The run begins again as part of an `each` or loop above it, about which a repair has asked or warned. The run passes that on too. */
@@ -326,8 +317,6 @@ export interface RunState extends Inherited, RunNotices {
     readonly hasOuterReaction?: boolean;
     /** The run's `executions` at that retry. If the run has executed a step since, the decisions are about an earlier failure. */
     readonly executions: number;
-    /** See repair-rules/domain/decided-child.ts. */
-    readonly needsNewerServer: true;
   };
   /** The execution of the `set` step, see `packStep`, that wrote each variable. */
   setBy?: Record<string, number>;
@@ -375,8 +364,8 @@ export interface RunState extends Inherited, RunNotices {
   signalIds: string[];
   ending?: Ending;
   /**
-   * For a run that has ended with an error: the innermost step that the error comes from, also in a child run, or null for none. Servers
-   * of 0.4 do not update it when they repair the run, so it is valid only for this number of executions.
+   * For a run that has ended with an error: the innermost step that the error comes from, also in a child run, or null for none. It is
+   * stale in a state that release 0.4 has repaired, so it is valid only for this number of executions.
    */
   failure?: { readonly step: string | null; readonly executions: number };
   /** `finally` has begun. */
@@ -420,7 +409,6 @@ export function initialState(
     steps: LETTERS.pending.repeat(steps.length),
     executions: 0,
     open: {},
-    running: {},
     forks: {},
     loops: {},
     values: {},
@@ -471,7 +459,7 @@ export function isLinkVoid(
 /** When a delayed run starts; undefined for all others, and once it has started. */
 export function startsAtMs(state: Partial<RunState>, createdMs: number): number | undefined {
   const { delay } = state;
-  if (delay === undefined || hasStarted(state)) return undefined;
+  if (delay === undefined || state.isStarted === true) return undefined;
   return "forMs" in delay ? createdMs + delay.forMs : delay.untilMs;
 }
 
@@ -499,7 +487,6 @@ export function breakOff(state: RunState, error: JobError): RunState {
     ...ended,
     steps: steps.toString(),
     forks,
-    running: {},
     retries: {},
     undo,
     deferred: [],
@@ -507,8 +494,7 @@ export function breakOff(state: RunState, error: JobError): RunState {
 }
 
 /** The state as JSON text. Empty members, which most are most of the time, are left out; {@link readState} restores them. */
-export function writeState(given: RunState): string {
-  const state = disguiseKept(given);
+export function writeState(state: RunState): string {
   const kept: Record<string, unknown> = {};
   let name: keyof RunState;
   for (name in state) if (name !== "steps" && !isEmpty(state[name])) kept[name] = state[name];
@@ -521,51 +507,12 @@ export function writeState(given: RunState): string {
 /** @param kept what {@link writeState} made, parsed */
 export function readState(kept: Partial<RunState>, program: Program): RunState {
   // An absent `variables` means that it was empty, so the program's initial values must not come back.
-  const state = Object.assign(initialState(program), { variables: {} }, kept);
-  const disguised = disguisedSteps(kept);
-  if (disguised.length === 0) return state;
-  const errors = { ...state.errors };
-  for (const step of disguised) delete errors[step];
-  return { ...state, errors, steps: storedStepStates(kept).toString() };
+  return Object.assign(initialState(program), { variables: {} }, kept);
 }
 
 /** The states of the steps, for callers that do not need all of {@link readState}. */
 export function storedStepStates(stored: Partial<RunState>): StepStates {
-  const states = new StepStates(stored.steps ?? "");
-  for (const step of disguisedSteps(stored)) states.set(step, "succeeded");
-  return states;
-}
-
-/** What a server of 0.4 shows for a kept step. */
-const KEPT_ERROR = {
-  code: "change_refused",
-  message:
-    "An operator has kept the result of this step, and later steps must wait for the steps before it. This server cannot continue from there. Upgrade it, and the run goes on by itself.",
-};
-
-/**
- * A server of 0.4 does not know `kept`. If it saw such a step as succeeded, it would ship an order before the repeated charge has finished. So a
- * kept step is stored as cancelled while later steps must wait. That server then neither runs the step nor passes it.
- */
-function disguiseKept(state: RunState): RunState {
-  const { keptWaiting = [] } = state;
-  if (keptWaiting.length === 0) return state;
-  const [steps, errors] = [new StepStates(state.steps), { ...state.errors }];
-  for (const step of keptWaiting.filter((one) => steps.get(one) === "succeeded")) {
-    steps.set(step, "cancelled");
-    errors[step] = KEPT_ERROR;
-  }
-  return { ...state, errors, steps: steps.toString() };
-}
-
-/**
- * The steps that {@link disguiseKept} has stored as cancelled. A retry on a server of 0.4 runs such a step again, and it can then really
- * be cancelled. That step has an open execution, and must not be read as succeeded.
- */
-function disguisedSteps({ keptWaiting, steps = "", open }: Partial<RunState>): readonly number[] {
-  return (keptWaiting ?? []).filter(
-    (step) => steps[step] === LETTERS.cancelled && open?.[step] === undefined,
-  );
+  return new StepStates(stored.steps ?? "");
 }
 
 /** A deep copy. It goes through JSON because `structuredClone` refuses the objects that stand for exact numbers. */
@@ -576,8 +523,4 @@ export function copyState<State extends Partial<RunState>>(state: State): State 
 function isEmpty(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0;
   return typeof value === "object" && value !== null && Object.keys(value).length === 0;
-}
-
-export function hasStarted({ isStarted, journal }: Partial<RunState>): boolean {
-  return isStarted === true || journal?.isStarted === true;
 }

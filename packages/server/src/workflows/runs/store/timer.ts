@@ -24,9 +24,6 @@ export const CANCELLED_AGAIN = 2;
 
 /**
  * The meanings of a `resume` timer, which stores the index into this list in its column `step`. Never reorder it.
- *
- * They are not timer kinds of their own because a server of 0.1.0 fails a run whose timer has an unknown kind. A `resume` only makes that
- * server look at the run again.
  */
 export const RESUME_KINDS = ["resumed", "woken", "continued", "undone", "repeated"] as const;
 
@@ -158,8 +155,6 @@ export function timerTake(tx: Db, runIds: readonly string[]): Promise<readonly T
     with due as (
       select id, rank, sum(bytes) over (order by rank, id) - bytes as bytes_before
         from unnest(${uuidArray(runIds)}::uuid[]) as run(run_id)
-       -- Without this setting, a trigger keeps the timers of some child runs. See repair-rules/domain/decided-child.ts.
-       cross join set_config('baton.follows_decisions', 'on', true)
        cross join lateral (
                select id, rank, coalesce((select octet_length(output) from baton.run_finished
                                            where child_id is not null and run_finished.id = child_id limit 1), 0) as bytes

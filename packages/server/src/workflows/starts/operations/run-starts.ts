@@ -29,7 +29,7 @@ import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
 import { RULES_OF_0075 } from "../../definitions/domain/program.ts";
 import type { RunRequest } from "../../runs/domain/run-request.ts";
 import type { StartedRun } from "../../runs/domain/run-view.ts";
-import { keepNewProgram } from "../../definitions/transactions/keep-program.ts";
+import { storeProgram } from "../../definitions/transactions/keep-program.ts";
 import {
   isBatchable,
   isLimitedBulk,
@@ -162,7 +162,7 @@ async function programOf(context: WorkflowContext, request: RunRequest): Promise
       field: "definition",
       message: "cancelOn and signalOn need a saved workflow. Put it, and start it by its name.",
     });
-  const programId = await withRetry(db, () => keepNewProgram(db, definition));
+  const programId = await withRetry(db, () => storeProgram(db, definition));
   return { programId, workflow: definition.name, workflowVersion: undefined };
 }
 

@@ -1,6 +1,5 @@
 /** The one place that knows which decider a run has. */
 import type { Transaction } from "../../../../db/transaction.ts";
-import { hasServerOf010 } from "../../../../engine/jobs/store/old-server.ts";
 import { type Program, isOutline } from "../../../definitions/domain/program.ts";
 import type { RunState } from "../../../runs/domain/run-state.ts";
 import type { RunDependencies } from "../../../runs/transactions/run-dependencies.ts";
@@ -25,8 +24,7 @@ export function deciderOf(state: Partial<RunState>, program?: Program): Decider 
  * The decider for a decision, which may be the run's first.
  *
  * A Conductor definition that 0.1.0 has translated into steps can be run by two deciders, and a started run keeps the one that it began
- * with. A new run gets the interpreter, with two exceptions that use the translated steps: a server of 0.1.0 is still running, and would
- * fail an interpreted run; or the run's parent uses translated steps.
+ * with. A new run gets the interpreter, unless its parent uses translated steps.
  */
 export async function chooseDecider(
   tx: Transaction,
@@ -37,8 +35,7 @@ export async function chooseDecider(
   if (program.dialect === undefined) return decider;
   if (dependencies.interpreter?.canRun(program) !== true) return GRAPH_DECIDER;
   if (decider === INTERPRETER_DECIDER || row.state.isStarted === true) return decider;
-  const hasSteps = (await hasServerOf010(tx)) || (await hasTranslatedParent(tx, dependencies, row));
-  return hasSteps ? GRAPH_DECIDER : INTERPRETER_DECIDER;
+  return (await hasTranslatedParent(tx, dependencies, row)) ? GRAPH_DECIDER : INTERPRETER_DECIDER;
 }
 
 export function isGraph(...run: Parameters<typeof deciderOf>): boolean {

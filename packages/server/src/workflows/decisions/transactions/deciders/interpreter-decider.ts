@@ -7,23 +7,10 @@ import assert from "node:assert/strict";
 import { begin } from "../../../graphs/domain/begin.ts";
 import type { RunEnd, StartedTimer } from "../../../runs/domain/decision.ts";
 import { withoutOpaque } from "../../../runs/domain/opaque-input.ts";
-import { hasStarted, readState, type RunState } from "../../../runs/domain/run-state.ts";
+import { readState } from "../../../runs/domain/run-state.ts";
 import type { Decider } from "./decider.ts";
 import { GRAPH_STEPS } from "./graph-steps.ts";
 import { LockedRunHost } from "./run-host.ts";
-
-/**
- * Stored in the state of every live interpreted run. A 0.1.0 server then treats any event as the run's start and fails it, so that it
- * can be retried. For a started run, that server would ignore the completion of an unknown job, and the run would be stuck.
- */
-const FOR_OLD_SERVERS: Partial<RunState> = {
-  isStarted: false,
-  isClosing: true,
-  ending: {
-    state: "failed",
-    error: { code: "run_broken", message: "The run needs a newer server. Retry it on one." },
-  },
-};
 
 export const INTERPRETER_DECIDER: Decider = {
   // Baton's own views show the outline.
@@ -35,9 +22,8 @@ export const INTERPRETER_DECIDER: Decider = {
 
   async decide(tx, dependencies, { row, program }, events, budget) {
     assert(dependencies.interpreter !== undefined);
-    // Removes FOR_OLD_SERVERS again. Otherwise this server too would treat the run as failing.
-    const { ending: _ending, isClosing: _isClosing, ...stored } = readState(row.state, program);
-    const state: RunState = { ...stored, isStarted: hasStarted(stored) };
+    // A run that was broken off has an `ending`, which must not outlast its retry.
+    const { ending: _ending, isClosing: _isClosing, ...state } = readState(row.state, program);
     const journal = await dependencies.journals.take(tx, row);
     const untilMs = performance.now() + budget.ms;
     const spend = (changes: number): boolean => {
@@ -77,9 +63,8 @@ export const INTERPRETER_DECIDER: Decider = {
       state: {
         ...state,
         ...(timers.length > 0 && { hasTimers: true }),
-        ...(end === undefined && FOR_OLD_SERVERS),
         steps: host.steps.toString(),
-        journal: { stamp, wakeMs, memo: host.memo ?? {}, isStarted: state.isStarted },
+        journal: { stamp, wakeMs, memo: host.memo ?? {} },
       },
       end,
     };
